@@ -1,14 +1,18 @@
 """Split the steps of a single-node unit test into test cases, so that a failure shows only the last case.
 
 A *step* is one call of a node's handler, which a ``NodeHarness`` records. A new case begins when the check
-creates a node with an id that the current case already uses. For example, if a check creates n1 and n2, tests
-them, and then creates a new n1 that fails, the report starts at that second n1.
+creates a node with an id that the current case already uses. Using an older node again merges the cases:
+
+    old = node_harness(program, "Server", "n1")  # step 0: the last case starts at 0
+    new = node_harness(program, "Server", "n1")  # step 1: it starts at 1, because the id is reused
+    new.deliver("n2", Ping())                    # step 2: it still starts at 1
+    old.deliver("n2", Ping())                    # step 3: it starts at 0 again
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Protocol
 
 from labkit.nodes.counterexample import FormattedStep, ScheduleStep
 from labkit.nodes.message import NodeId
@@ -39,6 +43,11 @@ class HarnessStep(NamedTuple):
     effects: list[Effect]
 
     @property
+    def is_restart(self) -> bool:
+        """Whether the step is a restart. A first boot has the node's initial storage as its data instead."""
+        return self.step.kind == "start" and self.step.data is None
+
+    @property
     def storage_after(self) -> dict[str, Any]:
         """The node's storage after the call."""
         storage = self.storage.copy()
@@ -49,15 +58,19 @@ class HarnessStep(NamedTuple):
         return storage
 
 
+class HarnessIdentity(Protocol):
+    """An object that stands for one ``NodeHarness``, without keeping its node alive."""
+
+    id: NodeId
+    storage: dict[str, Any]
+
+
 class Taken(NamedTuple):
-    """A recorded handler call. ``node`` stands for the ``NodeHarness`` that made the call, and has its id.
+    """An entry in a check's log of handler calls."""
 
-    ``is_first`` marks the step that created the node. ``describe`` builds the step's description on demand.
-    """
-
-    node: Any
-    is_first: bool
-    describe: Callable[[], FormattedStep]
+    node: HarnessIdentity
+    is_first: bool  # whether this call created the node
+    describe: Callable[[], FormattedStep]  # builds the text for a report, which only a failure needs
     record: HarnessStep
 
 

@@ -24,20 +24,25 @@ A lab adds the steps of its own protocol, such as moving a shard, in a subclass.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from inspect import isroutine
 from types import ModuleType
 from typing import Any, TypeVar
 
+from labkit.judging.client_operations import ClientOperations
 from labkit.judging.goals import reach
+from labkit.judging.message_selection import (
+    describe_selection,
+    message_classes,
+    message_predicate,
+    require_node_ids,
+)
 from labkit.judging.monitors import Monitor as Monitor
 from labkit.judging.monitors import RunJudges
-from labkit.judging.own_scenarios import OwnScenario, require_own_classes, violation_from
-from labkit.judging.randomized_testing import numbered_scenarios, scenarios
+from labkit.judging.own_scenarios import violation_from
+from labkit.judging.scenario_runner import ScenarioRunner
 from labkit.judging.series import Series
-from labkit.judging.verdict import CheckViolation, Requirement, expect, trial
-from labkit.nodes.facts import RAISED, STORM
+from labkit.judging.verdict import expect, trial
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node_state import display_of
@@ -80,10 +85,7 @@ class Driver:
         self.tracked: list[Rule] = []
         """Every rule that the scenario has added, including those that were lifted."""
         self._rules: list[Rule] = []  # those that the next ``repair`` lifts
-        # An index of the history by client, which ``_started_by`` keeps up to date.
-        self._operation_ids: dict[NodeId, list[int]] = {client: [] for client in run.system.client_ids}
-        self._operations_indexed = 0
-        self._omitted_operations = Counter[NodeId]()  # by client, those that the minimizer left out
+        self._client_operations = ClientOperations(run)
 
     # -- time -----------------------------------------------------------------------------------
 
@@ -167,33 +169,28 @@ class Driver:
 
         `f` is the operation's name, such as "put".
         """
-        self._started_by(client)  # raises if there is no such client
-        queued_before = self.run.queued(client)
-        self.run.invoke(client, f, key, value)
-        if self.run.queued(client) == queued_before:
-            # The minimizer omitted the operation. It stays pending, so the scenario cannot use its result.
-            self._omitted_operations[client] += 1
+        self._client_operations.invoke(client, f, key, value)
         return value
 
     def operations(self, client: NodeId) -> list[Operation]:
         """Return the operations that `client` has started, each with its ``outcome`` and ``result``."""
-        return [self.run.history.operations[operation_id] for operation_id in self._started_by(client)]
+        return [
+            self.run.history.operations[operation_id]
+            for operation_id in self._client_operations.started_by(client)
+        ]
 
     def pending(self, *clients: NodeId) -> int:
         """Count the operations that are queued or in flight at these clients, by default at all."""
         count = 0
-        for client in clients or self._operation_ids:
-            started = len(self._started_by(client))
-            ever_queued = self.run.queued(client)  # includes those that have started
-            requested = ever_queued + self._omitted_operations[client]
-            count += requested - started
+        for client in clients or self._client_operations.clients:
+            count += self._client_operations.waiting(client)
             if self.in_flight(client) is not None:
                 count += 1
         return count
 
     def in_flight(self, client: NodeId) -> Operation | None:
         """Return the operation that `client` is waiting for, if any."""
-        started = self._started_by(client)
+        started = self._client_operations.started_by(client)
         if not started:
             return None
         last = self.run.history.operations[started[-1]]
@@ -206,7 +203,7 @@ class Driver:
         describes the situation in the failure message, as in "after the leader crashed".
         """
         start_ms = self.run.now_ms
-        for client in clients or self._operation_ids:
+        for client in clients or self._client_operations.clients:
             while self.pending(client):
                 limit_ms = self.progress_ms if within_ms is None else within_ms
                 if not self._ends_operation(client, start_ms, limit_ms):
@@ -246,20 +243,6 @@ class Driver:
         name = str(operation).removesuffix(" (unknown)") if operation else f"{client}'s next operation"
         message = f"{name} did not complete within {limit_ms:,.0f} ms {when}"
         expect(False, message.rstrip(), about=[operation or client])
-
-    def _started_by(self, client: NodeId) -> list[int]:
-        """Return the history's ids of the operations that `client` has started."""
-        if client not in self._operation_ids:
-            clients = ", ".join(self._operation_ids)
-            choices = f"the clients are {clients}" if self._operation_ids else "the system has none"
-            raise ValueError(f"there is no client {client!r}; {choices}")
-
-        operations = self.run.history.operations
-        while self._operations_indexed < len(operations):
-            operation_id = self._operations_indexed
-            self._operation_ids[operations[operation_id].client].append(operation_id)
-            self._operations_indexed += 1
-        return self._operation_ids[client]
 
     # -- faults ---------------------------------------------------------------------------------
 
@@ -333,34 +316,15 @@ class Driver:
 
         Return a predicate for the simulator's rules, and its description in reports, which `what` replaces.
         """
-        classes = _message_classes(kinds)
+        classes = message_classes(kinds)
         if where is not None and not callable(where):
             raise TypeError(f"where must be a function of (source, destination, message), but got {where!r}")
-        _require_node_ids(source)
-        _require_node_ids(to)
+        require_node_ids(source)
+        require_node_ids(to)
         senders = frozenset(self.members(source))
         receivers = frozenset(self.members(to))
-
-        def selects(sender: NodeId, receiver: NodeId, message: Any) -> object:
-            if not (sender in senders and receiver in receivers and isinstance(message, classes)):
-                return False
-            try:
-                return where is None or where(sender, receiver, message)
-            except Exception as error:
-                error.add_note(f"The filter was called as where({sender!r}, {receiver!r}, {message!r}).")
-                raise
-
-        return selects, what or self._describe(source, to, classes, "some" if where else "")
-
-    @staticmethod
-    def _describe(source: Parties, to: Parties, classes: Iterable[type], prefix: str = "") -> str:
-        """Describe a selection, as in "some Reply from n1 to c1"."""
-        names = " and ".join("messages" if kind is object else kind.__name__ for kind in classes)
-        parts = [prefix, names]
-        for word, parties in ("from", source), ("to", to):
-            if parties is not None:
-                parts += [word, parties if isinstance(parties, str) else ", ".join(parties)]
-        return " ".join(filter(None, parts))
+        selects = message_predicate(senders, receivers, classes, where)
+        return selects, what or describe_selection(source, to, classes, "some" if where else "")
 
     def track(self, rule: Rule) -> Rule:
         """Make ``repair`` lift a rule of the simulator, such as ``run.crash_after_sending(...)``."""
@@ -411,38 +375,12 @@ def _why_no_single_leader(leader_ids: Sequence[NodeId], displays: dict[NodeId, D
     return "none of them leads. A leader must say so in its __display__, with show.leads(True)"
 
 
-def _message_classes(kinds: object) -> tuple[type, ...]:
-    """Validate the `kinds` of a selection, and return them as a tuple."""
-    classes = kinds if isinstance(kinds, tuple) else (kinds,)
-    if not all(isinstance(kind, type) for kind in classes):
-        raise TypeError(f"kinds must be a message class or a tuple of them, but got {kinds!r}")
-    require_own_classes(classes)
-    return classes
-
-
-def _require_node_ids(parties: object) -> None:
-    if callable(parties) or (isinstance(parties, tuple) and any(map(callable, parties))):
-        raise TypeError("source and to are node ids; pass classes as kinds=, a function as where=")
-
-
 def _require_text(goal: object) -> None:
     if not isinstance(goal, str):
         raise TypeError('describe the goal first, as in driver.require("a reply is lost", lambda: ...)')
 
 
 D = TypeVar("D", bound=Driver)
-
-
-def _violated_invariant(failure: CheckViolation) -> Requirement | None:
-    """Return the invariant to use as the failure's title, since the check's title describes its scenario.
-
-    Return None for a failed assertion, an exception (RAISED) or a flood of messages (STORM).
-    """
-    check = trial().check
-    example = failure.counterexample
-    if example is None or example.rule in (check.title, RAISED, STORM):
-        return None
-    return Requirement(example.rule, look_at=check.look_at)
 
 
 def drive(
@@ -473,32 +411,17 @@ def drive(
             "verify(lambda program: drive(program, system, scenario), load_project())"
         )
 
-    # A series, such as a ``Sweep``, has a different scenario for each run.
-    series = scenario if isinstance(scenario, Series) else None
-    # A scenario that a learner wrote is also examined for steps that have no effect.
-    learners_scenario = OwnScenario() if trial().is_own_test and not series else None
-    judges = RunJudges(monitor, judge, series)
-
-    def play(run: Simulation, number: int = 0) -> None:
-        run_driver = driver(run, judges.monitor_of(run))
-        if isinstance(scenario, Series):
-            scenario.play(run_driver, number)
-        elif learners_scenario:
-            learners_scenario.play(lambda: scenario(run_driver), run, run_driver.tracked)
-        else:
-            scenario(run_driver)
-
-    full_judge = JudgeWithView(judges.verdict, view) if view else judges.verdict
-    try:
-        if series:
-            numbered_scenarios(program, system, play, series.numbers(), link=link, judge=full_judge)
-        else:
-            scenarios(program, system, play, runs=runs, link=link, judge=full_judge)
-    except CheckViolation as failure:
-        if learners_scenario:
-            failure.what += learners_scenario.note
-        elif failure.rule is None:
-            failure.rule = _violated_invariant(failure)
-        raise
-    if learners_scenario and trial().replaying is None:
-        learners_scenario.report_unused_steps()
+    judges = RunJudges(monitor, judge, scenario if isinstance(scenario, Series) else None)
+    runner = ScenarioRunner(
+        program,
+        system,
+        link,
+        judge=JudgeWithView(judges.verdict, view) if view else judges.verdict,
+        new_driver=lambda run: driver(run, judges.monitor_of(run)),
+    )
+    if isinstance(scenario, Series):
+        runner.run_series(scenario)
+    elif trial().is_own_test:
+        runner.run_learners_scenario(scenario, runs)
+    else:
+        runner.run_lab_scenario(scenario, runs)

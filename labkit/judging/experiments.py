@@ -13,25 +13,33 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from contextvars import ContextVar
-from dataclasses import replace
+from typing import NamedTuple
 
-from labkit.judging.replayed import Replayed
-from labkit.judging.timed import fail
-from labkit.judging.verdict import NoLongerFails, Trial
-from labkit.nodes.counterexample import Counterexample
-from labkit.nodes.facts import Violation
-from labkit.runs.duplicates import saved_duplicates
+from labkit.judging.schedule_replay import replay_schedule
+from labkit.judging.verdict import Trial
 from labkit.runs.explorer import Experiment
-from labkit.runs.timing_feasibility import Pace, fits
-from labkit.runs.world import World
 
-Share = tuple[int, int, Mapping[str, int]]
-"""A partition of the seeds (see ``parallel``), as (its index, number of partitions, known failures).
 
-The last item maps a check's name to its failing experiment, so that later experiments can be skipped.
-"""
+class Share(NamedTuple):
+    """One task's part of the runs: share number 3 of 8 has the runs 3, 11, 19 and so on."""
 
-share: ContextVar[Share] = ContextVar("share", default=(0, 1, {}))
+    number: int
+    total: int
+    failing_experiments: Mapping[str, int]  # by check name, as far as other shares have found them
+
+    def owns(self, number: int) -> bool:
+        """Whether the run with this number belongs to this share."""
+        return number % self.total == self.number
+
+    def needs(self, check_name: str, experiment: int) -> bool:
+        """Whether an experiment can still affect the verdict: no earlier one is known to fail."""
+        failing = self.failing_experiments.get(check_name)
+        return failing is None or experiment <= failing
+
+
+_ALL_RUNS = Share(number=0, total=1, failing_experiments={})
+
+share: ContextVar[Share] = ContextVar("share", default=_ALL_RUNS)
 """The seed partition that this process runs. By default, it contains all seeds."""
 
 
@@ -39,8 +47,21 @@ def seeds_to_run(current: Trial, count: int) -> Iterable[str]:
     """Return this process's share of an experiment's `count` seeds or, in a replay, only the saved seed."""
     if current.replaying:
         return [current.replaying.seed]
-    share_index, share_count, _ = share.get()
-    return (seed_of_run(current, number) for number in range(share_index, count, share_count))
+    own = share.get()
+    return (seed_of_run(current, number) for number in range(own.number, count, own.total))
+
+
+def numbers_to_run(current: Trial, numbers: Iterable[int]) -> Iterable[int]:
+    """Like ``seeds_to_run``, for runs with the given numbers. Each number is read only when it is needed."""
+    if current.replaying:
+        _, _, saved_number = current.replaying.seed.rpartition("/")
+        return [int(saved_number)]
+    return filter(share.get().owns, numbers)
+
+
+def runs_every_seed(current: Trial) -> bool:
+    """Whether this process executes all the runs of an experiment."""
+    return not current.replaying and share.get().total == 1
 
 
 def seed_of_run(current: Trial, number: int) -> str:
@@ -50,55 +71,17 @@ def seed_of_run(current: Trial, number: int) -> str:
 
 
 def begin_experiment(current: Trial, experiment: Experiment, *, is_timed: bool = False) -> bool:
-    """Number the next experiment and return whether to run it. In a replay, also run the saved schedule."""
+    """Number the next experiment and return whether to run it.
+
+    If this experiment found the untimed schedule that is being replayed, its replay normally ends the check.
+    """
     current.experiments += 1
     saved = current.replaying
     if saved is None:
-        _, _, known_failures = share.get()
-        failing_experiment = known_failures.get(current.check.name)
-        return failing_experiment is None or current.experiments <= failing_experiment
+        return share.get().needs(current.check.name, current.experiments)
 
     if saved.setup.get("experiment") != current.experiments:
         return False
     if saved.setup.get("kind") != "run":  # a timed run is repeated from its seed instead
-        _replay_schedule(current, experiment, saved, is_timed=is_timed)
+        replay_schedule(current, experiment, saved, is_timed=is_timed)
     return True
-
-
-def _replay_schedule(
-    current: Trial, experiment: Experiment, saved: Counterexample, *, is_timed: bool
-) -> None:
-    """Run a saved *schedule*, a list of steps without times, and end the check by raising its result.
-
-    `is_timed` says that the schedule was extracted from a run with a clock. The result can then be
-    inconclusive. In that case this returns, and the caller repeats the timed run from its seed.
-    """
-    saved_pace = saved.setup.get("pace")  # the timed run's bounds on message delays and timers
-    pace = Pace(*saved_pace) if saved_pace else None
-    experiment = replace(
-        experiment,
-        seed=saved.seed,
-        pace=pace,
-        duplicates=saved_duplicates(saved.setup),
-        gaps=pace is not None and not pace.lossless,  # whether a FIFO link may skip messages
-    )
-    world, steps_taken, violation = experiment.replay(saved.schedule)
-    current.replayed = Replayed.of_schedule(experiment, saved.schedule)
-    if violation is None:
-        raise NoLongerFails
-    if not is_timed or _holds_with_time(violation, saved, world, pace):
-        fail(current, experiment, violation, steps_taken)
-
-
-def _holds_with_time(violation: Violation, saved: Counterexample, world: World, pace: Pace | None) -> bool:
-    """Whether to fail the check on `violation`, which was found by replaying a timed run without a clock.
-
-    A violation that differs from the saved one may be the same bug with a different error message. It may
-    also be a false positive: the replay has no clock and ends early, but `judge` expects a complete run.
-    """
-    if violation.reads_clock:
-        return False
-    if violation.is_unwritten or violation.rule == saved.rule or violation.what == saved.what:
-        return True
-    # Another invariant was violated. That counts if the steps are possible within the timing bounds.
-    return world.violation is not None and pace is not None and fits(world.trace, pace)

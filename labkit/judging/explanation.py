@@ -4,18 +4,20 @@ A check's title, advice and reference are about the rule that it tests. They are
 stopped for another reason, such as an exception, because the code may well obey that rule. For example, if a
 handler raises KeyError in the check "one vote per term", the failure's title is "an exception was raised".
 
-A *message storm* is a run in which messages multiply without end. A safety violation may be its cause.
+A *message storm* is a run in which messages multiply without end.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
 
+from labkit.judging.causes import main_cause
 from labkit.judging.evidence import Cause
-from labkit.judging.verdict import Verdict, main_cause
+from labkit.judging.storm_ordering import is_storm as is_storm
+from labkit.judging.storm_ordering import safety_first as safety_first
+from labkit.judging.storm_ordering import seeks_cause_of_storm as seeks_cause_of_storm
+from labkit.judging.verdict import Verdict
 from labkit.loading.sections import REFERENCE
-from labkit.nodes.facts import STORM
 from labkit.nodes.formatting import cut
 from labkit.nodes.legacy_text import read_exception
 
@@ -30,6 +32,22 @@ STORM_ADVICE = (
     "the handlers in the cycle: what should change in each round, so that it ends? "
     "If it is a retry, make it wait for a timer"
 )
+
+
+def problem(verdict: Verdict) -> str:
+    """Return the reason why a check could not judge its rule, or "" if nothing prevented that."""
+    if cause := main_cause(verdict):
+        return headline(verdict.causes[cause])
+    if verdict.status != "failed":
+        return ""
+    for cause, reason in STOPPED_BY.items():
+        if cause in verdict.causes:
+            return reason
+    if _traceback_frames(verdict):
+        return "an exception was raised"
+    if is_storm(verdict):
+        return "the nodes send too many messages"
+    return ""
 
 
 def broken_rule(verdict: Verdict) -> str:
@@ -77,56 +95,6 @@ def _advice_on_exception(verdict: Verdict) -> str:
 def fix_first(exercise: str) -> str:
     """Return the advice for a failure that the answer to `exercise` probably causes."""
     return f"exercise {exercise}, which fails its own checks: fix that first"
-
-
-def problem(verdict: Verdict) -> str:
-    """Return the reason why a check could not judge its rule, or "" if nothing prevented that."""
-    if cause := main_cause(verdict):
-        return headline(verdict.causes[cause])
-    if verdict.status != "failed":
-        return ""
-    for cause, reason in STOPPED_BY.items():
-        if cause in verdict.causes:
-            return reason
-    if _traceback_frames(verdict):
-        return "an exception was raised"
-    if is_storm(verdict):
-        return "the nodes send too many messages"
-    return ""
-
-
-def is_storm(verdict: Verdict) -> bool:
-    """Whether the check was stopped by a message storm."""
-    return verdict.counterexample is not None and verdict.counterexample.rule == STORM
-
-
-def _is_unsafe(verdict: Verdict) -> bool:
-    """Whether the check found a run that violates a safety property.
-
-    A "schedule" is a run without a clock. It cannot miss a deadline, so its failure is always about safety.
-    """
-    example = verdict.counterexample
-    if example is None or is_storm(verdict):
-        return False
-    return example.is_unsafe or example.setup.get("kind") == "schedule"
-
-
-def seeks_cause_of_storm(verdicts: Sequence[Verdict]) -> bool:
-    """Whether the first failure is a storm, and a later check may yet find a safety violation."""
-    failures = [verdict for verdict in verdicts if verdict.status == "failed"]
-    if not failures or not is_storm(failures[0]):
-        return False
-    return not any(_is_unsafe(failure) or Cause.NEVER_RETURNED in failure.causes for failure in failures)
-
-
-def safety_first(verdicts: Sequence[Verdict]) -> list[Verdict]:
-    """Return the verdicts in order, but if the first failure is a storm, put a safety violation before it."""
-    ordered = list(verdicts)
-    failed_indexes = [index for index, verdict in enumerate(verdicts) if verdict.status == "failed"]
-    unsafe_indexes = [index for index in failed_indexes if _is_unsafe(verdicts[index])]
-    if unsafe_indexes and is_storm(verdicts[failed_indexes[0]]):
-        ordered.insert(failed_indexes[0], ordered.pop(unsafe_indexes[0]))
-    return ordered
 
 
 def headline(message: str) -> str:

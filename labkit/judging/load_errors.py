@@ -9,42 +9,57 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
+from labkit.judging.causes import failed_because
 from labkit.judging.evidence import Cause
-from labkit.judging.verdict import Verdict, failed_because
+from labkit.judging.verdict import Verdict
 from labkit.loading.bundle import Section, is_in_file
 from labkit.loading.statements import Uses, answers_within, marked_exercise, parsed
 
 
 def with_load_error(verdict: Verdict, problems: Sequence[str], sections: Sequence[Section]) -> Verdict:
     """Replace a verdict with the load error that caused it, if one of `problems` did."""
-    culprits = (problem for problem in problems if _has_caused(problem, verdict, sections))
-    culprit = next(culprits, None)
-    if verdict.passed or not culprit:
+    if verdict.passed:
         return verdict
-    if "NameError: " in culprit:  # an earlier error left the name undefined
-        culprit = problems[0]
-    source = "the file" if is_in_file(culprit) else "a cell"
-    return failed_because(verdict, Cause.NOT_LOADED, f"{source} did not load: {culprit}")
+    for problem in problems:
+        if _has_caused(problem, verdict, sections):
+            return _failed_to_load(verdict, _root_cause(problem, problems))
+    return verdict
+
+
+def _root_cause(problem: str, problems: Sequence[str]) -> str:
+    """Trace a NameError back to the first load error, which probably left the name undefined."""
+    return problems[0] if "NameError: " in problem else problem
+
+
+def _failed_to_load(verdict: Verdict, problem: str) -> Verdict:
+    source = "the file" if is_in_file(problem) else "a cell"
+    return failed_because(verdict, Cause.NOT_LOADED, f"{source} did not load: {problem}")
 
 
 def _has_caused(problem: str, verdict: Verdict, sections: Sequence[Section]) -> bool:
     """Whether a load error is in a file, in the checked answer, or in a cell that defines a missing name."""
-    if is_in_file(problem):
+    if is_in_file(problem) or _needs_exercise(verdict, _exercise_named_by(problem)):
         return True
+    statements = _statements_of_failed_cell(problem, sections)
+    return any(_needs_statement(verdict, statement) for statement in statements)
 
-    unanswered_prerequisite = verdict.awaits
-    needed_exercises = (verdict.check.exercise, unanswered_prerequisite)
+
+def _exercise_named_by(problem: str) -> str | None:
+    """Return "1.2" for "exercise 1.2, line 3: ...", or None if the section is not an exercise."""
     label = re.match(r"exercise (?P<exercise>\d+\.\d+)", problem)
-    if label and label["exercise"] in needed_exercises:
-        return True
+    return label["exercise"] if label else None
 
-    for statement in _statements_of_failed_cell(problem, sections):
-        if any(marked_exercise(answer) in needed_exercises for answer in answers_within(statement)):
-            return True
-        defined_names = statement.defined_names
-        if any(_is_reported_missing(name, verdict) for name in defined_names):
-            return True
-    return False
+
+def _needs_exercise(verdict: Verdict, exercise: str | None) -> bool:
+    """Whether the check tests this exercise, or is waiting for its answer."""
+    return exercise in (verdict.check.exercise, verdict.awaits)
+
+
+def _needs_statement(verdict: Verdict, statement: Uses) -> bool:
+    """Whether a statement contains an answer that the check needs, or defines a name that it misses."""
+    if any(_needs_exercise(verdict, marked_exercise(answer)) for answer in answers_within(statement)):
+        return True
+    return any(_is_reported_missing(name, verdict) for name in statement.defined_names)
 
 
 def _statements_of_failed_cell(problem: str, sections: Sequence[Section]) -> list[Uses]:

@@ -1,20 +1,12 @@
 """Minimize a failing simulation by omitting faults, clients and operations that do not affect the failure.
 
-If a run with 12 faults loses a write, ``timed`` uses a ``Minimizer`` to find, say, the 2 faults that matter.
-Each attempt repeats the check's scenario with one more ``Omission``, and keeps it if the run still fails in
-the same way. For example, ("crash", 0, 500_000) omits the crashes in the first 500,000 microseconds. An
+If a run with 12 faults loses a write, a ``Minimizer`` finds, say, the 2 faults that matter.
+Each attempt repeats the check's scenario with one more ``OmittedPeriod``, and keeps it if the run still
+fails in the same way. For example, ("crash", 0, 500_000) omits the crashes in the first half second. An
 omission can also name a client, or a whole *group* such as FAULTS or OPERATIONS.
 
 This is delta debugging (Zeller and Hildebrandt 2002) over time intervals. The budget counts events, so the
 result does not depend on the machine, unless the program is so slow that the search reaches ``CPU_S_MAX``.
-
-An omission can make even a correct program fail: the assertion "a new leader is elected" fails if the old
-leader's crash is omitted. So operations are omitted only if a safety property is violated. Faults are omitted
-in any of these cases:
-
-- A safety property is violated.
-- The run passes without any faults.
-- The check declares itself *reducible*: a correct program passes it with any subset of the faults.
 """
 
 from __future__ import annotations
@@ -23,12 +15,10 @@ import time
 from collections import Counter
 from collections.abc import Callable, Sequence
 from contextvars import ContextVar
-from typing import NamedTuple
 
+from labkit.judging.omission_policy import FinishedRun, OmissionPolicy, candidate_groups, omission_policy
 from labkit.judging.watchdog import NeverReturned
-from labkit.nodes.facts import Violation
-from labkit.runs.injections import FAULTS, FOREVER, MESSAGE_FAULTS, OPERATIONS, Injected, Omission
-from labkit.runs.scripted import ScriptedSimulation
+from labkit.runs.injections import FAULTS, Injected, OmittedPeriod
 from labkit.runs.simulation import LATE_COPY
 
 EVENTS = {"public": 400_000, "small": 6_000, "hidden": 0, "soak": 0}
@@ -44,25 +34,6 @@ progress: ContextVar[Callable[[int], None] | None] = ContextVar("progress", defa
 """A callback that runs before each attempt. It receives the percentage of the budget used so far."""
 
 
-class FinishedRun(NamedTuple):
-    """A finished run and its violation. Two runs with the same `signature` fail in the same way."""
-
-    run: ScriptedSimulation
-    violation: Violation | None
-    signature: object
-    omitted: tuple[Omission, ...]
-
-    @property
-    def is_unsafe(self) -> bool:
-        """Whether the run violates a safety property. Safety must hold regardless of any omissions."""
-        return bool(self.run.violation or (self.violation and self.violation.safety))
-
-    @property
-    def has_passed(self) -> bool:
-        """Whether the run reached all goals of its scenario without a violation."""
-        return self.violation is None and all(is_reached for _, is_reached in self.run.goals)
-
-
 class Minimizer:
     """Searches for a smaller run with the same failure as `first`. ``best`` is the smallest such run so far.
 
@@ -72,7 +43,7 @@ class Minimizer:
 
     def __init__(
         self,
-        attempt: Callable[[Sequence[Omission]], FinishedRun],
+        attempt: Callable[[Sequence[OmittedPeriod]], FinishedRun],
         first: FinishedRun,
         events: int,
         reducible: bool,
@@ -86,13 +57,7 @@ class Minimizer:
 
     def minimize(self) -> FinishedRun:
         """Return the smallest failing run found. Faults are minimized first, as they explain the failure."""
-        # In a *directed* run, a ``Driver`` injects each fault on purpose, and the assertions rely on it. With
-        # only some of the faults, a correct program may fail too, with a message about a fault that is gone.
-        # Only the links' random faults and the late duplicates of messages can then be omitted.
-        faults_are_premise = self.best.run.is_directed and not self.best.is_unsafe and not self._reducible
-        all_groups = (*MESSAGE_FAULTS, LATE_COPY) if faults_are_premise else (FAULTS, OPERATIONS)
-        omittable_groups = [group for group in all_groups if self._try_without_group(group)]
-
+        omittable_groups = self._run_controls()
         previous_best = None
         while self.best is not previous_best:  # until a whole round finds nothing smaller
             previous_best = self.best
@@ -102,24 +67,21 @@ class Minimizer:
                 self._omit_intervals(group)
         return self.best
 
-    def _try_without_group(self, group: str) -> bool:
-        """Make a control run without the whole `group`, and return whether parts of it may be omitted.
+    def _run_controls(self) -> list[str]:
+        """Make a control run without each whole group. Return the groups of which parts may be omitted."""
+        omittable = []
+        for group in candidate_groups(self.best, self._reducible):
+            policy = omission_policy(self.best, group, self._reducible)
+            if policy is OmissionPolicy.NEVER:
+                continue
+            control = self._rerun_with([OmittedPeriod(group)])
+            if policy is OmissionPolicy.ALWAYS or (control and control.has_passed):
+                omittable.append(group)
 
-        The module's docstring has the conditions. If the control run still fails, it may become ``best``.
-        """
-        is_optional = self.best.is_unsafe or (self._reducible and group == FAULTS)
-        if not self._injected(group):
-            return False
-        if group == OPERATIONS and not is_optional:
-            return False
-
-        control = self._rerun_with([_omission_of_all(group)])
-        if control is None:  # the search must stop
-            return is_optional
-        may_omit_all = is_optional or group == LATE_COPY
-        if may_omit_all and control.signature == self.best.signature:
-            self.best = control
-        return is_optional or control.has_passed
+            may_omit_all = policy is OmissionPolicy.ALWAYS or group == LATE_COPY
+            if may_omit_all and control and control.signature == self.best.signature:
+                self.best = control
+        return omittable
 
     def _omit_kinds(self, group: str) -> None:
         """Try omitting each kind of fault, or each client's operations, in decreasing order of frequency."""
@@ -127,7 +89,7 @@ class Minimizer:
         for kind, _ in counts.most_common():
             remaining = {injected.kind for injected in self._injected(group)}
             if kind in remaining and len(remaining) > 1:
-                self._try_omitting(group, _omission_of_all(kind))
+                self._try_omitting(group, OmittedPeriod(kind))
 
     def _omit_end(self, group: str) -> None:
         """Omit as many trailing faults or operations as possible. `group` selects which of the two to omit.
@@ -141,7 +103,7 @@ class Minimizer:
         while enough - too_few > 1:
             middle = (too_few + enough) // 2
             first_us = times[middle - 1] + 1
-            if self._try_omitting(group, (group, first_us, FOREVER)):
+            if self._try_omitting(group, OmittedPeriod(group, first_us)):
                 enough = middle
             else:
                 too_few = middle
@@ -168,10 +130,10 @@ class Minimizer:
             # Cover times[start:end] with a margin, since an omission can shift the events after it.
             first_us = times[start - 1] + 1 if start else 0
             last_us = (times[end - 1] + times[end]) // 2
-            if not self._try_omitting(group, (group, first_us, last_us)):
+            if not self._try_omitting(group, OmittedPeriod(group, first_us, last_us)):
                 start = end
 
-    def _try_omitting(self, group: str, omission: Omission) -> bool:
+    def _try_omitting(self, group: str, omission: OmittedPeriod) -> bool:
         """Rerun with one more omission.
 
         If the new run is smaller and fails in the same way, store it in ``best`` and return True.
@@ -186,7 +148,7 @@ class Minimizer:
         self.best = outcome
         return True
 
-    def _rerun_with(self, omissions: Sequence[Omission]) -> FinishedRun | None:
+    def _rerun_with(self, omissions: Sequence[OmittedPeriod]) -> FinishedRun | None:
         """Repeat the best run with further omissions. Return None if the search must stop."""
         if self._events_left < self.best.run.cost + SETUP_EVENTS or time.thread_time() >= self._deadline:
             self.is_exhausted = True
@@ -209,10 +171,6 @@ class Minimizer:
     def _times(self, group: str) -> list[int]:
         """Return the distinct times at which the best run injects something of `group`, in order."""
         return sorted({injected.time_us for injected in self._injected(group)})
-
-
-def _omission_of_all(kind_or_group: str) -> Omission:
-    return kind_or_group, 0, FOREVER
 
 
 def _injected_count(outcome: FinishedRun, group: str) -> int:

@@ -52,13 +52,12 @@ def model_check(
     experiment = Experiment(program, system, tuple(derive))
 
     saved = current.replaying
-    if saved and saved.seed == SEED:
-        if _was_found_in(system, saved):
-            _replay(experiment, saved)
-            return
-        names_its_check = "name" in saved.setup
-        if not names_its_check:  # the counterexample may belong to another check
-            return
+    if saved and _was_found_in(system, saved):
+        _replay(experiment, saved)
+        return
+    if saved and _may_be_from_another_check(saved):
+        return
+    # Any other counterexample is from another part of this check, so this part runs as usual.
 
     try:
         result = search(experiment, bounds, stages)
@@ -68,7 +67,8 @@ def model_check(
     except LookupError as reason:
         # A stage's goal is unreachable. This deliberately includes KeyError and IndexError: goals such as
         # ``views["n1"]["promised"]`` read attributes that a correct answer need not expose.
-        if unreached is None:
+        must_reach_goals = unreached is None
+        if must_reach_goals:
             raise CheckViolation(f"the scenario cannot make progress: {reason}") from reason
         current.evidence.append(unreached or search_skipped(reason))
         return
@@ -78,7 +78,15 @@ def model_check(
 
 
 def _was_found_in(system: System, saved: Counterexample) -> bool:
+    """Whether model checking of this system found the counterexample."""
+    if saved.seed != SEED:
+        return False
     return all(saved.setup.get(key) == value for key, value in system.encoded().items())
+
+
+def _may_be_from_another_check(saved: Counterexample) -> bool:
+    """Whether model checking found the counterexample, but its file does not name the check."""
+    return saved.seed == SEED and "name" not in saved.setup
 
 
 def _replay(experiment: Experiment, saved: Counterexample) -> None:

@@ -13,66 +13,36 @@ Every step is recorded in the running check's state, ``trial()``, so a failure c
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import replace
-from functools import partial
 from typing import Any
 
-from labkit.judging.cases import HarnessStep, Taken
+from labkit.judging.cases import HarnessStep
+from labkit.judging.harness_transcript import HarnessTranscript
 from labkit.judging.verdict import CheckViolation, Requirement, trial
-from labkit.nodes.counterexample import FormattedStep, ScheduleStep
-from labkit.nodes.effect_lines import Describer, effect_lines
-from labkit.nodes.formatting import ChangeSummary, as_words, changes, first_state, state_changes
+from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
 from labkit.nodes.node_state import snapshot_of
-from labkit.nodes.printing import printed_by
 from labkit.nodes.program import Program, Unwritten
-from labkit.nodes.system import Call
-from labkit.nodes.trace import events_of
 from labkit.state.declaration import Snapshot
 
 
-class _Transcript:
-    """What a failure report needs from a harness. Unlike the harness, it does not keep the node alive."""
+def node_harness(
+    program: Program,
+    role: str,
+    id: NodeId = "n1",
+    *,
+    peers: Iterable[NodeId] = (),
+    clients: Iterable[NodeId] = (),
+    storage: Mapping[str, Any] | None = None,
+) -> NodeHarness:
+    """Start one node of class `role` for a unit test, with no network and no running clock.
 
-    def __init__(self, id: NodeId, storage: dict[str, Any], records_state: bool) -> None:
-        self.id = id
-        self.storage = storage
-        self.records_state = records_state
-        self.calls: dict[int, Call] = {}  # each operation's (function, key, value), by its id
-
-    def describe(self, record: HarnessStep, previous: HarnessStep | None) -> FormattedStep:
-        """Describe a step for a counterexample. This is only called if the check fails."""
-        before = previous.state if previous else Snapshot()
-        after = record.state
-        describer = Describer(record.storage, after.attributes, self.calls)
-        effects = effect_lines(events_of(record.effects, self.id), describer)
-        return replace(
-            FormattedStep.of(record.step, effects, self._changes(record, before)),
-            note=_edits_of_check(previous, record),
-            printed=printed_by(record.effects),
-            leaders_before=(self.id,) if before.display.leads else (),
-            leaders_after=(self.id,) if after.display.leads else (),
-        )
-
-    def _changes(self, record: HarnessStep, before: Snapshot) -> ChangeSummary | None:
-        """Return how the step changed the node's attributes, or None if they were not recorded."""
-        if not self.records_state:
-            return None
-        if record.step.kind == "start" and record.incarnation == 1:
-            return first_state(record.state)
-        return state_changes(before, record.state, received=record.step.message)
-
-
-def _edits_of_check(previous: HarnessStep | None, record: HarnessStep) -> str:
-    """Describe what the check itself did to the node's storage between two steps."""
-    if previous is None:
-        return ""
-    storage_edits = changes(Snapshot(previous.storage_after), Snapshot(record.storage))
-    if not storage_edits:
-        return ""
-    return "before this step, the check changed its disk: " + "; ".join(map(as_words, storage_edits))
+    After ``node = node_harness(program, "Raft", "n1", peers=("n2", "n3"))``, drive it with ``deliver``,
+    ``fire``, ``invoke`` and ``restart``, and inspect it with ``sent_to``, ``observe`` and ``storage``.
+    `storage` provides the node's initial stored values, as if they had been saved before a crash.
+    """
+    return NodeHarness(program, role, id, tuple(peers), tuple(clients), storage or {})
 
 
 class NodeHarness:
@@ -107,11 +77,10 @@ class NodeHarness:
         self._incarnation = 0
         self._next_operation_id = 0
         self._snapshot = Snapshot()
-        self._previous_step: HarnessStep | None = None
-        self._transcript = _Transcript(id, self.storage, self._records_state)
+        self._transcript = HarnessTranscript(id, self.storage, self._records_state)
 
         # The step of a first boot has the initial storage as its data, and that of a restart has None.
-        is_restart = self._is_restart()
+        is_restart = self._transcript.continues_earlier_node()
         initial_storage = None if is_restart else tuple(sorted(storage.items()))
         self._boot(ScheduleStep("start", id, data=initial_storage))
 
@@ -198,17 +167,6 @@ class NodeHarness:
         """Return all of the node's attributes, including private attributes."""
         return self._handle.attributes()
 
-    def _is_restart(self) -> bool:
-        """Return whether to report this node's first boot as a restart.
-
-        A check may simulate a crash by creating a new harness with the old one's storage.
-        The boot counts as a restart if the node starts with nonempty storage that equals its predecessor's.
-        The predecessor is the last node that ran with the same id.
-        """
-        with_same_id = (call.node for call in reversed(trial().taken) if call.node.id == self.id)
-        predecessor = next(with_same_id, None)
-        return bool(self.storage) and predecessor is not None and predecessor.storage == self.storage
-
     def _run_step(self, step: ScheduleStep, handler: Callable[[], list[Effect]]) -> list[Any]:
         """Run one handler, record the step and apply its effects. Return the messages that it sent."""
         storage_before = self.storage.copy()
@@ -228,10 +186,7 @@ class NodeHarness:
             self._snapshot,
             self.effects,
         )
-        describe = partial(self._transcript.describe, record, self._previous_step)
-        self._previous_step = record
-        is_first_boot = step.kind == "start" and step.data is not None
-        trial().taken.append(Taken(self._transcript, is_first_boot, describe, record))
+        self._transcript.add(record)
 
         sent_before = len(self.sent)
         for effect in self.effects:
@@ -259,24 +214,6 @@ class NodeHarness:
         if operation in self.ended:
             raise CheckViolation(f"{self.id} ended operation {operation} twice; end each operation only once")
         self.ended[operation] = (kind, result)
-
-
-def node_harness(
-    program: Program,
-    role: str,
-    id: NodeId = "n1",
-    *,
-    peers: Iterable[NodeId] = (),
-    clients: Iterable[NodeId] = (),
-    storage: Mapping[str, Any] | None = None,
-) -> NodeHarness:
-    """Start one node of class `role` for a unit test, with no network and no running clock.
-
-    After ``node = node_harness(program, "Raft", "n1", peers=("n2", "n3"))``, drive it with ``deliver``,
-    ``fire``, ``invoke`` and ``restart``, and inspect it with ``sent_to``, ``observe`` and ``storage``.
-    `storage` provides the node's initial stored values, as if they had been saved before a crash.
-    """
-    return NodeHarness(program, role, id, tuple(peers), tuple(clients), storage or {})
 
 
 # Aliases that earlier releases of the labs import.

@@ -19,7 +19,7 @@ from labkit.nodes.program import LocalProgram
 from labkit.runs.interception import Rule
 from labkit.runs.simulation import Simulation
 
-CALLER = 3
+CALLER = 4
 """The stack level of the test that called ``drive``, for warnings."""
 RELEASE_ADVICE = "end that fault before release(), and wait before you inject the next one"
 

@@ -33,8 +33,8 @@ class _RunPosition(NamedTuple):
 
 
 def in_shares(
-    judge: RunChecks,
-    given: Sequence[Any],
+    run_checks: RunChecks,
+    arguments: Sequence[Any],
     checks: Sequence[Check],
     classes: Mapping[str, type],
     *,
@@ -42,16 +42,19 @@ def in_shares(
     on: str = "ray",
     address: str | None = None,
 ) -> list[Verdict]:
-    """Run ``judge(*given)`` in `shares` tasks, on Ray or sequentially, and merge the verdicts on `checks`.
+    """Run ``run_checks(*arguments)`` in `shares` tasks, on Ray or sequentially, and merge the verdicts.
 
     `classes` are the program's message classes, for decoding counterexamples. If a check fails in one share,
     that share stops running the check. Shares that start later skip the check's experiments after the failing
     one.
     """
     verdicts_by_share: list[list[EncodedVerdict]] = [[] for _ in range(shares)]
-    # This is lazy, so that each task knows the failures that were found before it starts.
-    task_shares = ((number, shares, _failing_experiments(verdicts_by_share)) for number in range(shares))
-    tasks = ((judge, given, task_share) for task_share in task_shares)
+
+    def make_task(number: int) -> tuple[RunChecks, Sequence[Any], Share]:
+        failures_so_far = _failing_experiments(verdicts_by_share)
+        return run_checks, arguments, Share(number, shares, failures_so_far)
+
+    tasks = map(make_task, range(shares))  # lazy: each task is made just before it starts
     if on == "ray":
         from labkit.cluster.tasks import on_ray
 
@@ -68,11 +71,11 @@ def in_shares(
     return merged
 
 
-def _run_share(judge: RunChecks, arguments: Sequence[Any], task_share: Share) -> list[EncodedVerdict]:
+def _run_share(run_checks: RunChecks, arguments: Sequence[Any], task_share: Share) -> list[EncodedVerdict]:
     """Run one share in the current process, and return its encoded verdicts."""
     context = copy_context()
     context.run(share.set, task_share)  # the checks read this context variable to choose their seeds
-    return [encoded(verdict) for verdict in context.run(judge, *arguments)]
+    return [encoded(verdict) for verdict in context.run(run_checks, *arguments)]
 
 
 def _failing_experiments(verdicts_by_share: Iterable[list[EncodedVerdict]]) -> dict[str, int]:

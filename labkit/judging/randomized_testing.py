@@ -1,23 +1,19 @@
-"""Randomized testing of whole systems: run many schedules, and shrink the first one that fails.
+"""``portfolio``: test a whole system with random walks, model checking and timed simulations at once.
 
-A lab's check calls one of these functions on the learner's program. Each raises ``CheckViolation`` if a run
-fails, and otherwise adds a line such as "50 runs" to the *evidence* that a passing check shows.
+    portfolio(program, system, small=Small(small_system))
 
-    scenarios(program, system, play)  # *timed* runs: simulations with a virtual clock, scripted by play(run)
-    walks(program, system)            # *untimed* runs: any pending message or timer may come next
-    portfolio(program, system, small=Small(small_system))  # both kinds, and model checking
+Its budget counts events, so verdicts never depend on the machine. A pass is not a proof.
 
-Invariants are checked after every event, and the `derive` functions extract further facts for them from the
-events. `judge` examines each finished run, for example for linearizability. Budgets count runs and events, so
-verdicts never depend on the machine. A pass is not a proof.
+A failure raises ``CheckViolation``. A pass adds a line to the *evidence* in ``trial()``, the state of the
+running check. Invariants are checked after every event, on the facts that nodes state and that the `derive`
+functions extract from events. `judge` examines each finished run, for example for linearizability.
 
-Each batch of runs is an *experiment*. ``begin_experiment`` and ``seeds_to_run`` skip runs if the check only
-replays a saved failure, or if this process has only a *share* of a check that runs in parallel.
+Each batch of runs is an *experiment*. The helpers from ``experiments`` skip runs if the check only replays a
+saved failure, or if this process has only a *share* of a check that runs in parallel.
 """
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -25,18 +21,23 @@ from functools import partial
 from labkit.judging.evidence import search_skipped, searched
 from labkit.judging.experiments import begin_experiment, seed_of_run, seeds_to_run
 from labkit.judging.experiments import share as share
-from labkit.judging.timed import Play, fail, play_one
-from labkit.judging.verdict import NotExercised, Trial, expect, trial
+from labkit.judging.liveness import Liveness as Liveness
+from labkit.judging.liveness import expect_recovery
+from labkit.judging.random_walks import run_walks
+from labkit.judging.random_walks import walks as walks
+from labkit.judging.schedule_failure import fail
+from labkit.judging.simulation_testing import numbered_scenarios as numbered_scenarios
+from labkit.judging.simulation_testing import scenarios as scenarios
+from labkit.judging.timed import Play, play_one
+from labkit.judging.verdict import Trial, trial
 from labkit.mistakes import nondeterminism
-from labkit.nodes.message import NodeId
 from labkit.nodes.plain import counted
 from labkit.nodes.program import LocalProgram, Program
 from labkit.nodes.system import System
-from labkit.runs.explorer import Experiment, Judge, Walk, random_walk
-from labkit.runs.fault_names import fault_counts, plural
+from labkit.runs.explorer import Experiment, Judge, Walk
+from labkit.runs.fault_names import plural
 from labkit.runs.frozen import NotComparable
-from labkit.runs.nemesis import LINKS, NODES, Target, busiest, on_leaders, recovers, swarm
-from labkit.runs.network import Link, Stream
+from labkit.runs.nemesis import LINKS, NODES, Target, busiest, on_leaders, swarm
 from labkit.runs.runtime import Derive
 from labkit.runs.search import Bounds, Stage, search
 from labkit.runs.simulation import Simulation
@@ -47,8 +48,6 @@ EVENTS = 800_000
 SETUP_EVENTS = 150
 """The cost of starting a run, counted in events."""
 
-RUNS_FACTOR_MAX = 4
-"""``scenarios`` tries up to this many times its number of runs, until each needed fault has occurred."""
 
 ROUNDS = (0.025, 0.1, 0.875)
 """Each round's fraction of the budget. Short rounds come first, so that easy bugs are found quickly."""
@@ -74,120 +73,6 @@ class Small:
     bounds: Bounds = field(default_factory=lambda: Bounds(restarts=1, cuts=True))
     stages: tuple[Stage, ...] = ()
     staged: Bounds = field(default_factory=Bounds)
-
-
-@dataclass(frozen=True, slots=True)
-class Liveness:
-    """A liveness property: ``goal``, described by ``what``, must hold within ``within_ms`` after faults end.
-
-    In some runs, up to ``down`` nodes stay down permanently.
-    """
-
-    what: str
-    goal: Callable[[Simulation], bool]
-    within_ms: float = 6_000
-    down: int = 0
-
-
-def scenarios(
-    program: Program,
-    system: System,
-    play: Play,
-    *,
-    runs: int = 50,
-    link: Link | None = None,
-    derive: Iterable[Derive] = (),
-    judge: Judge | None = None,
-    needs: Sequence[str] = (),
-    reducible: bool = False,
-) -> None:
-    """Deterministic simulation testing: run `runs` seeded simulations of `system`, each driven by `play`.
-
-    The first violation fails the check.
-
-    `needs` lists the faults that must occur, by their names in ``Simulation.faults``. Runs are added until
-    all have occurred, up to four times `runs`. If a fault never occurs, the verdict is "not exercised".
-
-    Pass `reducible` if a correct program passes `play` with any subset of its faults. A failure can then
-    be minimized further.
-    """
-    current = trial()
-    experiment = Experiment(program, system, tuple(derive), judge)
-    if not begin_experiment(current, experiment, is_timed=True):
-        return
-
-    run_count = current.count(runs)
-    faults: Counter[str] = Counter()
-    for seed in seeds_to_run(current, run_count):
-        faults += play_one(current, experiment.seeded(seed), play, link, reducible=reducible).faults
-
-    _, share_count, _ = share.get()
-    if current.replaying or share_count > 1:
-        needs = ()  # a replay or a subset of the seeds need not include every fault
-    while missing := [name for name in needs if not faults[name]]:
-        if run_count >= RUNS_FACTOR_MAX * runs:
-            names = ", ".join(map(plural, missing))
-            raise NotExercised(f"in {run_count} runs, these faults never occurred: {names}")
-        extra = experiment.seeded(seed_of_run(current, run_count))
-        faults += play_one(current, extra, play, link, reducible=reducible).faults
-        run_count += 1
-    current.evidence.append(_summary_of_runs(run_count, faults))
-
-
-def _summary_of_runs(run_count: int, faults: Counter[str]) -> str:
-    summary = f"{run_count} runs" if run_count > 1 else f"{run_count} run"
-    if fault_list := fault_counts(faults):
-        summary += f" with faults ({fault_list})"
-    return summary
-
-
-def numbered_scenarios(
-    program: Program,
-    system: System,
-    play: Callable[[Simulation, int], None],
-    numbers: Iterable[int],
-    *,
-    link: Link | None = None,
-    judge: Judge | None = None,
-) -> None:
-    """Like ``scenarios``, but call ``play(run, number)`` once for each of the `numbers`, in any budget."""
-    current = trial()
-    experiment = Experiment(program, system, judge=judge)
-    if not begin_experiment(current, experiment, is_timed=True):
-        return
-
-    share_index, share_count, _ = share.get()
-    numbers = (number for number in numbers if number % share_count == share_index)
-    if current.replaying:
-        _, _, saved_number = current.replaying.seed.rpartition("/")
-        numbers = [int(saved_number)]
-
-    run_count = 0
-    faults = Counter[str]()
-    for number in numbers:
-        seeded = experiment.seeded(seed_of_run(current, number))
-        faults += play_one(current, seeded, lambda run: play(run, number), link).faults  # noqa: B023
-        run_count += 1
-    fault_list = f" ({fault_counts(faults)})" if faults else ""
-    current.evidence.append(f"a sweep of {counted(run_count, 'run')}{fault_list}")
-
-
-def walks(
-    program: Program,
-    system: System,
-    *,
-    count: int = 300,
-    limits: Walk | None = None,
-    derive: Iterable[Derive] = (),
-    judge: Judge | None = None,
-) -> None:
-    """Randomized testing: run `count` random schedules without a clock. A violation fails the check.
-
-    Any pending timer may fire next, so a protocol whose safety depends on timing fails.
-    """
-    current = trial()
-    experiment = Experiment(program, system, tuple(derive), judge)
-    _run_walks(current, experiment, limits or Walk(), current.count(count))
 
 
 def portfolio(
@@ -216,17 +101,8 @@ def portfolio(
     timed = Experiment(program, system, derivations, judge)
     earlier_evidence = len(current.evidence)
 
-    def scenario_with(schedule_faults: Callable[..., object]) -> Play:
-        def play(run: Simulation) -> None:
-            schedule_faults(run, until_ms, target=target)
-            run.run(until_ms)
-            if liveness is not None:
-                _expect_recovery(run, liveness)
-
-        return play
-
-    leader_faults = scenario_with(on_leaders)
-    mixed_faults = scenario_with(partial(swarm, kinds=kinds))
+    leader_faults = _scenario(partial(on_leaders, target=target), until_ms, liveness)
+    mixed_faults = _scenario(partial(swarm, kinds=kinds, target=target), until_ms, liveness)
     total_events = current.count(events)
     for fraction in ROUNDS:
         del current.evidence[earlier_evidence:]  # report only the last round
@@ -235,9 +111,7 @@ def portfolio(
             untimed = Experiment(program, small.system, derivations, judge)
             if fraction == ROUNDS[-1] and isinstance(program, LocalProgram):
                 _model_check(current, untimed, small, total_events * MODEL_CHECKING_PERCENT // 100)
-            by_priority = replace(small.walk, demotions=2)  # PCT, with two priority changes
-            _run_walks_for_events(current, untimed, small.walk, round_events * UNIFORM_WALKS_PERCENT // 100)
-            _run_walks_for_events(current, untimed, by_priority, round_events * PRIORITY_WALKS_PERCENT // 100)
+            _run_walks(current, untimed, small.walk, round_events)
         _run_timed(
             current, timed, leader_faults, "targeting leaders", round_events * LEADER_FAULTS_PERCENT // 100
         )
@@ -253,44 +127,27 @@ def _note_unobservable_nondeterminism(program: LocalProgram, system: System) -> 
             nondeterminism.observed.setdefault(nondeterminism.OTHER, str(finding))
 
 
-def _expect_recovery(run: Simulation, liveness: Liveness) -> None:
-    """End the faults, leave some random nodes down, and fail unless the liveness goal is met in time."""
-    rng = Stream(run.seed, "who stays down")
-    nodes = run.system.node_ids
-    down: list[NodeId] = []
-    if liveness.down:
-        candidates = rng.some(nodes)
-        down = candidates[: rng.below(liveness.down + 1)]
-    up = [node_id for node_id in nodes if node_id not in down]
+def _scenario(
+    schedule_faults: Callable[[Simulation, float], object], until_ms: float, liveness: Liveness | None
+) -> Play:
+    """Return a scenario that injects faults until `until_ms`, and then requires `liveness`."""
 
-    has_recovered = recovers(run, lambda: liveness.goal(run), liveness.within_ms, only=up)
-    situation = f"{', '.join(down)} stayed down" if down else "all nodes were back up"
-    expect(
-        has_recovered,
-        f"{liveness.what}: not within {liveness.within_ms:g} ms of the last fault ({situation})",
-    )
+    def play(run: Simulation) -> None:
+        schedule_faults(run, until_ms)
+        run.run(until_ms)
+        if liveness is not None:
+            expect_recovery(run, liveness)
+
+    return play
 
 
-def _run_walks_for_events(current: Trial, experiment: Experiment, limits: Walk, events: int) -> None:
-    """Run random schedules for about `events` events."""
-    typical_steps = max(1, limits.steps_max // 2)
-    _run_walks(current, experiment, limits, events // typical_steps + 1)
-
-
-def _run_walks(current: Trial, experiment: Experiment, limits: Walk, count: int) -> None:
-    """Run `count` random schedules as one experiment."""
-    if not begin_experiment(current, experiment):
-        return
-    events = 0
-    for seed in seeds_to_run(current, count):
-        world, schedule = random_walk(experiment, seed, limits)
-        violation = experiment.verdict(world)
-        world.close()
-        events += len(schedule)
-        if violation:
-            fail(current, experiment.seeded(seed), violation, schedule)
-    kind = "random schedule" if limits.demotions is None else "priority-based schedule"
-    current.evidence.append(f"{counted(count, kind)} ({events:,} events)")
+def _run_walks(current: Trial, experiment: Experiment, uniform: Walk, round_events: int) -> None:
+    """Run a round's uniform walks, and then its priority-based ones."""
+    by_priority = replace(uniform, demotions=2)  # PCT, with two priority changes
+    typical_steps = max(1, uniform.steps_max // 2)
+    for limits, percent in (uniform, UNIFORM_WALKS_PERCENT), (by_priority, PRIORITY_WALKS_PERCENT):
+        events = round_events * percent // 100
+        run_walks(current, experiment, limits, count=events // typical_steps + 1)
 
 
 def _model_check(current: Trial, experiment: Experiment, small: Small, states: int) -> None:
@@ -300,8 +157,7 @@ def _model_check(current: Trial, experiment: Experiment, small: Small, states: i
     """
     if not begin_experiment(current, experiment):
         return
-    share_index, share_count, _ = share.get()
-    if current.experiments % share_count != share_index:  # a search has no seeds, so one share runs all of it
+    if not share.get().owns(current.experiments):  # a search has no seeds, so one share runs all of it
         return
 
     phases: list[tuple[Bounds, tuple[Stage, ...]]] = [(small.bounds, ())]

@@ -7,40 +7,28 @@ A counterexample may show only a few steps, but the debugger needs all of them:
     failing_run.violation  # None if the learner has fixed the bug
 
 Normally, the check that found the failure repeats it. The learner does not have the grader's *hidden* checks,
-so their runs are rebuilt from the counterexample's ``setup`` dict, depending on its "kind":
-
-- "schedule": a run without a clock (*untimed*). The counterexample lists all of its steps.
-- "run": a timed simulation. "script", if present, has the check's calls to the simulator, and "omitted" has
-  the faults and operations that were left out to minimize the run.
+so their runs are rebuilt from the counterexample alone.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from contextlib import closing
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 from labkit.judging.cases import HarnessStep, last_case_steps
+from labkit.judging.harness_trace import HarnessTrace
 from labkit.judging.replayed import Replayed, base_seed_of
+from labkit.judging.saved_runs import NotReproducible as NotReproducible
+from labkit.judging.saved_runs import replay_without_check
 from labkit.judging.verdict import Check, Trial, Verdict, run_trial
 from labkit.judging.watchdog import watched
 from labkit.nodes.counterexample import Counterexample, ScheduleStep
-from labkit.nodes.events import row_of
-from labkit.nodes.facts import STORM, Violation
+from labkit.nodes.facts import Violation
 from labkit.nodes.history import History
-from labkit.nodes.message import NodeId
 from labkit.nodes.program import Program
-from labkit.nodes.system import System
-from labkit.nodes.trace import ENDS, HANDLERS, KIND, Trace, event_of
-from labkit.runs.duplicates import saved_duplicates
+from labkit.nodes.trace import HANDLERS, KIND, Trace
 from labkit.runs.explorer import Experiment, schedule_of
 from labkit.runs.runtime import Runtime
-from labkit.runs.scripted import ScriptedSimulation, link_of
-from labkit.runs.timing_feasibility import Pace
-
-
-class NotReproducible(ValueError):
-    """Raised when a counterexample's run cannot be reproduced."""
 
 
 @dataclass(frozen=True)
@@ -77,7 +65,7 @@ def reproduce(check: Check | None, program: Program, example: Counterexample) ->
     """
     if check is None:
         with watched():
-            return _failing_run(_replay_without_check(program, example), verdict=None, example=example)
+            return _failing_run(replay_without_check(program, example), verdict=None, example=example)
     current = Trial(check, base_seed_of(example), replaying=example)
     verdict = run_trial(current, program)
     if current.replayed is not None:
@@ -93,17 +81,26 @@ def reproduce_quickly(check: Check | None, program: Program, example: Counterexa
     A new counterexample takes most of the time. It is needed only to minimize a timed run, or to find the
     step to look at first in a run that has changed.
     """
+    unchanged = _reproduce_if_unchanged(check, program, example) if check else None
+    return unchanged or reproduce(check, program, example)
+
+
+def _reproduce_if_unchanged(check: Check, program: Program, example: Counterexample) -> FailingRun | None:
+    """Repeat the run without building a counterexample. Return None if `example` no longer describes it."""
     kind = example.setup.get("kind")
     is_untimed = kind == "schedule"
     is_minimized = kind == "run" and "omitted" in example.setup
-    if check is not None and (is_untimed or is_minimized):
-        current = Trial(check, base_seed_of(example), replaying=example, explains=False)
-        verdict = run_trial(current, program)
-        replayed = current.replayed
-        has_same_message = verdict.what == example.what
-        if replayed and has_same_message and (is_untimed or replayed.run.events == example.events):
-            return _failing_run(replayed, verdict, example)
-    return reproduce(check, program, example)
+    if not is_untimed and not is_minimized:
+        return None
+
+    current = Trial(check, base_seed_of(example), replaying=example, explains=False)
+    verdict = run_trial(current, program)
+    replayed = current.replayed  # the check leaves the repeated run here
+    if not replayed or verdict.what != example.what:
+        return None
+    if is_minimized and replayed.run.events != example.events:
+        return None
+    return _failing_run(replayed, verdict, example)
 
 
 def _failing_run(replayed: Replayed, verdict: Verdict | None, example: Counterexample) -> FailingRun:
@@ -131,113 +128,16 @@ def _focus(run: Runtime, example: Counterexample) -> int:
     return max((index for index in step_indexes if index <= end), default=0)
 
 
-def _replay_without_check(program: Program, example: Counterexample) -> Replayed:
-    """Repeat a run from the schedule or script saved in `example`, without the check that found it."""
-    setup = example.setup
-    has_all_steps = "script" in setup or setup.get("kind", "schedule") == "schedule"
-    if not has_all_steps:
-        raise NotReproducible(
-            "this counterexample comes from a hidden check, and its file holds only the steps that are shown"
-        )
-    try:
-        experiment = Experiment(program, System.from_encoded(setup, program.classes), seed=example.seed)
-        if "script" in setup:
-            return _replay_script(program, experiment, example)
-        return _replay_schedule(experiment, example)
-    except (AttributeError, IndexError, KeyError, TypeError, ValueError) as error:
-        raise NotReproducible(f"this counterexample is damaged, or from another lab: {error!r}") from error
-
-
-def _replay_schedule(experiment: Experiment, example: Counterexample) -> Replayed:
-    """Run the saved steps, on a network that may lose and duplicate messages as the original one did."""
-    setup = example.setup
-    is_lossless = Pace(*setup["pace"]).lossless if setup.get("pace") else True
-    experiment = replace(experiment, duplicates=saved_duplicates(setup), gaps=not is_lossless)
-    return Replayed.of_schedule(experiment, example.schedule)
-
-
-def _replay_script(program: Program, experiment: Experiment, example: Counterexample) -> Replayed:
-    """Repeat the check's saved calls on a new simulation."""
-    script = example.setup["script"]
-    omitted = example.setup.get("omitted", ())
-
-    def rerun(other_program: Program) -> Runtime:
-        run = ScriptedSimulation(
-            other_program, experiment.system, seed=example.seed, link=link_of(script), omitted=omitted
-        )
-        # The check may have raised the limit on events. A message storm, though, fails by exceeding it.
-        if example.rule != STORM:
-            run.events_max += example.events
-        with closing(run):
-            run.follow(script, program.classes)
-        return run
-
-    run = rerun(program)
-    return Replayed(experiment, run, run.violation, rerun)
-
-
 def _unit_test_run(steps: Sequence[HarnessStep], verdict: Verdict) -> FailingRun:
     """Build a trace and a history from the recorded steps of a ``node_harness`` unit test."""
-    node_ids: list[NodeId] = []
-    for record in steps:
-        node_ids.extend(record.system)
-    builder = _HarnessTraceBuilder(node_ids)
-
-    last_step_index = 0
-    for record in steps:
-        last_step_index = len(builder.trace.rows)
-        builder.add_event(record)
-        builder.add_effects(record)
-
+    converted = HarnessTrace(steps)
     violation = Violation(verdict.check.title, verdict.what) if verdict.status == "failed" else None
     return FailingRun(
         kind="by hand",
         verdict=verdict,
         violation=violation,
-        trace=builder.trace,
-        history=builder.history,
-        focus=last_step_index,
+        trace=converted.trace,
+        history=converted.history,
+        focus=converted.last_step_index,
         harness_steps=tuple(steps),
     )
-
-
-class _HarnessTraceBuilder:
-    """Converts a unit test's steps to a history, and to trace rows: (time_us, kind, node, peer, data, id)."""
-
-    def __init__(self, node_ids: Sequence[NodeId]) -> None:
-        self.trace = Trace(dict.fromkeys(node_ids))
-        self.history = History()
-        # Each harness numbers its own operations from 0, but the history numbers them all together.
-        self._invocation_counts = dict.fromkeys(self.trace.nodes, 0)
-        self._history_ids: dict[tuple[NodeId, int], int] = {}  # of the operations in flight
-
-    def add_event(self, record: HarnessStep) -> None:
-        """Add the event that the step handled."""
-        step = record.step
-        now_us = record.now_us
-        rows = self.trace.rows
-        if step.kind == "start":
-            is_restart = step.data is None
-            if is_restart:
-                rows.append((now_us, "crash", step.node, None, None, 0))
-            rows.append((now_us, "start", step.node, None, None, record.incarnation))
-        elif step.kind == "invoke":
-            operation = self.history.invoke(step.node, *step.data, time_us=now_us)
-            self._history_ids[step.node, self._invocation_counts[step.node]] = operation.id
-            self._invocation_counts[step.node] += 1
-            rows.append((now_us, "invoke", step.node, None, step.data, operation.id))
-        else:
-            rows.append((now_us, step.kind, step.node, step.source, step.data, 0))
-
-    def add_effects(self, record: HarnessStep) -> None:
-        """Add the step's effects, and end the operations that they complete."""
-        node_id = record.step.node
-        rows = self.trace.rows
-        for effect in record.effects:
-            event = event_of(row_of(effect, node_id, record.now_us, message_id=len(rows)))
-            if event.kind in ENDS and (node_id, event.id) in self._history_ids:
-                event = event._replace(id=self._history_ids.pop((node_id, event.id)))
-                end_operation = getattr(self.history, event.kind)  # ``ok``, ``fail`` or ``info`` (unknown)
-                result_if_any = effect[2:]  # after the kind and the id, as in ("ok", id, result)
-                end_operation(event.id, *result_if_any, time_us=record.now_us)
-            rows.append(event)

@@ -1,6 +1,17 @@
 """``Series``: numbered scenarios that ``drive`` runs once each, such as the cases of a ``Sweep``.
 
-A *scenario* scripts one simulated run through a ``Driver``. Its *context* describes the run's faults.
+A *scenario* scripts one simulated run through a ``Driver``. Its *context* describes the run's faults:
+
+    class CrashEachServer(Series):
+        def numbers(self):
+            yield from range(3)
+
+        def run(self, driver, number):
+            driver.crash(driver.servers[number])
+            driver.call("put", "x", 1)
+
+        def context(self, run):
+            return "One server was down"
 """
 
 from __future__ import annotations
@@ -32,18 +43,23 @@ class Series(ABC):
 
     def play(self, driver: Any, number: int) -> None:
         """Like ``run``, but add the context to a failed assertion or a violated invariant."""
-        run = driver.run
+        simulation = driver.run
         try:
             self.run(driver, number)
         except CheckViolation as failure:
-            if run.violation is None:  # an assertion of the scenario failed
-                explained = self.explained(Violation(rule="", what=failure.what), run)
-                failure.what = explained.what
-                failure.remarks = explained.remarks
-                failure.args = (failure.what,)
-            elif run.violation.rule not in (RAISED, STORM, UNWRITTEN):  # an invariant is violated
-                run.violation = self.explained(run.violation, run)
+            violation = simulation.violation
+            if violation is None:
+                self._explain_assertion(failure, simulation)
+            elif violation.rule not in (RAISED, STORM, UNWRITTEN):  # an invariant is violated
+                simulation.violation = self.explained(violation, simulation)
             raise
+
+    def _explain_assertion(self, failure: CheckViolation, simulation: Runtime) -> None:
+        """Add the context to a failed assertion, through ``explained``, which a subclass may override."""
+        explained = self.explained(Violation(rule="", what=failure.what), simulation)
+        failure.what = explained.what
+        failure.remarks = explained.remarks
+        failure.args = (failure.what,)
 
     def explained(self, violation: Violation, run: Runtime) -> Violation:
         """Return `violation` with the context in its message."""

@@ -11,10 +11,10 @@ A run repeats many steps, such as heartbeats. To keep the number of moments smal
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Hashable, Sequence
 from dataclasses import dataclass, field, fields
 from enum import Enum
-from typing import Any
+from typing import Any, NamedTuple
 
 from labkit.nodes.events import Row
 from labkit.nodes.message import NodeId, is_message
@@ -33,8 +33,8 @@ class MomentReached(Exception):
 def kind_of(value: Any, depth: int = 3) -> Hashable:
     """Reduce a message to what a handler may branch on: its class, its flags, and which fields are empty.
 
-    ``Vote(term=3, granted=True)`` has the same kind as ``Vote(term=4, granted=True)``, but not as
-    ``Vote(term=3, granted=False)``. `depth` limits the nesting. Of a tuple, only the last item counts:
+    ``Vote(term=3, granted=True)`` gives ``("Vote", False, True)``: the term is not empty, and the flag is
+    set. `depth` limits the nesting. Of a tuple, only the last item counts:
 
     >>> kind_of((7, True)) == kind_of((8, 9, True)) != kind_of(())
     True
@@ -70,6 +70,16 @@ def _is_save(action: Effect) -> bool:
     return action[_EFFECT_NAME] == "save"
 
 
+class _StepMoment(NamedTuple):
+    actions_before: Sequence[Effect]
+    is_crash_point: bool
+
+
+def _crash_points(actions: Sequence[Effect]) -> list[_StepMoment]:
+    save_indexes = [index for index, action in enumerate(actions) if _is_save(action)]
+    return [_StepMoment(actions[:index], is_crash_point=True) for index in save_indexes if index > 0]
+
+
 @dataclass
 class MomentFinder:
     """Counts the moments of `nodes` from 0, and interrupts `run` at the one with the index `chosen_index`.
@@ -91,33 +101,32 @@ class MomentFinder:
 
     def on_step(self, node: NodeId, effects: list[Effect]) -> None:
         """Count the moments of a step whose handler has returned, but whose effects are not yet applied."""
-        if node not in self.nodes or self._moments_counted > self.chosen_index:
+        if node not in self.nodes or self.interrupted_node is not None:
             return
+        for moment in self._new_moments(effects):
+            if self._moments_counted == self.chosen_index:
+                self._interrupt(node, moment)
+                return
+            self._moments_counted += 1
+
+    def _new_moments(self, effects: list[Effect]) -> list[_StepMoment]:
+        """Remember the current step's kind. Return its moments if it is the first of that kind."""
         actions: list[Effect] = [effect for effect in effects if effect[_EFFECT_NAME] in ("send", "save")]
         handled_event = self.run.trace.rows[-1]
         step_kind = _kind_of_step(handled_event, actions, self.current_phase)
         if not actions or step_kind in self._seen_step_kinds:
-            return
+            return []
         self._seen_step_kinds.add(step_kind)
         if self.current_phase < self.first_phase:
-            return
+            return []
+        crash_points = _crash_points(actions) if self.with_crash_points else []
+        return [*crash_points, _StepMoment(actions, is_crash_point=False)]
 
-        for actions_before_crash in self._moments_in(actions):
-            self._moments_counted += 1
-            if self._moments_counted > self.chosen_index:
-                self.interrupted_node = node
-                if actions_before_crash:
-                    self._crash_after(node, actions_before_crash)
-                self.run.at(self.run.now_ms, _raise, MomentReached)  # runs once the step is over
-                return
-
-    def _moments_in(self, actions: Sequence[Effect]) -> Iterator[Sequence[Effect] | None]:
-        """Yield a step's moments: the actions before each crash point, and then None for the step's end."""
-        if self.with_crash_points:
-            for index, action in enumerate(actions):
-                if index > 0 and _is_save(action):
-                    yield actions[:index]
-        yield None
+    def _interrupt(self, node: NodeId, moment: _StepMoment) -> None:
+        self.interrupted_node = node
+        if moment.is_crash_point:
+            self._crash_after(node, moment.actions_before)
+        self.run.at(self.run.now_ms, _raise, MomentReached)  # runs once the step is over
 
     def _crash_after(self, node: NodeId, actions: Sequence[Effect]) -> None:
         """Make the node crash after these first actions of its step, so that the others are lost."""

@@ -11,20 +11,37 @@ The sweep then calls the case's ending, which tests whether the system has survi
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Any, NamedTuple
+from enum import StrEnum
+from typing import Any
 
 from labkit.judging.driver import INSTANT_MS, Driver
-from labkit.judging.sweep_moments import MomentFinder, MomentReached, kind_of
-from labkit.nodes.message import NodeId
-from labkit.nodes.trace import DATA, ID, KIND, NODE, PEER
+from labkit.judging.late_copies import (
+    first_and_last,
+    first_and_last_by_class,
+    last_of_each_group,
+    similar_sends,
+)
+from labkit.judging.sweep_moments import MomentFinder, MomentReached
 from labkit.runs.interception import Rule
 
 Phase = Callable[[Any], object]
 """A function of the driver that takes a run one stage further."""
 Ending = Callable[[Any, str], object]
 """A function of the driver and the fault's target. It ends the phases' faults, and requires progress."""
+
+
+class Each(StrEnum):
+    """The ways to divide a case into *variants*, which are numbered from 0 and get one run each."""
+
+    # These vary the moment of the fault.
+    STEP = "step"  # right after each distinct handler call of the target in the phase
+    CRASH_POINT = "crash point"  # also at each point inside such a call at which a crash would lose a save
+
+    # These vary the messages that the fault duplicates.
+    CLASS = "class"  # each class of message that was sent to the target
+    MESSAGE = "message"  # the last one of each group of similar messages
 
 
 @dataclass(frozen=True)
@@ -36,13 +53,7 @@ class Case:
     phase: int
     ending: Ending
     each: str = ""
-    """If set, the case has several *variants*, numbered from 0, and each gets a run. There is one for each:
-
-    - "step": distinct handler call of the target in the phase. The fault strikes right after that call.
-    - "crash point": such call, and also each point inside it at which a crash would lose a save.
-    - "class": class of message that was sent to the target. The fault duplicates only that class.
-    - "message": group of similar messages that were sent to the target. The fault duplicates its last one.
-    """
+    """A value of ``Each``, or "" for a case with a single run."""
     only: int | None = None
     """The number of the only variant to run, or None to run all."""
     lost: tuple[tuple[str, str], ...] = ()
@@ -50,16 +61,6 @@ class Case:
     lost_in: range = range(0)
     first: Case | None = None
     """Another case, whose fault strikes after an earlier phase of the same run."""
-
-
-class _SimilarSends(NamedTuple):
-    """What the messages have in common that a sweep treats as interchangeable."""
-
-    class_name: str
-    phase_start: int
-    source: NodeId
-    destination: NodeId
-    shape: Hashable  # the message's flags, and which of its fields are empty
 
 
 class SweepRun:
@@ -72,6 +73,7 @@ class SweepRun:
         self._variant = kind
         self._target_nodes = driver.members(case.target)  # in some labs, a target is a group of nodes
         self._phase_starts: list[int] = []  # the trace index at which each phase began
+        self._lost_link_rules: list[Rule] = []  # until lifted, they drop the messages on ``case.lost``
 
         # The results of ``disturb``, which ``Sweep`` reads.
         self.has_more_variants = False
@@ -81,29 +83,28 @@ class SweepRun:
 
     def disturb(self, phases: Sequence[Phase]) -> None:
         """Run the phases until the case's moment, and inject its fault."""
+        self._run_to_moment(phases)
+        self._record_fault_row()
+        self.case.fault(self)
+        self._lift(self._lost_link_rules)
+        self.driver.wait(INSTANT_MS)  # the driver checks invariants only while it waits
+
+    def _run_to_moment(self, phases: Sequence[Phase]) -> None:
+        """Run to the end of the case's phase, or to the earlier moment that the variant selects."""
         case = self.case
         finder = MomentFinder(
             self.run,
             self._target_nodes,
             first_phase=case.phase,
             chosen_index=self._variant,
-            with_crash_points=case.each == "crash point",
+            with_crash_points=case.each == Each.CRASH_POINT,
         )
-        if case.each in ("step", "crash point"):
+        if case.each in (Each.STEP, Each.CRASH_POINT):
             self.run.observe_steps(finder.on_step)
-
-        drop_rules: list[Rule] = []  # until they are lifted, they drop the messages on the case's lost links
         try:
             for number, phase in enumerate(phases[: case.phase + 1]):
                 finder.current_phase = number
-                self._phase_starts.append(len(self.run.trace))
-                if number not in case.lost_in:
-                    self._lift(drop_rules)
-                elif not drop_rules:
-                    drop_rules = [self.driver.drop(*link) for link in case.lost]
-                phase(self.driver)
-                if case.first and case.first.phase == number:
-                    self._inject_earlier_fault(case.first)
+                self._run_phase(number, phase)
             self.driver.wait(0)  # lets the finder interrupt after the phase's very last step
         except MomentReached:  # the finder has ended the phase early, so it may have further moments
             self.has_more_variants = True
@@ -111,10 +112,17 @@ class SweepRun:
         if finder.interrupted_node is not None:
             self._target_nodes = [finder.interrupted_node]
 
-        self._record_fault_row()
-        case.fault(self)
-        self._lift(drop_rules)
-        self.driver.wait(INSTANT_MS)  # the driver checks invariants only while it waits
+    def _run_phase(self, number: int, phase: Phase) -> None:
+        """Run one phase, with the lost links and the earlier fault that the case has for it."""
+        case = self.case
+        self._phase_starts.append(len(self.run.trace))
+        if number not in case.lost_in:
+            self._lift(self._lost_link_rules)
+        elif not self._lost_link_rules:
+            self._lost_link_rules = [self.driver.drop(*link) for link in case.lost]
+        phase(self.driver)
+        if case.first and case.first.phase == number:
+            self._inject_earlier_fault(case.first)
 
     def _inject_earlier_fault(self, case: Case) -> None:
         """Inject the fault of ``Case.first``, which has its own target and variant, into this simulation."""
@@ -169,39 +177,12 @@ class SweepRun:
 
         If the case's variants differ in their messages, this also sets ``has_more_variants``.
         """
-        groups = self._sends_to_target()
-        if self.case.each == "message":
-            return self._take_variant([{ids[-1]} for ids in groups.values()])
-
-        ids_by_class: dict[str, set[int]] = {}
-        for group, ids in groups.items():
-            ids_by_class.setdefault(group.class_name, set()).update((ids[0], ids[-1]))
-        if self.case.each == "class":
-            return self._take_variant(list(ids_by_class.values()))
-        return sorted(set().union(*ids_by_class.values()))
-
-    def _sends_to_target(self) -> dict[_SimilarSends, list[int]]:
-        """Group the ids of the messages that were sent to the target so far."""
-        rows = self.run.trace.rows
-        phase_ends = [*self._phase_starts[1:], len(rows)]
-        groups: dict[_SimilarSends, list[int]] = {}
-        for start, end in zip(self._phase_starts, phase_ends, strict=True):
-            for row in rows[start:end]:
-                if row[KIND] == "send" and row[PEER] in self._target_nodes:
-                    message = row[DATA]
-                    group = _SimilarSends(
-                        class_name=type(message).__name__,
-                        phase_start=start,
-                        source=row[NODE],
-                        destination=row[PEER],
-                        shape=kind_of(message),
-                    )
-                    groups.setdefault(group, []).append(row[ID])
-        return groups
-
-    def _take_variant(self, ids_by_variant: Sequence[set[int]]) -> list[int]:
-        """Return the message ids of this run's variant, and record whether another variant follows."""
-        self.has_more_variants = self._variant + 1 < len(ids_by_variant)
-        if self._variant >= len(ids_by_variant):
-            return []
-        return sorted(ids_by_variant[self._variant])
+        groups = similar_sends(self.run.trace.rows, self._phase_starts, self._target_nodes)
+        if self.case.each == Each.MESSAGE:
+            variants = last_of_each_group(groups)
+        elif self.case.each == Each.CLASS:
+            variants = first_and_last_by_class(groups)
+        else:
+            return first_and_last(groups)
+        self.has_more_variants = self._variant + 1 < len(variants)
+        return variants[self._variant] if self._variant < len(variants) else []

@@ -10,8 +10,11 @@ the fault, an *ending* requires progress from the state that the run is in.
 A sweep knows only what nodes send and save, so it fits every design. A phase must not require anything, and
 must limit its waits, because an earlier fault may keep it from its goal.
 
-A ``Case`` is one choice of fault, target and phase. A case with ``each`` has several *variants*, one for each
-run. For example, ``each="step"`` tries the fault after each kind of handler call in the phase.
+A ``Case`` is one choice of fault, target and phase. With the phases [elect, replicate] and the target n1,
+``glitches()`` adds two cases. They have ``each=Each.STEP``, so each step of n1 gets a run of its own:
+
+    case 0: elect until n1's 1st (2nd, 3rd, ...) kind of step, cut n1 off, ending
+    case 1: elect, replicate until n1's 1st (2nd, 3rd, ...) kind of step, cut n1 off, ending
 """
 
 from __future__ import annotations
@@ -23,16 +26,11 @@ from itertools import permutations, product
 from labkit.judging.driver import Driver
 from labkit.judging.series import Series
 from labkit.judging.sweep_context import describe_faults
-from labkit.judging.sweep_runs import Case, Ending, Phase, SweepRun
-from labkit.judging.verdict import BUDGETS, trial
+from labkit.judging.sweep_runner import SweepRunner
+from labkit.judging.sweep_runs import Case, Each, Ending, Phase, SweepRun
 from labkit.runs.network import Stream
 from labkit.runs.runtime import Runtime
 
-VARIANTS_MAX = 23
-"""The most variants of a case to run. A run's number is its case's index times this, plus its variant.
-
-It is prime, so that the runs' numbers spread evenly over parallel tasks.
-"""
 PAUSE_MS = 600_000
 AFTER_PAUSE_MS = 250
 LOST_LINK_CHANCE = 0.4
@@ -68,48 +66,51 @@ class Sweep(Series):
     glitch_ms: float = 100
     first_phase: int = 0
     cases: tuple[Case, ...] = ()
-    _finished_cases: set[int] = field(default_factory=set, init=False)  # those with no variant left to run
-    _current_run: SweepRun | None = field(default=None, init=False)  # set by ``run``, for ``context``
+    _runner: SweepRunner = field(default_factory=SweepRunner, init=False, repr=False, compare=False)
 
     # -- the cases ------------------------------------------------------------------------------
 
     def late_messages(self) -> Sweep:
         """After each phase, deliver late copies (duplicates) of the messages to a target, in both orders."""
-        newest_first = self._cases_for(SweepRun.deliver_newest_first, self.endings[0])
-        oldest_first = self._cases_for(SweepRun.deliver_oldest_first, self.endings[-1])
+        newest_first = self._cases_for(SweepRun.deliver_newest_first, self._amnesia_ending)
+        oldest_first = self._cases_for(SweepRun.deliver_oldest_first, self._rejoin_ending)
         return self._with_cases([*newest_first, *oldest_first])
 
     def late_kinds(self) -> Sweep:
         """Like ``late_messages``, but with one class of message in each run, so that none masks another."""
-        return self._with_cases(self._cases_for(SweepRun.deliver_newest_first, self.endings[0], each="class"))
+        return self._with_cases(
+            self._cases_for(SweepRun.deliver_newest_first, self._amnesia_ending, each=Each.CLASS)
+        )
 
     def late_at_steps(self) -> Sweep:
         """Like ``late_messages``, but after each kind of step of the target."""
-        return self._with_cases(self._cases_for(SweepRun.deliver_newest_first, self.endings[0], each="step"))
+        return self._with_cases(
+            self._cases_for(SweepRun.deliver_newest_first, self._amnesia_ending, each=Each.STEP)
+        )
 
     def restarts(self, *, every_ending: bool = True) -> Sweep:
         """Restart a target after each kind of step, and before each save in it."""
         endings = self.endings if every_ending else self.endings[:1]
         cases = []
         for ending in endings:
-            cases += self._cases_for(SweepRun.restart, ending, each="crash point")
+            cases += self._cases_for(SweepRun.restart, ending, each=Each.CRASH_POINT)
         return self._with_cases(cases)
 
     def late_after_restarts(self) -> Sweep:
         """After each phase, restart a target and deliver late copies to it, and also the other way round."""
-        restart_first = self._cases_for(SweepRun.restart_and_deliver, self.endings[0])
-        deliver_first = self._cases_for(SweepRun.deliver_and_restart, self.endings[0])
+        restart_first = self._cases_for(SweepRun.restart_and_deliver, self._amnesia_ending)
+        deliver_first = self._cases_for(SweepRun.deliver_and_restart, self._amnesia_ending)
         return self._with_cases([*restart_first, *deliver_first])
 
     def one_late_after_restarts(self) -> Sweep:
         """After each phase, restart a target and deliver one late copy to it, of each kind in turn."""
         return self._with_cases(
-            self._cases_for(SweepRun.restart_and_deliver, self.endings[0], each="message")
+            self._cases_for(SweepRun.restart_and_deliver, self._amnesia_ending, each=Each.MESSAGE)
         )
 
     def glitches(self) -> Sweep:
         """Cut a target off briefly after each kind of step, so that what it has just sent is lost."""
-        return self._with_cases(self._cases_for(self._glitch, self.endings[-1], each="step"))
+        return self._with_cases(self._cases_for(self._glitch, self._rejoin_ending, each=Each.STEP))
 
     def held_links(self) -> Sweep:
         """Let nothing through one link for a phase, and deliver its messages in order after the next one."""
@@ -153,6 +154,14 @@ class Sweep(Series):
         return self._with_cases(with_earlier_fault(random.choice(after_first_phase)) for _ in range(count))
 
     @property
+    def _amnesia_ending(self) -> Ending:
+        return self.endings[0]
+
+    @property
+    def _rejoin_ending(self) -> Ending:
+        return self.endings[-1]
+
+    @property
     def _swept_phases(self) -> range:
         return range(self.first_phase, len(self.phases))
 
@@ -180,32 +189,12 @@ class Sweep(Series):
 
     def numbers(self) -> Iterator[int]:
         """Yield a number for each run. The grader runs them all; a small budget runs a random sample."""
-        current = trial()
-        is_grading = current.budget == "hidden"
-        sampled_fraction = 1.0 if is_grading else BUDGETS[current.budget]
-        random = Stream(current.seed, f"{current.check.name}/{current.experiments}")
-        self._finished_cases.clear()
-        for case_index, case in enumerate(self.cases):
-            tries_every_variant = case.each and case.only is None
-            for variant in range(VARIANTS_MAX if tries_every_variant else 1):
-                # Between two yields, ``run`` may find that the case has no further variants.
-                if case_index not in self._finished_cases and random.chance(sampled_fraction):
-                    yield case_index * VARIANTS_MAX + variant
+        return self._runner.numbers(self.cases)
 
     def run(self, driver: Driver, number: int) -> None:
         """Run the case with this number."""
-        case_index, variant = divmod(number, VARIANTS_MAX)
-        case = self.cases[case_index]
-        driver.random = Stream(seed=number, name="sweep")  # a case is the same under every seed
-        sweep_run = SweepRun(driver, case, variant if case.only is None else case.only)
-        self._current_run = sweep_run
-        sweep_run.disturb(self.phases)
-        if not sweep_run.has_more_variants:
-            self._finished_cases.add(case_index)
-        case.ending(driver, case.target)
+        self._runner.run(driver, number, self.cases, self.phases)
 
     def context(self, run: Runtime) -> str:
         """Name the late messages and the restarts of a failed run, except those of its phases."""
-        if self._current_run is None or self._current_run.run is not run:
-            return describe_faults(run, start=0)  # a replay without a clock, made while a failure is shrunk
-        return describe_faults(run, start=self._current_run.fault_row or 0)
+        return describe_faults(run, start=self._runner.first_fault_row(run))

@@ -1,9 +1,9 @@
 """Run a check's scenario in the simulator, and repeat it without some of its faults and operations.
 
-``timed`` uses this to minimize a failure:
+``timed_failure`` uses this to minimize a failure:
 
     violation, signature = scenario.judge(run)             # the first run fails
-    outcome = scenario.attempt([("crash", 0, 500_000)])    # repeat it without the first 500 ms of crashes
+    outcome = scenario.attempt([OmittedPeriod("crash")])   # repeat it without its crashes
     outcome.signature == signature                         # if so, the failure does not need those crashes
 
 A *signature* is equal for two runs that fail in the same way. For a failed assertion, it is the call stack.
@@ -13,30 +13,38 @@ For any other violation, it is the invariant's name and the location of its exce
 from __future__ import annotations
 
 import random
-import traceback
 from collections.abc import Callable, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass
-from pathlib import PurePath
-from types import CodeType, FrameType
-from typing import Any
+from typing import Any, NamedTuple
 
+from labkit.judging.failed_assertions import assertion_text, call_stack
 from labkit.judging.goals import GoalMissed
-from labkit.judging.minimize import FinishedRun
+from labkit.judging.omission_policy import FinishedRun
+from labkit.judging.replayed import Replayed
 from labkit.judging.verdict import CheckViolation, Trial
 from labkit.nodes import printing, stops
 from labkit.nodes.facts import STORM, Violation
-from labkit.nodes.handle import explain, origin
-from labkit.nodes.legacy_text import read_exception
+from labkit.nodes.handle import origin
 from labkit.nodes.program import Program
 from labkit.runs.explorer import Experiment
-from labkit.runs.injections import Omission
+from labkit.runs.injections import OmittedPeriod
 from labkit.runs.network import Link
 from labkit.runs.scripted import ScriptedSimulation
 from labkit.runs.simulation import Simulation
 
 Play = Callable[[Simulation], None]
 """A scenario: a function that advances a simulation, injects faults, and makes assertions with ``expect``."""
+
+
+class ScenarioResult(NamedTuple):
+    """The violation in a run and its signature, if the run failed."""
+
+    violation: Violation | None
+    signature: object
+
+
+_PASSED = ScenarioResult(violation=None, signature=None)
 
 
 @dataclass(frozen=True)
@@ -57,7 +65,7 @@ class TimedScenario:
 
     def attempt(
         self,
-        omitted: Sequence[Omission],
+        omitted: Sequence[OmittedPeriod],
         program: Program | None = None,
         stop: tuple[int, Violation] | None = None,
     ) -> FinishedRun:
@@ -88,24 +96,36 @@ class TimedScenario:
             printing.sample.reset(token)
         return FinishedRun(run, violation, signature, tuple(omitted))
 
-    def judge(self, run: Simulation) -> tuple[Violation | None, object]:
-        """Run the scenario and return (violation, signature). Both values are None if the run passes."""
+    def judge(self, run: Simulation) -> ScenarioResult:
+        """Run the scenario, and then check the run."""
         try:
             self.play(run)
         except GoalMissed:  # the scenario gave up waiting for a state, so only safety violations count
-            if not self._is_unsafe(run):
-                return None, None
+            return self._check_finished(run) if self._is_unsafe(run) else _PASSED
         except Exception as error:
-            if run.violation is None:  # an earlier invariant violation takes precedence over this error
-                assertion_type = AssertionError if self.current.is_own_test else CheckViolation
-                if not isinstance(error, assertion_type):
-                    raise
-                return self._violation_of_assertion(error), _call_stack(error)
+            if run.violation is not None:  # an earlier invariant violation takes precedence over this error
+                return self._check_finished(run)
+            assertion_type = AssertionError if self.current.is_own_test else CheckViolation
+            if isinstance(error, assertion_type):
+                return ScenarioResult(self._violation_of_assertion(error), signature=call_stack(error))
+            raise
+        return self._check_finished(run)
 
+    def store_for_debugger(
+        self, run: Simulation, violation: Violation | None, omitted: Sequence[OmittedPeriod] = ()
+    ) -> None:
+        """Make `run` the result of the check's replay, which the debugger opens."""
+
+        def rerun(program: Program) -> Simulation:
+            return self.attempt(omitted, program).run
+
+        self.current.replayed = Replayed(self.experiment, run, violation, rerun)
+
+    def _check_finished(self, run: Simulation) -> ScenarioResult:
         violation = self._safety_violation_in_storm(run) or self.experiment.verdict(run)
         if not violation:
-            return None, None
-        return violation, (violation.rule, origin(violation.what))
+            return _PASSED
+        return ScenarioResult(violation, signature=(violation.rule, origin(violation.what)))
 
     def _is_unsafe(self, run: Simulation) -> bool:
         """Whether the run violated an invariant, or the judge finds a safety violation in it."""
@@ -134,21 +154,3 @@ class TimedScenario:
             look_at=error.look_at,
             stated=error.rule,
         )
-
-
-def assertion_text(error: AssertionError) -> str:
-    """Return the message of a failed assertion, followed by its traceback without the kit's frames."""
-    traceback_text = explain(error).removeprefix(f"{type(error).__name__}: {error}")
-    for file, _ in read_exception(traceback_text).frames:
-        traceback_text = traceback_text.replace(file, PurePath(file).name)
-    return (str(error) or "an assertion failed") + traceback_text
-
-
-def _call_stack(error: AssertionError) -> list[tuple[CodeType, int]]:
-    """Return (function, line) for the calls that led to a failed assertion, except those in the simulator."""
-    frames = traceback.walk_tb(error.__traceback__)
-    return [(frame.f_code, line) for frame, line in frames if not _is_simulator(frame)]
-
-
-def _is_simulator(frame: FrameType) -> bool:
-    return str(frame.f_globals.get("__name__")).startswith("labkit.runs.")

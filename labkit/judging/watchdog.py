@@ -15,10 +15,11 @@ button still shows which line the program was executing.
 
 from __future__ import annotations
 
-import math
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from dataclasses import dataclass
+from enum import Enum, auto
 from types import FrameType
 from typing import Any
 
@@ -65,104 +66,6 @@ class StillRunning(ProgramError):
     _render_traceback_ = Stopped._render_traceback_
 
 
-class _Watchdog:
-    """Samples the running call at every alarm, and interrupts it if it is stuck."""
-
-    def __init__(self) -> None:
-        self._call: FrameType | None = None  # the call into the learner's code that the last sample found
-        self._first_sample_cpu_s = 0.0
-        self._last_usage = ThreadUsage()
-        self._blocked_samples = 0
-        self._interrupted_call: FrameType | None = None
-        # Only the thread of a ``ThreadAlarm`` uses these two.
-        self._waiting_frame: FrameType | None = None
-        self._waiting_samples = 0
-        self.alarm = (
-            SignalAlarm(self.on_alarm, SAMPLE_PERIOD_S)
-            if HAS_SIGALRM
-            else ThreadAlarm(self.on_alarm, SAMPLE_PERIOD_S, self._sample_waiting_thread)
-        )
-
-    def _sample_waiting_thread(self, frame: FrameType) -> bool:
-        """Record that the main thread is waiting in `frame`, and return whether it has waited too long.
-
-        On Windows, ``on_alarm`` cannot run during a wait, so the alarm's own thread calls this instead. If it
-        returns True, the alarm wakes the main thread, and the next call of ``on_alarm`` raises NeverReturned.
-        """
-        call = _learner_call_at(frame)
-        if frame is not self._waiting_frame:
-            self._waiting_frame = frame
-            self._waiting_samples = 0
-        self._waiting_samples += 1
-        if call is None or self._waiting_samples <= BLOCKED_SAMPLES_MAX:
-            return False
-        # Make ``on_alarm`` treat the call as blocked, regardless of the CPU time that it has used.
-        self._call = call
-        self._first_sample_cpu_s = math.inf
-        self._blocked_samples = BLOCKED_SAMPLES_MAX
-        return True
-
-    def on_alarm(self, _signal: int, frame: FrameType | None) -> None:
-        """Handle an alarm: raise NeverReturned if the running call is blocked or over its CPU time limit."""
-        call = _learner_call_at(frame)
-        usage = thread_usage()
-        was_blocked = usage.was_blocked_since(self._last_usage)
-        self._last_usage = usage
-        if call is None or call is not self._call:  # the last sample's call has returned, so start again
-            self._call = call
-            self._first_sample_cpu_s = usage.cpu_s
-            self._blocked_samples = 0
-            return
-
-        is_within_cpu_limit = usage.cpu_s - self._first_sample_cpu_s <= CPU_S
-        if is_within_cpu_limit:
-            calls_sleep = frame is not None and "sleep" in frame.f_code.co_names
-            if calls_sleep or was_blocked:
-                self._blocked_samples += 1
-            if self._blocked_samples < BLOCKED_SAMPLES_MAX:
-                return
-        elif _is_library(frame):  # retry soon: this may be a callback whose exceptions Python ignores
-            self.alarm.ring_in(RETRY_S)
-            return
-
-        if self._interrupted_call is call:  # the learner's code has caught the previous interrupt
-            _raise_on_next_line(frame, call)
-        self._interrupted_call = call
-        raise NeverReturned
-
-
-def _learner_call_at(frame: FrameType | None) -> FrameType | None:
-    """Return the frame of the innermost call into the learner's code, if there is one.
-
-    A call that is paused in a debugger does not count, so its time starts again when it continues.
-    """
-    if breakpoints.is_paused(frame):
-        return None
-    while frame is not None and frame.f_code not in ENTRY_POINTS:
-        frame = frame.f_back
-    return frame
-
-
-def _raise_on_next_line(frame: FrameType | None, call: FrameType) -> None:
-    """Raise NeverReturned on the next executed line, because a bare ``except`` swallowed the last one."""
-
-    def trace(_frame: FrameType, event: str, _: object) -> Any:
-        if event == "line":
-            raise NeverReturned
-        return trace
-
-    while frame is not None and frame is not call:
-        frame.f_trace = trace
-        frame = frame.f_back
-    sys.settrace(lambda *_: None)  # enables the f_trace hooks; Python stops tracing when a hook raises
-
-
-def _is_library(frame: FrameType | None) -> bool:
-    """Whether `frame` is in the standard library or in an installed package other than the kit."""
-    file = label_of(frame.f_code.co_filename) if frame else ""
-    return file.startswith(handle.NON_LEARNER_PREFIXES) and not file.startswith(handle.KIT)
-
-
 @contextmanager
 def watched() -> Iterator[None]:
     """Raise StillRunning if a call into the program hangs, or Stopped if the user interrupts the block."""
@@ -200,3 +103,120 @@ def _location(interrupt: KeyboardInterrupt) -> tuple[str, str]:
     whose = f"{running.node.id}'s " if running.node else ""
     _headline, _, lines = handle.explain(interrupt.with_traceback(trace)).partition("\n")
     return whose + trace.tb_next.tb_frame.f_code.co_name, lines
+
+
+class _CallStatus(Enum):
+    RUNNING = auto()
+    BLOCKED = auto()
+    OVER_CPU_LIMIT = auto()
+
+
+@dataclass
+class _SampledCall:
+    """A call into the learner's code that consecutive samples have found."""
+
+    frame: FrameType
+    first_sample_cpu_s: float = 0.0
+    blocked_samples: int = 0
+    is_known_blocked: bool = False
+
+    def add_sample(self, cpu_s: float, looks_blocked: bool) -> _CallStatus:
+        """Count a sample, at which the thread had used `cpu_s` in total, and classify the call."""
+        if self.is_known_blocked:
+            return _CallStatus.BLOCKED
+        if cpu_s - self.first_sample_cpu_s > CPU_S:
+            return _CallStatus.OVER_CPU_LIMIT
+        if looks_blocked:
+            self.blocked_samples += 1
+        return _CallStatus.BLOCKED if self.blocked_samples >= BLOCKED_SAMPLES_MAX else _CallStatus.RUNNING
+
+
+class _WaitSampler:
+    """Detects a blocked call on Windows, where no alarm handler can run while the main thread waits."""
+
+    def __init__(self, on_blocked: Callable[[FrameType], None]) -> None:
+        self._on_blocked = on_blocked
+        self._frame: FrameType | None = None
+        self._samples = 0
+
+    def sample(self, frame: FrameType) -> bool:
+        """On the alarm's thread, note that the main thread waits in `frame`. Return whether to wake it."""
+        call = _learner_call_at(frame)
+        if frame is not self._frame:
+            self._frame = frame
+            self._samples = 0
+        self._samples += 1
+        if call is None or self._samples <= BLOCKED_SAMPLES_MAX:
+            return False
+        self._on_blocked(call)
+        return True
+
+
+class _Watchdog:
+    """Samples the running call at every alarm, and interrupts it if it is stuck."""
+
+    def __init__(self) -> None:
+        self._sampled: _SampledCall | None = None
+        self._last_usage = ThreadUsage()
+        self._interrupted_call: FrameType | None = None
+        self.alarm = (
+            SignalAlarm(self.on_alarm, SAMPLE_PERIOD_S)
+            if HAS_SIGALRM
+            else ThreadAlarm(self.on_alarm, SAMPLE_PERIOD_S, _WaitSampler(self._mark_blocked).sample)
+        )
+
+    def _mark_blocked(self, call: FrameType) -> None:
+        self._sampled = _SampledCall(call, is_known_blocked=True)
+
+    def on_alarm(self, _signal: int, frame: FrameType | None) -> None:
+        """Handle an alarm: raise NeverReturned if the running call is blocked or over its CPU time limit."""
+        call = _learner_call_at(frame)
+        usage = thread_usage()
+        was_blocked = usage.was_blocked_since(self._last_usage)
+        self._last_usage = usage
+        sampled = self._sampled
+        if sampled is None or sampled.frame is not call:  # the last sample's call has returned
+            self._sampled = _SampledCall(call, usage.cpu_s) if call else None
+            return
+
+        calls_sleep = frame is not None and "sleep" in frame.f_code.co_names
+        status = sampled.add_sample(usage.cpu_s, looks_blocked=calls_sleep or was_blocked)
+        if status is _CallStatus.OVER_CPU_LIMIT and _is_library(frame):
+            self.alarm.ring_in(RETRY_S)  # this may be a callback whose exceptions Python ignores
+        elif status is not _CallStatus.RUNNING:
+            if self._interrupted_call is call:  # the learner's code has caught the previous interrupt
+                _raise_on_next_line(frame, sampled.frame)
+            self._interrupted_call = call
+            raise NeverReturned
+
+
+def _learner_call_at(frame: FrameType | None) -> FrameType | None:
+    """Return the frame of the innermost call into the learner's code, if there is one.
+
+    A call that is paused in a debugger does not count, so its time starts again when it continues.
+    """
+    if breakpoints.is_paused(frame):
+        return None
+    while frame is not None and frame.f_code not in ENTRY_POINTS:
+        frame = frame.f_back
+    return frame
+
+
+def _raise_on_next_line(frame: FrameType | None, call: FrameType) -> None:
+    """Raise NeverReturned on the next executed line, because a bare ``except`` swallowed the last one."""
+
+    def trace(_frame: FrameType, event: str, _: object) -> Any:
+        if event == "line":
+            raise NeverReturned
+        return trace
+
+    while frame is not None and frame is not call:
+        frame.f_trace = trace
+        frame = frame.f_back
+    sys.settrace(lambda *_: None)  # enables the f_trace hooks; Python stops tracing when a hook raises
+
+
+def _is_library(frame: FrameType | None) -> bool:
+    """Whether `frame` is in the standard library or in an installed package other than the kit."""
+    file = label_of(frame.f_code.co_filename) if frame else ""
+    return file.startswith(handle.NON_LEARNER_PREFIXES) and not file.startswith(handle.KIT)

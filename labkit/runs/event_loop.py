@@ -51,7 +51,7 @@ SERIAL = 1
 """The position of the serial number in a ``Deadline``."""
 
 
-class EventLoop(Interception):
+class TimedRuntime(Interception):
     """Processes pending events in order of time. ``Simulation`` adds the methods that inject faults.
 
     ``Interception`` is a ``Runtime`` that lets a test drop or hold an arriving message (``_intercept``).

@@ -72,7 +72,7 @@ def random_walk(experiment: Experiment, seed: object, limits: Walk) -> tuple[Wor
     choose = _strategy(rng, limits)
     world = experiment.seeded(seed).world()
     nodes = experiment.system.node_ids
-    timers_left = rng.between(1, limits.timers) if limits.timers else 0
+    timers_left = _draw_timer_count(rng, limits)
     restarts_left = limits.restarts
     handler_crashes_left = limits.cuts
 
@@ -116,6 +116,10 @@ def _strategy(rng: Stream, limits: Walk) -> Choose:
     if limits.demotions is None:
         return rng.choice
     return _Priorities(rng, limits).choose
+
+
+def _draw_timer_count(rng: Stream, limits: Walk) -> int:
+    return rng.between(1, limits.timers) if limits.timers else 0
 
 
 def _draw_handler_crash(step: ScheduleStep, nodes: Collection[NodeId], rng: Stream) -> bool:

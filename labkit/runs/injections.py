@@ -2,7 +2,7 @@
 
 The minimizer reruns a failed test with omissions, to find the injections that the failure needs:
 
->>> log = InjectionLog(omitted=[Omission("crash", 0, 500_000)])
+>>> log = InjectionLog(omitted=[OmittedPeriod("crash", 0, 500_000)])
 >>> log.admit("crash", time_us=200_000, row=7), log.admit("crash", time_us=900_000, row=30)
 (False, True)
 >>> log.injected
@@ -34,7 +34,7 @@ MESSAGE_FAULTS = ("loss", "duplication", "late", "corruption")
 """The kinds of fault that the network draws at random for each message."""
 
 
-class Omission(NamedTuple):
+class OmittedPeriod(NamedTuple):
     """The injections to leave out in a period, by default the whole run. `kind` may also be a group."""
 
     kind: str
@@ -56,7 +56,7 @@ def group_of(kind: str) -> str:
 
 
 class InjectionLog:
-    """The injections of one run. Each item of `omitted` has the fields of an ``Omission``."""
+    """The injections of one run. Each item of `omitted` has the fields of an ``OmittedPeriod``."""
 
     def __init__(self, omitted: Iterable[Sequence[Any]]) -> None:
         self.injected: list[Injected] = []

@@ -28,7 +28,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from heapq import heappop
-from typing import Any
+from typing import Any, Self
 
 from labkit.nodes.facts import Violation
 from labkit.nodes.garbage_collection import without_collection
@@ -80,7 +80,7 @@ NETWORK_METHODS = ("set_link", "slow", "cut", "partition", "heal")
 class ScriptedSimulation(Simulation):
     """A ``Simulation`` that records a script, and skips the faults and operations in `omitted`.
 
-    Each item of `omitted` is an ``Omission``. If `stop` is (count, violation), the run ends with that
+    Each item of `omitted` is an ``OmittedPeriod``. If `stop` is (count, violation), the run ends with that
     violation after that many handler calls.
     """
 
@@ -135,7 +135,7 @@ class ScriptedSimulation(Simulation):
         """A deterministic measure of the run's CPU time: trace events, queue items and calls of ``run``."""
         return len(self._rows) + self._work
 
-    def run(self, until_ms: float) -> Simulation:
+    def run(self, until_ms: float) -> Self:
         self._work += POLL_COST
         return super().run(until_ms)
 

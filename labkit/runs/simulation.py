@@ -9,7 +9,7 @@ Notebooks and checks use it like this::
 
 This module has the faults that can strike each *member* (node or client). The rest is inherited:
 
-- ``EventLoop`` has the clock (``now_us``), the ``network``, and the methods ``run`` and ``at``.
+- ``TimedRuntime`` has the clock (``now_us``), the ``network``, and the methods ``run`` and ``at``.
 - ``Interception`` has the faults that select messages by content, such as ``drop`` and ``hold``.
 - ``Runtime`` has the ``_members``, applies what their handlers do (``_apply``), and counts the ``faults``. It
   keeps the trace, where ``_log`` adds a *row* to ``_rows``: (time, kind, node, peer, data, id).
@@ -32,7 +32,7 @@ from labkit.nodes.program import Program
 from labkit.nodes.system import System, sides_of
 from labkit.nodes.trace import KIND, Event
 from labkit.runs.disk import Damage
-from labkit.runs.event_loop import EventLoop
+from labkit.runs.event_loop import TimedRuntime
 from labkit.runs.network import Link
 from labkit.runs.runtime import Derive
 
@@ -40,7 +40,7 @@ LATE_COPY = "late copy"
 """The key in ``Simulation.faults`` for the calls of ``deliver_copy``."""
 
 
-class Simulation(EventLoop):
+class Simulation(TimedRuntime):
     """A deterministic simulation of `system` running `program`, with fault injection.
 
     A new simulation is at time 0, and ``run(until_ms)`` advances it. Inject faults between calls to

@@ -86,7 +86,7 @@ def _link_ranges(
     """Widen each link's configured range of delays to cover the observed ones, for ``Pace.links``."""
     ranges = dict(observed)
     for ends, channel in channels.items():
-        has_tail_latency = bool(channel.tail)
+        has_tail_latency = bool(channel.tail_threshold)
         most_us = channel.tail_us if has_tail_latency else channel.most_us
         limits = (channel.least_us, most_us, *observed.get(ends, ()))
         ranges[ends] = (min(limits), max(limits))

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from labkit import Client, Link, Node, Simulation, System, checks, drive, expect, message
+from labkit.judging.experiments import Share
 from labkit.judging.randomized_testing import share
 from labkit.judging.sweeps import Sweep
 from labkit.judging.verdict import Trial, run_trial
@@ -183,7 +184,7 @@ def test_the_grader_runs_every_case_and_a_small_budget_a_sample():
 def test_shares_divide_the_runs_among_them():
     sweep, counts = SWEEP.late_messages().held_links(), []
     for part in range(3):
-        token = share.set((part, 3, {}))
+        token = share.set(Share(part, 3, {}))
         try:
             counts.append(runs_of(sweep))
         finally:

@@ -1,0 +1,45 @@
+"""Fail a check because of a *schedule*, a list of steps without times, after shrinking that schedule.
+
+The parameter `current` is the state of the running check.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import NoReturn
+
+from labkit.judging.assertions import failure_of
+from labkit.judging.trials import Trial
+from labkit.nodes.counterexample import Counterexample, ScheduleStep
+from labkit.nodes.facts import Violation
+from labkit.nodes.program import Unwritten
+from labkit.runs.experiment import Experiment
+from labkit.runs.shrink import counterexample
+
+
+def fail(
+    current: Trial, experiment: Experiment, violation: Violation, schedule: Sequence[ScheduleStep]
+) -> NoReturn:
+    """Fail the check with the shortest schedule found."""
+    fail_early(current, violation)
+    raise failure_of(violation, shrunk_counterexample(current, experiment, violation, schedule))
+
+
+def fail_early(current: Trial, violation: Violation) -> None:
+    """End the check now if its result needs no counterexample."""
+    if violation.is_unwritten:  # the run needs an exercise that has no answer yet
+        raise Unwritten(violation.what)
+    if not current.explains:  # only the check's status is wanted
+        raise failure_of(violation)
+
+
+def shrunk_counterexample(
+    current: Trial, experiment: Experiment, violation: Violation, schedule: Sequence[ScheduleStep]
+) -> Counterexample:
+    """Shrink a failing schedule, and label it so that a replay finds its check and experiment."""
+    example = counterexample(
+        experiment, schedule, violation, check=current.check.exercise, seed=experiment.seed
+    )
+    label = {"name": current.check.name, "experiment": current.experiments}
+    return replace(example, setup={**label, **example.setup})

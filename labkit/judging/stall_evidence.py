@@ -1,0 +1,53 @@
+"""Gather the evidence on a *stall*: a simulation that failed because it stopped making progress.
+
+``diagnosis.stall`` finds the entries that the servers never removed, and the inputs that they keep ignoring.
+This module supplies what needs the learner's program, such as the conditions that made a handler ignore them.
+"""
+
+from __future__ import annotations
+
+from itertools import chain
+
+from labkit.diagnosis.conditions import Traced
+from labkit.diagnosis.excerpt import Excerpt
+from labkit.diagnosis.ignored import Evaluated
+from labkit.diagnosis.stall import Stall
+from labkit.judging.omission_policy import FinishedRun
+from labkit.judging.timed_scenario import TimedScenario
+from labkit.nodes.node_state import is_given_class
+from labkit.nodes.program import LocalProgram
+from labkit.runs.scripted import ScriptedSimulation
+
+
+def explain_stall(
+    scenario: TimedScenario, outcome: FinishedRun, excerpt: Excerpt
+) -> tuple[tuple[str, str], ...]:
+    """Return the report's rows of (label, text), and add the steps that they mention to `excerpt`."""
+    stall = Stall(outcome.run, excerpt, _nodes_with_lab_code(scenario, outcome.run))
+    excerpt.add_key_steps(stall.origins)
+    return tuple(stall.rows(_trace_ignored_inputs(scenario, outcome, stall)))
+
+
+def _nodes_with_lab_code(scenario: TimedScenario, run: ScriptedSimulation) -> list[str]:
+    """Return the nodes that run none of the learner's code. This is known only for nodes in this process."""
+    program = scenario.experiment.program
+    if not isinstance(program, LocalProgram):
+        return []
+    return [node_id for node_id, role in run.system.members if is_given_class(program.role(role))]
+
+
+def _trace_ignored_inputs(scenario: TimedScenario, outcome: FinishedRun, stall: Stall) -> Evaluated:
+    """Find out why the servers of a stalled run ignored some inputs, such as a client's retries.
+
+    This repeats the run under a tracer, which works only for nodes in this process. It returns the conditions
+    that the handlers of those inputs evaluated, by step number.
+    """
+    program = scenario.experiment.program
+    if not (stall.ignored and isinstance(program, LocalProgram)):
+        return {}
+    step_numbers = chain.from_iterable(ignored.numbers for ignored in stall.ignored)
+    traced = Traced(program, step_numbers)
+    repeated = scenario.attempt(outcome.omitted, traced)
+    if repeated.run.events != outcome.run.events:  # the program is nondeterministic
+        return {}
+    return traced.conditions
