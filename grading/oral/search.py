@@ -19,16 +19,17 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import accumulate, pairwise
 
 from grading.oral.bank import Clients
 from grading.oral.baseline import BaselineRuns
 from grading.oral.candidates import Candidate, FunctionLine, candidates_in, with_probes
+from grading.oral.failures import MutantFailure
 from grading.oral.findings import Finding, explain
 from grading.oral.harm_search import HarmSearch
-from grading.oral.metering import Loader
-from grading.oral.mutant_runs import first_failure, simplest_failure
+from grading.oral.metering import Loader, MeteredProgram
+from grading.oral.mutant_runs import first_failure, simplest_failure, violated_property
 from grading.oral.reserve import FailureReserve
 from grading.oral.runs import EventBudget, ScenarioResult
 from grading.oral.sampling import RERUN_EVENTS_MAX, passed_sample
@@ -120,8 +121,26 @@ class MutantSearch:
             if outcome is None:
                 return False
             if failure := simplest_failure(changed, candidate, outcome, baseline, self.synonyms):
-                self._reserve.add(self._harm_search.investigate(changed, failure))
+                self._reserve.add(self._with_harm(changed, failure, runs))
         return True
+
+    def _with_harm(
+        self, changed: MeteredProgram, failure: MutantFailure, runs: Sequence[ScenarioResult]
+    ) -> MutantFailure:
+        """Look for harm in the failed run, and then in one more of `runs` that violates the same property.
+
+        A scenario can hide the harm: no client notices that an empty string was appended twice.
+        """
+        investigated = self._harm_search.investigate(changed, failure)
+        if investigated.harm or not failure.outcome.faults:  # a failure without faults is the one to show
+            return investigated
+
+        other_runs = [run for run in runs if run.scenario != failure.outcome.scenario]
+        outcome = first_failure(changed, other_runs)
+        if outcome is None or violated_property(outcome, self.synonyms) != failure.property:
+            return investigated
+        alternative = self._harm_search.investigate(changed, replace(failure, outcome=outcome))
+        return alternative if alternative.harm else investigated
 
     def _use_reserve(self, weakness_max: float) -> None:
         """Turn the best failures in the reserve into findings, as long as they are good enough."""
