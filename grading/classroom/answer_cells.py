@@ -15,7 +15,7 @@ import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
-from grading.classroom.answer_flags import answer_flags, syntax_errors
+from grading.classroom.answer_flags import answer_flags
 from grading.classroom.written_answers import Answer, answers_in, answers_in_cells, written_keys
 from grading.content.course import CourseLab
 from grading.content.source import exercise_functions
@@ -33,7 +33,7 @@ from labkit.notebook.course.cells import (
 )
 from labkit.notebook.program.project_file import is_embedded
 
-__all__ = ["Answer", "Repaired", "answers_in", "repaired", "syntax_errors"]
+__all__ = ["Answer", "Repaired", "answers_in", "repaired"]
 
 SOURCE_CHARS_MAX = 300_000
 """The maximum number of characters of code in a notebook. Solved notebooks contain under a tenth as many."""

@@ -101,13 +101,13 @@ class Policy:
         """Whether the student has an entry in the lab's adjustments."""
         return bool(self._entries.adjustment(lab, student))
 
-    def without_submission(self, template: Record) -> Iterator[Record]:
+    def without_submission(self, model: Record) -> Iterator[Record]:
         """Yield a record for each student who has an adjustment for a lab, but no submission.
 
-        `template` is any record of that lab.
+        `model` is any record of that lab, and serves as the template.
         """
-        lab = lab_of(template)
-        blank = without_policy(template)
+        lab = lab_of(model)
+        blank = without_policy(model)
         blank.update({"timestamp": None, "questions": {}, "score": 0.0, "flags": [], "origin": {}})
         blank.update({"code": [], "prose": [], "figures": [], "failed": False})
 

@@ -45,7 +45,6 @@ from labkit.notebook.course.lab import PACKED, CourseError
 __all__ = [
     "ASSUMED_UTC",
     "LATE",
-    "MARKS",
     "NO_SECRET",
     "TOML_ADVICE",
     "Adjustment",

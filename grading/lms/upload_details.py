@@ -29,7 +29,7 @@ def notebook_path(upload: Upload) -> Path:
 
 def is_in_home(upload: Upload) -> bool:
     """Return True if the file is in a student's home directory. Only such files have a `changed` time."""
-    return upload.file.changed is not None
+    return upload.file.is_in_home
 
 
 def original_name(upload: Upload) -> str:
