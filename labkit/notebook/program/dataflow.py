@@ -8,7 +8,8 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterator
 
-SCOPES = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp, ast.Lambda, ast.FunctionDef)
+FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
+SCOPES = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp, ast.Lambda, *FUNCTIONS)
 
 
 class Dataflow:
@@ -42,7 +43,7 @@ class Dataflow:
         elif isinstance(node, (*SCOPES, ast.ClassDef)):
             for name in _free_names(node):
                 self._read(name)
-            if isinstance(node, ast.FunctionDef | ast.ClassDef):
+            if isinstance(node, (*FUNCTIONS, ast.ClassDef)):
                 self.assigned[node.name] = False
         else:
             self._visit_parts(node, is_computed)

@@ -121,6 +121,13 @@ def test_a_cells_inputs_are_what_it_reads_before_assigning(source: str, inputs: 
     assert Dataflow(source).inputs == inputs
 
 
+@pytest.mark.parametrize("keyword", ["def", "async def"])
+def test_a_function_assigns_its_name_and_keeps_its_variables_local(keyword: str) -> None:
+    flow = Dataflow(f"{keyword} measure(run):\n    total = run + rows\n    return total\nmeasure(total)")
+    assert flow.inputs == ["rows", "total"]
+    assert flow.assigned == {"measure": False}
+
+
 class Writer(Client):
     on_invoke = unwritten("5.7")
 
