@@ -35,7 +35,7 @@ from labkit.notebook.checking.debug_notes import (
     annotate_own_test,
     describe_verdict,
 )
-from labkit.notebook.checking.debuggable_report import DebuggableReport as DebuggableReport
+from labkit.notebook.checking.debuggable_report import DebuggableReport
 from labkit.notebook.checking.project_module import latest_bundle
 from labkit.notebook.course.lab import CourseError, Lab, lab_of
 from labkit.notebook.display.shell import notebook_shell

@@ -20,8 +20,7 @@ from typing import Any
 from labkit.loading.bundle import Bundle
 from labkit.nodes.namespaces import namespaces_of
 from labkit.nodes.source_files import located_in
-from labkit.notebook.checking.caller import calling_files as calling_files
-from labkit.notebook.checking.caller import is_in_notebook as is_in_notebook
+from labkit.notebook.checking.caller import is_in_notebook
 from labkit.notebook.checking.saved_project import saved_bundle
 from labkit.notebook.course.lab import CourseError, Lab, lab_around
 from labkit.notebook.program.current import current_bundle

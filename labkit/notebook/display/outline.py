@@ -35,7 +35,6 @@ from labkit.notebook.display.verdict_fields import (
     explanation_of,
 )
 from labkit.notebook.display.verdict_fields import command as command
-from labkit.notebook.display.verdict_fields import evidence_of as evidence_of
 from labkit.runs.search import COMPLETE, INCOMPLETE
 
 MARKS = {"passed": "✓", "failed": "✗", "unwritten": "○", "waits": "○", "not exercised": "?", "unknown": "?"}

@@ -26,8 +26,6 @@ from labkit.notebook.program.import_statements import (
 )
 from labkit.notebook.program.import_statements import imports_in as imports_in
 from labkit.notebook.program.module_origin import ReadModule, is_students, is_third_party
-from labkit.notebook.program.module_origin import is_standard as is_standard
-from labkit.notebook.program.module_origin import location_of as location_of
 from labkit.notebook.program.module_search import MODULES_MAX as MODULES_MAX
 from labkit.notebook.program.module_search import PROGRAM_BYTES_MAX as PROGRAM_BYTES_MAX
 from labkit.notebook.program.module_search import ImportedModules, follow_imports

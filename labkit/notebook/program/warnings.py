@@ -35,7 +35,6 @@ from labkit.notebook.program.executed_cells import Ran as Ran
 from labkit.notebook.program.executed_cells import changed_since_run
 from labkit.notebook.program.executed_cells import unsaved as unsaved
 from labkit.notebook.program.local_files import LOCAL_MODULE as LOCAL_MODULE
-from labkit.notebook.program.local_files import data_file_warnings as data_file_warnings
 from labkit.notebook.program.local_files import local_imports as local_imports
 from labkit.notebook.program.run_order import RunOrder
 
