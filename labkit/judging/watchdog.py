@@ -16,6 +16,7 @@ button still shows which line the program was executing.
 from __future__ import annotations
 
 import sys
+import traceback
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -27,6 +28,7 @@ from labkit.judging.alarms import SignalAlarm, ThreadAlarm
 from labkit.judging.idleness import ThreadUsage, thread_usage
 from labkit.mistakes import blocking
 from labkit.nodes import breakpoints, handle, running
+from labkit.nodes.node import Node
 from labkit.nodes.program import LocalProgram, ProgramError
 from labkit.nodes.source_files import label_of
 
@@ -76,7 +78,7 @@ def watched() -> Iterator[None]:
             yield
     except NeverReturned as stuck:
         name, lines = _location(stuck)
-        is_in_handler = bool(running.node)
+        is_in_handler = _interrupted_node(stuck) is not None
         if is_in_handler:
             why = HANDLER_ADVICE
         else:
@@ -88,7 +90,7 @@ def watched() -> Iterator[None]:
         name, lines = _location(stop)
         raise Stopped(f"stopped while {name} was running\n{lines}" if name else "stopped") from None
     finally:
-        running.node = None
+        running.node = None  # an interrupt may arrive just before the handle resets it
         if is_started:
             alarm.stop()
 
@@ -100,9 +102,19 @@ def _location(interrupt: KeyboardInterrupt) -> tuple[str, str]:
         trace = trace.tb_next
     if trace is None or trace.tb_next is None:
         return "", ""
-    whose = f"{running.node.id}'s " if running.node else ""
+    node = _interrupted_node(interrupt)
+    whose = "" if node is None else f"{node.id}'s "
     _headline, _, lines = handle.explain(interrupt.with_traceback(trace)).partition("\n")
     return whose + trace.tb_next.tb_frame.f_code.co_name, lines
+
+
+def _interrupted_node(interrupt: KeyboardInterrupt) -> Node | None:
+    """Return the node whose handler was interrupted, or None if no handler was running."""
+    node: Node | None = None
+    for frame, _ in traceback.walk_tb(interrupt.__traceback__):
+        if frame.f_code is handle.LocalHandle._run.__code__:
+            node = frame.f_locals["self"].node
+    return node
 
 
 class _CallStatus(Enum):

@@ -138,7 +138,8 @@ class LocalHandle:
             effects.append(("unwritten", str(error) or "a handler is not written yet"))
         except BaseException as error:  # report anything that a handler raises, even SystemExit
             effects.append(("error", explain(error)))
-        running.node = None
+        finally:
+            running.node = None
 
         self._events_until_size_check -= 1
         if self._events_until_size_check == 0:

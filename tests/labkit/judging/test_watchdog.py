@@ -126,6 +126,15 @@ def test_an_interrupt_reports_where_the_program_was(request: pytest.FixtureReque
     assert shown.startswith("stopped while n1's on_start was running\n  exercise 1.1, line 7, in on_start")
 
 
+def test_output_is_not_lost_after_an_interrupt_without_a_watchdog(capsys: pytest.CaptureFixture[str]) -> None:
+    handle = program_with("raise KeyboardInterrupt").handle("Server", "n1", [], ["n1"], "")
+    with pytest.raises(KeyboardInterrupt):
+        handle.start({}, 1, 0)
+    program_with("print('hello')").role("Server").wait(None)
+    assert capsys.readouterr().out == "hello\n"
+    assert running.node is None
+
+
 def test_a_library_that_handles_sigterm_does_not_turn_the_watchdog_off() -> None:
     def library_handler(*_: object) -> None:
         raise AssertionError("the watchdog's alarm went to the library")
