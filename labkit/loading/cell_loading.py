@@ -61,12 +61,13 @@ def run_statements(
     caller still learns of the statements that were skipped before that.
     """
     cell = parsed(source)
+    runs_by_default = set(cell.always_loaded)
     loader = _CellLoader(name, source, needed, namespace)
     for index, top_level in enumerate(cell.statements):
         skipped = None
         if index in choices:
             skipped = loader.follow_choice(top_level, choices[index])
-        elif top_level in cell.always_loaded:
+        elif top_level in runs_by_default:
             skipped = loader.run_by_default(top_level)
         if skipped:
             yield skipped

@@ -46,9 +46,8 @@ def _directly_needed(statements: Sequence[TopLevelStatement]) -> set[str]:
     # count as changing ANY_NAME. Needing both therefore selects all such statements.
     needed = {ANSWER, ANY_NAME, *defined_answers(statements)}
     for top_level in statements:
-        if isinstance(
-            top_level.statement, DEFINITIONS
-        ):  # it always runs, so it needs its bases and decorators
+        # A definition always runs, so it needs its bases and decorators.
+        if isinstance(top_level.statement, DEFINITIONS):
             needed |= top_level.read_immediately
     return needed
 

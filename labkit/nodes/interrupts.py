@@ -1,6 +1,6 @@
 """An interrupt that a bare ``except`` in a learner's code cannot swallow.
 
-An ordinary KeyboardInterrupt would never end this loop::
+An ordinary KeyboardInterrupt in ``work()`` would not end this loop::
 
     while True:
         try:

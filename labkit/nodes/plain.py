@@ -33,7 +33,7 @@ __all__ = [
     "ALWAYS_PLAIN", "BYTES_MAX", "DECODED_NESTING_MAX", "DEPTH_MAX", "INT_BITS_MAX", "NESTING_MAX",
     "SENDABLE", "SHALLOW", "TAGGED_LEVELS", "NotPlainData", "Validated", "check_plain", "counted",
     "differences", "is_message", "is_sendable", "is_viewable", "nesting",
-    "plain", "refusal", "size_estimate", "surely_plain", "too_deep_message", "words",
+    "plain", "refusal", "size_estimate", "surely_plain", "words",
 ]  # fmt: skip
 
 ALWAYS_PLAIN = frozenset({type(None), bool, str, bytes})

@@ -1,7 +1,9 @@
-"""Describe the input of each step (handler call) of a counterexample. That text is the step's *head*::
+"""Describe the input of each step (handler call) of a counterexample.
 
-n1 → n2  Ping(1)
-n1 → n2  Append as in 3, but term 1→2
+That text is the step's *head*::
+
+    n1 → n2  Ping(1)
+    n1 → n2  Append as in 3, but term 1→2
 """
 
 from __future__ import annotations

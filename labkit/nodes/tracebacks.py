@@ -1,7 +1,9 @@
-"""Format an exception for a learner, with only the traceback lines that are in their own code::
+"""Format an exception for a learner, with only the traceback lines that are in their own code.
 
-KeyError: 'x'
-  cell 3, line 2, in on_start: table['x']
+For example::
+
+    KeyError: 'x'
+      cell 3, line 2, in on_start: table['x']
 """
 
 from __future__ import annotations
