@@ -9,7 +9,7 @@ the Elle checker use. Suppose that T1 appends 1 and then 2 to an empty list:
 - duplicate element: a read returns [1, 1].
 - garbage read: a read returns [9], which nobody appended.
 - internal: a read contradicts the order of one transaction's steps, as [2, 1] does. It is also
-  internal if T1 itself then reads [1], or [1, 2, 3], which only read uncommitted allows.
+  internal if T1 itself then reads [1], or [1, 2, 3]. Read uncommitted allows only the latter.
 - G1a (aborted read): T2 reads [1, 2], but T1 aborted.
 - dirty update: T1 aborted, but a later append built on its values, and T2 reads [1, 2, 3].
 - G1b (intermediate read): T2 reads [1], which is only half of T1's work.

@@ -141,19 +141,24 @@ class HistoryBuilder:
 
         operations = []
         for op_id, call in enumerate(self.calls_in(order)):
+            invoked = positions[call.start]
+            returned = None if call.end is None or call.outcome == "info" else positions[call.end]
+            invoked_us = times[call.start]
+            returned_us = None if call.end is None else times[call.end]
+            # Keyword arguments would slow this loop down, and it runs for every operation.
             operation = Operation(
-                id=op_id,
-                client=str(call.process),
-                process=call.process,
-                f=call.f,
-                key=call.key,
-                value=call.value,
-                result=call.result,
-                outcome=call.outcome,
-                invoked=positions[call.start],
-                returned=None if call.end is None or call.outcome == "info" else positions[call.end],
-                invoked_us=times[call.start],
-                returned_us=None if call.end is None else times[call.end],
+                op_id,
+                str(call.process),
+                call.process,
+                call.f,
+                call.key,
+                call.value,
+                call.result,
+                call.outcome,
+                invoked,
+                returned,
+                invoked_us,
+                returned_us,
             )
             operations.append(operation)
         return History(operations, _position=len(positions))
