@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from labkit.figures.node_summary import LEADERS
 from labkit.figures.replicas import Element, elements
 from labkit.state.conflicts import Conflict, ConflictEvidence
 from labkit.state.declaration import VALUE
@@ -17,8 +16,6 @@ from labkit.state.replicas import Replica, comparison
 from labkit.state.tables import Table
 from labkit.state.text import brief
 from labkit.state.values import Text
-
-__all__ = ["LEADERS", "state_tables"]
 
 
 def state_tables(

@@ -11,7 +11,7 @@ from contextlib import suppress
 from typing import Any
 
 from labkit.cluster import Cluster
-from labkit.figures.panel_nodes import LEADERS
+from labkit.figures.node_summary import LEADERS
 from labkit.nodes.message import NodeId
 from labkit.notebook.tour.run import State
 from labkit.notebook.tour.script import Script
