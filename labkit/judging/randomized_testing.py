@@ -26,7 +26,6 @@ from labkit.judging.liveness import expect_recovery
 from labkit.judging.random_walks import run_walks
 from labkit.judging.random_walks import walks as walks
 from labkit.judging.schedule_failure import fail
-from labkit.judging.simulation_testing import numbered_scenarios as numbered_scenarios
 from labkit.judging.simulation_testing import scenarios as scenarios
 from labkit.judging.timed import Play, play_one
 from labkit.judging.verdict import Trial, trial

@@ -101,14 +101,14 @@ class TimedScenario:
         try:
             self.play(run)
         except GoalMissed:  # the scenario gave up waiting for a state, so only safety violations count
-            return self._check_finished(run) if self._is_unsafe(run) else _PASSED
+            if not self._is_unsafe(run):
+                return _PASSED
         except Exception as error:
-            if run.violation is not None:  # an earlier invariant violation takes precedence over this error
-                return self._check_finished(run)
-            assertion_type = AssertionError if self.current.is_own_test else CheckViolation
-            if isinstance(error, assertion_type):
+            if run.violation is None:  # an earlier invariant violation takes precedence over this error
+                assertion_type = AssertionError if self.current.is_own_test else CheckViolation
+                if not isinstance(error, assertion_type):
+                    raise
                 return ScenarioResult(self._violation_of_assertion(error), signature=call_stack(error))
-            raise
         return self._check_finished(run)
 
     def store_for_debugger(

@@ -19,7 +19,7 @@ from dataclasses import replace
 from weakref import WeakKeyDictionary
 
 from labkit.judging.assertions import checks, expect, expect_equal, failure_of, monitored
-from labkit.judging.causes import explained, failed_because, main_cause
+from labkit.judging.causes import explained, main_cause
 from labkit.judging.check_types import (
     Check,
     CheckViolation,
@@ -58,7 +58,6 @@ __all__ = [
     "expect",
     "expect_equal",
     "explained",
-    "failed_because",
     "failure_of",
     "main_cause",
     "monitored",

@@ -15,7 +15,6 @@ from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.facts import Violation
 from labkit.nodes.message import NodeId
 from labkit.runs.explorer import Judge
-from labkit.runs.judge_view import JudgeWithView as JudgeWithView
 from labkit.runs.judge_view import protocol_tables as protocol_tables
 from labkit.runs.runtime import Runtime
 from labkit.state.conflicts import Moment, evidence_for

@@ -8,7 +8,7 @@ from bugs.bank import PAXOS, RAFT, RPC
 
 from labkit import Node, Simulation, System, Walk
 from labkit.nodes.counterexample import ScheduleStep
-from labkit.runs.explorer import Experiment, Walk, random_walk, schedule_of
+from labkit.runs.explorer import Experiment, random_walk, schedule_of
 
 
 def experiment(protocol, bug=""):
