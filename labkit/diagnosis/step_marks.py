@@ -1,6 +1,7 @@
 """Mark a run's steps (handler calls) with facts that a report shows: late messages, ticks and leaders.
 
-Each function sets its own fields of the steps, and is independent of the others.
+Each function sets its own fields of the steps. Call ``mark_late`` before ``hide_given_log``, which replaces
+the causes of some steps, and ``mark_ticks`` after it, so that the log's own effects do not count.
 """
 
 from __future__ import annotations

@@ -18,7 +18,7 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from labkit.diagnosis.given_log import hide_given_log
-from labkit.diagnosis.run_step import RunStep as RunStep
+from labkit.diagnosis.run_step import RunStep
 from labkit.diagnosis.step_links import linked_steps
 from labkit.diagnosis.step_marks import mark_late, mark_leaders, mark_ticks
 from labkit.nodes.background import ATTRIBUTE, background_of

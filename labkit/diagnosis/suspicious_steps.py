@@ -50,14 +50,14 @@ class SuspiciousSteps:
 
     def __init__(self, scores: dict[RunStep, float], forms: dict[RunStep, Form]) -> None:
         self._scores = {step: scores[step] for step in _best_of_each_form(scores, forms)}
-        self.forms = forms
+        self._forms = forms
 
     def pop_best(self, chosen: Sequence[RunStep]) -> RunStep | None:
         """Remove and return the step that adds most to `chosen`, or None if no step adds enough."""
-        chosen_forms = [self.forms[step] for step in chosen if step in self.forms]
+        chosen_forms = [self._forms[step] for step in chosen if step in self._forms]
 
         def gain(step: RunStep) -> float:
-            return self._scores[step] - _redundancy(self.forms[step], chosen_forms)
+            return self._scores[step] - _redundancy(self._forms[step], chosen_forms)
 
         best = max(self._scores, key=gain, default=None)
         if best is None or gain(best) < GAIN_MIN:

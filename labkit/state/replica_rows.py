@@ -15,6 +15,7 @@ from labkit.state.declaration import Display, Field, Snapshot
 from labkit.state.values import MISSING, is_message, lookup
 
 SAVED = "saved "
+"""The prefix of a saved value's name, where it is shown apart from the attribute of the same name."""
 
 
 class Replica(NamedTuple):

@@ -92,7 +92,10 @@ def comparison(
     own: Callable[[], Sequence[Table]] = list,
     evidence: ConflictEvidence | None = None,
 ) -> Comparison | None:
-    """Put a lab's `own` tables and those of ``compare`` under a title. Return None if there are none."""
+    """Put a lab's `own` tables and those of ``compare`` under a title.
+
+    Return None if the values cannot be compared, or if there is neither a table nor an origin to show.
+    """
     conflicts, origins = evidence or ConflictEvidence()
     try:
         tables = [*own(), *compare(replicas, about=about, conflicts=conflicts)]

@@ -10,8 +10,9 @@ import pytest
 from labkit import compare_replicas, message
 from labkit.figures.replicas import html
 from labkit.state.declaration import Show
+from labkit.state.node_table import TEXT_COLUMNS
 from labkit.state.replicas import Replica, compare, comparison
-from labkit.state.tables import GAP, TEXT_COLUMNS, Comparison, Table
+from labkit.state.tables import GAP, Comparison, Table
 from labkit.state.values import snapshot
 
 
