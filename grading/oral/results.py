@@ -1,4 +1,4 @@
-"""Describe the results of a step (one handler call) for ``story``, in one row of an examiner's sheet.
+"""Describe the results of a step (one handler call) for ``story_rows``, in one row of an examiner's sheet.
 
 The results are the step's effects (sends, saves, ...), its lost messages, and its changes to the state::
 

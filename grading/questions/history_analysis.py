@@ -1,6 +1,6 @@
 """Find the strongest consistency model that a small history satisfies, and explain it for an answer key.
 
-``histories.py`` calls this on random histories of reads and writes. Registers start at 0, and each write has
+``random_history.py`` calls this on histories of reads and writes. Registers start at 0, and each write has
 its own value. Here a read misses a finished write, so the only valid order contradicts real time:
 
 >>> write = {"client": 0, "f": "write", "key": "x", "value": 1, "start": 0, "end": 3}
