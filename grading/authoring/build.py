@@ -43,8 +43,8 @@ def build(lab: CourseLab, declared: Mapping[str, Change] | None = None) -> list[
         if path not in generated:
             path.unlink()
     for path, text in generated.items():
-        if not path.exists() or path.read_text(encoding="utf-8") != text:
-            path.write_text(text, encoding="utf-8")
+        if not _is_up_to_date(path, text):
+            path.write_bytes(text.encode())
     return list(generated)
 
 
@@ -85,7 +85,7 @@ def stale_files(lab: CourseLab) -> list[str]:
     root = lab.lab.root
     problems = []
     for path, text in generated.items():
-        if not path.exists() or path.read_bytes() != text.encode():
+        if not _is_up_to_date(path, text):
             problems.append(
                 f"{path.relative_to(root)} is missing or out of date; run python -m grading build"
             )
@@ -109,6 +109,11 @@ def solved_notebook(id: str, root: Path = ROOT) -> list[Path]:
         path.write_text(text, encoding="utf-8")
         paths.append(path)
     return paths
+
+
+def _is_up_to_date(path: Path, text: str) -> bool:
+    """Whether the file contains exactly `text`. Reading it in text mode would hide CRLF line endings."""
+    return path.exists() and path.read_bytes() == text.encode()
 
 
 def _require_matching_checks(lab: CourseLab) -> None:

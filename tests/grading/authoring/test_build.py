@@ -86,6 +86,16 @@ def test_the_build_is_reproducible_across_hash_seeds(
         assert {path: path.read_bytes() for path in before} == before
 
 
+def test_the_build_rewrites_files_with_crlf_line_endings(lab: CourseLab) -> None:
+    before = {path: path.read_bytes() for path in build(lab)}
+    for path, content in before.items():
+        path.write_bytes(content.replace(b"\n", b"\r\n"))
+    assert len(stale(lab)) == len(before)
+    build(lab)
+    assert stale(lab) == []
+    assert {path: path.read_bytes() for path in before} == before
+
+
 def test_cell_ids_carry_kind_lab_and_exercise(lab: CourseLab) -> None:
     ids = [cell.id for cell in notebook(lab).cells]
     named = [id for id in ids if id.split("-")[0] in ("ex", "check", "hint")]
