@@ -30,7 +30,7 @@ from grading.oral.preparation import Preparer, SearchFailure, Task
 from grading.oral.sheet_folder import SheetFolder
 from grading.oral.team_sheets import Teams, TeamSheets
 from grading.teaching.feedback import display_names
-from grading.teaching.marker_folders import copy_oral_sheets
+from grading.teaching.marker_oral_sheets import copy_oral_sheets
 from grading.untrusted import sandbox
 from grading.untrusted.sandbox_advice import advice, read_system
 from labkit.nodes.plain import counted

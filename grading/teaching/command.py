@@ -22,6 +22,8 @@ from grading.lms.roster import Roster
 from grading.teaching import feedback, marker_folders
 from grading.teaching.class_folder import initialise, initialise_here
 from grading.teaching.handout import hand_out, release_solutions
+from grading.teaching.marker_listing import folders_of
+from grading.teaching.marker_oral_sheets import copy_oral_sheets
 from grading.teaching.marker_roster import markers_in
 from grading.teaching.marking import add_sheets
 from grading.teaching.sample import write_sample
@@ -183,10 +185,10 @@ def _marks(arguments: argparse.Namespace) -> int:
     rubric_file = lab.own / "rubric.md"
     rubric = rubric_file.read_text(encoding="utf-8") if rubric_file.is_file() else ""
     marker_folders.write_pages(settings, lab.id, records, names, rubric)
-    for line in marker_folders.copy_oral_sheets(settings, lab.id, arguments.grades):
+    for line in copy_oral_sheets(settings, lab.id, arguments.grades):
         print(printable(line))
 
-    if folders := marker_folders.folders_of(settings, lab.id):
+    if folders := folders_of(settings, lab.id):
         folder_list = ", ".join(map(str, folders))
         print(f"Send each marker their folder, in which they open index.html: {folder_list}")
     print("Fill in the columns mark and comment, save each sheet as CSV UTF-8, put it back, and run grade.")

@@ -6,7 +6,7 @@ The ``marks`` command gives each marker a folder. All its links are relative, so
         24-design-Ann.csv   the *mark sheet* for the *item* "design", with a row per student (``marking.py``)
         index.html          the work of these students (``write_pages``)
         rubric.html
-        oral/               their *oral sheets*, the pages for an oral check (``copy_oral_sheets``)
+        oral/               their *oral sheets*, the pages for an oral check (``marker_oral_sheets``)
 
 A ``Record`` is the result of grading one submission automatically.
 """
@@ -34,7 +34,6 @@ from grading.teaching.marker_listing import (
     students_on,
     write_html,
 )
-from grading.teaching.marker_oral_sheets import copy_oral_sheets as copy_oral_sheets
 from grading.teaching.pages import render
 
 RUBRIC = "rubric.html"

@@ -24,7 +24,6 @@ from grading.classroom.settings import Item, Settings
 from grading.classroom.tables import write_table
 from grading.teaching.marker_listing import Listing, folders_of, marker_folders_of, read_listing
 from grading.teaching.marker_names import legacy_names, name_key, require_file_names
-from grading.teaching.marker_roster import markers_in as markers_in
 from grading.teaching.marker_shares import divide_students
 from grading.teaching.marker_warnings import reassignment_warnings, shared_student_warnings
 from labkit.nodes.plain import counted

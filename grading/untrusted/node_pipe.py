@@ -22,7 +22,7 @@ CALL_S = 10.0
 COMPUTED_S = 3.0
 """The CPU time after which the judge kills a node that has not replied.
 
-This is a fallback for student code that defeats the node's own, lower limit (``request_loop.CPU_S``).
+This is a fallback for student code that defeats the node's own, lower limit (``cpu_stopwatch.CPU_S``).
 """
 READ_S = 0.01
 """The timeout of a blocking read from a node. Reading without ``poll`` saves a system call per request."""

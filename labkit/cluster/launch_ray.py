@@ -21,7 +21,6 @@ from labkit.cluster.ray_refusals import (
     WITHOUT,
     run_preflight_checks,
 )
-from labkit.cluster.ray_start import LOCAL_OPTIONS as LOCAL_OPTIONS
 from labkit.cluster.ray_start import RAY_FOLDER, RETRY_FOLDER, start_or_connect, stop_ray_processes
 from labkit.cluster.session import ClusterSession
 

@@ -11,9 +11,9 @@ from importlib.metadata import version
 from importlib.util import find_spec
 from pathlib import Path
 
-from labkit.cluster.launch_ray import LOCAL_OPTIONS
 from labkit.cluster.process import ClusterError
 from labkit.cluster.ray_refusals import run_preflight_checks
+from labkit.cluster.ray_start import LOCAL_OPTIONS
 from labkit.cluster.session import session
 from labkit.cluster.settings import default_address, default_launcher, idle_seconds
 from labkit.command.machines import MACHINES, PROCESSES, RAY, Machine, this_machine

@@ -12,7 +12,8 @@ from urllib.parse import unquote
 import pytest
 
 from grading.classroom.settings import read_settings
-from grading.teaching.marker_folders import copy_oral_sheets, write_pages
+from grading.teaching.marker_folders import write_pages
+from grading.teaching.marker_oral_sheets import copy_oral_sheets
 from grading.teaching.marking import add_sheets
 from tests.testkit.instructor import LAB, SOLVED, instructor, lines, write_files  # noqa: F401
 from tests.testkit.updates import snapshot
