@@ -18,6 +18,7 @@ from __future__ import annotations
 import ast
 import math
 from collections.abc import Collection, Iterator
+from pathlib import Path
 
 from grading.authoring.mutant_records import Change, Mutant, MutationKind, Trigger, When
 from grading.authoring.mutation_operators import NEIGHBOURS, function_changes
@@ -31,6 +32,18 @@ from labkit.loading.bundle import Bundle, Section
 
 CONFIRMATION_BUDGET = "small"
 """The smallest budget that a survivor must pass. With fewer runs, checks miss bugs that depend on timing."""
+SOURCE_FILES = tuple(
+    Path(__file__).with_name(f"{name}.py")
+    for name in (
+        "mutants",
+        "mutant_records",
+        "mutation_operators",
+        "delayed_saves",
+        "saves_and_sends",
+        "source_spans",
+    )
+)
+"""The code that generates mutants. An oral check repeats its saved searches if any of it changes."""
 
 
 def survivors(lab: CourseLab, exercise: str, host: str, budget: str) -> Iterator[Mutant]:
