@@ -53,7 +53,7 @@ class TeamSheets:
 
         A saved result is reused only while these inputs stay the same.
         """
-        code = [*sorted(Path(__file__).parent.glob("*.py")), Path(mutants.__file__)]
+        code = [*sorted(Path(__file__).parent.glob("*.py")), *mutants.SOURCE_FILES]
         bank = self.bank
         options = (bank.budget, bank.skipped_checks, bank.synonyms, bank.clients, self.settings.limits)
         return fingerprints.digest(
