@@ -278,7 +278,7 @@ class _Reader:
 
     def _require_checks(self, call: ast.Call, rejected_by: Names) -> None:
         for name in _names_as_tuple(rejected_by):
-            if not self._lab.checks_called(name):
+            if not self._lab.check_names_matching(name):
                 message = f"no check of lab {self._lab.id} is called {name!r}; use the name of its function"
                 raise self._error(call, message)
 
@@ -299,7 +299,7 @@ class _Reader:
         check_names = _names_as_tuple(rejected_by)
         first_check_name = check_names[0] if check_names else ""
         rejecting = frozenset(
-            check for check_name in check_names for check in self._lab.checks_called(check_name)
+            check for check_name in check_names for check in self._lab.check_names_matching(check_name)
         )
         return Answer(
             name,

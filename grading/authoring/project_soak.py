@@ -35,7 +35,7 @@ from grading.authoring.programs import (
 from grading.authoring.soak_inputs import inputs_digest
 from grading.authoring.variants import Variant, Variants
 from grading.content.course import CourseLab
-from labkit.command.interruption import ignore_in_worker, starting_workers
+from labkit.command.interruption import ignore_sigint_in_worker, starting_workers
 from labkit.loading.bundle import Bundle, Section
 from labkit.notebook.course.lab import CourseError
 
@@ -162,14 +162,14 @@ def _variant_units(lab: CourseLab, seeds: int, budget: str) -> Iterator[Unit]:
 
     runs = []
     for seed in base_seeds:
-        runs += [(variants.drawn(design, seed), seed) for design in variants.designs]
+        runs += [(variants.random_variant(design, seed), seed) for design in variants.designs]
     if base_seeds:
         runs += [(variant, base_seeds[0]) for variant in variants.singles()]
 
     for variant, seed in dict.fromkeys(runs):  # a random combination may equal a single change
         if variant.changes:
             bundle = variants.bundle(variant)
-            digest = _digest(inputs, bundle.digest, variants.tolerated(variant), seed, budget)
+            digest = _digest(inputs, bundle.digest, variants.checks_allowed_to_fail(variant), seed, budget)
             yield Unit(
                 root=lab.lab.root,
                 lab=lab.id,
@@ -213,7 +213,7 @@ def _exit_with_parent() -> None:
         parent.join()
         os._exit(1)
 
-    ignore_in_worker()  # leave Ctrl-C to the parent
+    ignore_sigint_in_worker()  # leave Ctrl-C to the parent
     threading.Thread(target=watch, daemon=True).start()
 
 
@@ -225,7 +225,7 @@ def _run(unit: Unit) -> Done:
     if unit.variant:
         variants = Variants(lab)
         checks = variants.checks(unit.variant)
-        tolerated = variants.tolerated(unit.variant)
+        tolerated = variants.checks_allowed_to_fail(unit.variant)
 
     failures = []
     over_limit = []

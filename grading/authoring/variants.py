@@ -67,18 +67,20 @@ class Variants:
             if unknown := sorted({*change.edits, *change.constants} - {*self.designs}):
                 raise CourseError(f"{path}: {name} changes {unknown[0]!r}, which is not a design")
 
-    def fitting(self, design: str) -> list[str]:
+    def applicable_changes(self, design: str) -> list[str]:
         """Return the names of the changes that can be applied to a design."""
         return [name for name, change in self.allowed.changes.items() if change.fits(design)]
 
     def singles(self) -> Iterator[Variant]:
         """Yield every variant that has one change."""
-        return (Variant(design, (name,)) for design in self.designs for name in self.fitting(design))
+        return (
+            Variant(design, (name,)) for design in self.designs for name in self.applicable_changes(design)
+        )
 
-    def drawn(self, design: str, seed: str) -> Variant:
+    def random_variant(self, design: str, seed: str) -> Variant:
         """Return a random combination of changes, which depends only on the design and the seed."""
         generator = random.Random(f"{design}/{seed}")
-        names = self.fitting(design)
+        names = self.applicable_changes(design)
         shuffled = generator.sample(names, len(names))
 
         # Toss a coin for each change. In a group, the last one chosen wins, and the shuffle makes that fair.
@@ -97,7 +99,7 @@ class Variants:
         exercises = set(self._exercise_answers[variant.design].exercises)
         return [check for check in checks if exercises & self.lab.exercises_of(check.exercise)]
 
-    def tolerated(self, variant: Variant) -> tuple[str, ...]:
+    def checks_allowed_to_fail(self, variant: Variant) -> tuple[str, ...]:
         """Return the names of the checks that may reject the variant. It must pass all others."""
         is_costly = any(variant.includes(Variant.parse(name)) for name in self.allowed.costly)
         return tuple(self.allowed.cost_checks) if is_costly else ()
@@ -124,7 +126,7 @@ class Variants:
     def _validated_changes(self, variant: Variant) -> list[Change]:
         if variant.design not in self.designs:
             raise CourseError(f"there is no design {variant.design!r}; use one of {', '.join(self.designs)}")
-        fitting = self.fitting(variant.design)
+        fitting = self.applicable_changes(variant.design)
         if unknown := [name for name in variant.changes if name not in fitting]:
             known = ", ".join(fitting) or "none"
             raise CourseError(f"{variant.design} has no change {unknown[0]!r}; its changes are {known}")

@@ -23,7 +23,7 @@ from labkit.judging.evidence import Cause
 from labkit.judging.verdict import Verdict
 from labkit.loading.bundle import Bundle
 from labkit.notebook.program.hand_in_file import LocalResults
-from labkit.notebook.program.newer_syntax import RUNNING
+from labkit.notebook.program.newer_syntax import PYTHON_MINOR
 from labkit.notebook.program.portability import obstacles_in
 
 LOAD_FAILURES = frozenset({Cause.NOT_LOADED, Cause.PARTLY_LOADED, Cause.MISSING_FUNCTION})
@@ -53,7 +53,7 @@ def disagreement(
         failure = version_errors[0]
         if line := _unsupported_line(program(), student.python_minor):
             return _flag(failure, student, f"{line} ({_first_line(failure)})")
-        has_other_python = student.python_minor not in (None, RUNNING)
+        has_other_python = student.python_minor not in (None, PYTHON_MINOR)
         may_have_passed = student.passed_all or not student.statuses
         if has_other_python and may_have_passed:
             return _flag(failure, student, _likely_cause(failure, student))
@@ -137,6 +137,6 @@ def _unsupported_line(program: Bundle, student_minor: int | None) -> str:
     for obstacle in obstacles_in(program):
         supported_minors = obstacle.versions
         may_run_for_student = student_minor is None or student_minor in supported_minors
-        if RUNNING not in supported_minors and may_run_for_student:
+        if PYTHON_MINOR not in supported_minors and may_run_for_student:
             return str(obstacle)
     return ""

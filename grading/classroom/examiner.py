@@ -65,7 +65,7 @@ class Examiner:
         # a statement that the answer needs but that was left out of the graded program.
         order = work.order(question)
         work.flags += [f"{question}: {message}" for message in order.replaced_helpers(question)]
-        omissions = list(order.misplaced())
+        omissions = list(order.ungraded_definition_warnings())
         if project_code := work.code:  # only in a lab where the student writes one whole program
             omissions += project_code.omissions
         if not omissions:

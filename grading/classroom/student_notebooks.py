@@ -81,7 +81,7 @@ class StudentNotebooks:
         if not checks:
             return ""
         first = checks[0]
-        return self._run_orders[first.notebook].relies_on_later_change(first.question)
+        return self._run_orders[first.notebook].later_change_warning(first.question)
 
     def _without_later_changes(self, question: str) -> dict[int, list[Section]]:
         notebooks = dict(self._sections_by_notebook)

@@ -19,7 +19,7 @@ from grading.classroom.submissions import Location, read_submission
 from grading.content.course import CourseLab, open_lab
 from grading.untrusted import sandbox
 from grading.untrusted.affinity import use_share_of_cores
-from labkit.command.interruption import ignore_in_worker, starting_workers
+from labkit.command.interruption import ignore_sigint_in_worker, starting_workers
 
 if TYPE_CHECKING:
     from multiprocessing.sharedctypes import Synchronized
@@ -108,7 +108,7 @@ def _start(function: Callable[[Any], Any], scratch: str, started: Synchronized[i
     global _function
     _function = function
     tempfile.tempdir = scratch
-    ignore_in_worker()  # leaves Ctrl-C to the parent
+    ignore_sigint_in_worker()  # leaves Ctrl-C to the parent
     threading.Thread(target=_exit_with_parent, daemon=True).start()
     with started.get_lock():
         use_share_of_cores(started.value, jobs)

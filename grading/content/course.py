@@ -321,7 +321,7 @@ class CourseLab:
         """Each check's title at its first build, by function name. The gradebook keeps using that title."""
         return first_titles(self.own, self.checks)
 
-    def checks_called(self, key: str) -> frozenset[str]:
+    def check_names_matching(self, key: str) -> frozenset[str]:
         """Return the function names of the checks that `key` refers to.
 
         `key` is tried as a function name, as an original title (``first_titles``), then as a current title.

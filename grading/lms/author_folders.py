@@ -16,7 +16,9 @@ def assign_folders(authors: Sequence[Author], folders: StudentFolders) -> None:
     # Authors from a learning management system choose first, because their identifiers are reliable.
     for author in sorted(authors, key=lambda author: not author.origin.service):
         try:
-            author.folder = author.folder or folders.of(author.student, author.origin, author.assignment)
+            author.folder = author.folder or folders.choose_folder(
+                author.student, author.origin, author.assignment
+            )
             folders.reserve(author.folder, author.origin, author.assignment)
         except ValueError as error:
             author.problem = str(error)

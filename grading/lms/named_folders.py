@@ -125,7 +125,7 @@ class NamedFolders:
         for file in folder.files:
             upload = _upload(file, folder.depth, student, level.section)
             upload = replace(upload, time=times.get(file.parts[:-1], ""))
-            yield upload.doubted(doubt) if doubt else upload
+            yield upload.with_warning(doubt) if doubt else upload
 
 
 def _upload(file: File, depth: int, student: str, section: str) -> Upload:
@@ -134,7 +134,7 @@ def _upload(file: File, depth: int, student: str, section: str) -> Upload:
     upload = Upload(file, student, Origin(section=section), layout=LAYOUT, entry=entry)
     if TIMESTAMP.search(student):
         doubt = f"{student} seems to name an attempt, not a student; use --pattern with {{time}}"
-        return upload.doubted(doubt)
+        return upload.with_warning(doubt)
     return upload
 
 

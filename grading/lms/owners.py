@@ -144,4 +144,4 @@ def _credited_to(upload: Upload, author: Author) -> Upload:
         return_as="" if author.group else upload.origin.return_as,
         notes=upload.origin.notes,
     )
-    return replace(upload, student=author.folder, origin=origin).doubted(joined(author.doubts))
+    return replace(upload, student=author.folder, origin=origin).with_warning(joined(author.doubts))

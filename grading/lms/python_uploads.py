@@ -99,7 +99,7 @@ def _is_main_file(upload: Upload, lab_folder: str, project: Project) -> bool:
     if path is None or not is_python_file(upload, lab_folder):
         return False
     try:
-        return original_name(upload) == project.file or project.is_named_in(read_file(path))
+        return original_name(upload) == project.file or project.has_class_header(read_file(path))
     except ValueError:  # the file is unusable, so a similar name is the only evidence
         return original_name(upload).lower().startswith(project.file.removesuffix(".py"))
 

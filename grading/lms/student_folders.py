@@ -1,8 +1,8 @@
 """Choose student folders so that each person keeps the same folder and no two people share a folder.
 
 ``collect`` stores submissions as ``STUDENT/ASSIGNMENT/``, such as ``ada/09_raft/``. For each submitter, it
-calls ``StudentFolders.of`` to choose STUDENT, and then ``reserve``. If Ada changes her name but keeps her ID,
-she keeps her folder. Another "ada" with the different ID 77 gets ``ada_77``.
+calls ``StudentFolders.choose_folder`` to choose STUDENT, and then ``reserve``. If Ada changes her name
+but keeps her ID, she keeps her folder. Another "ada" with the different ID 77 gets ``ada_77``.
 
 An ``Origin`` holds a submitter's identifiers, their section of the class, and the *service*, such as Canvas,
 that the submission came from. A ``Person`` holds identifiers as (kind, value) pairs, for comparison.
@@ -69,7 +69,7 @@ class StudentFolders:
         """Return the folder for a name typed by the instructor. An ambiguous name raises CourseError."""
         return one_student(self._earlier_students, text) if self.is_known(text) else self._folder_name(text)
 
-    def of(self, student: str, origin: Origin, assignment: str) -> str:
+    def choose_folder(self, student: str, origin: Origin, assignment: str) -> str:
         """Return the name of the student folder for a submission.
 
         `student` is the submitter's name in the download. For "ada", the first rule that applies decides:

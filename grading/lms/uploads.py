@@ -32,7 +32,7 @@ class Upload:
     Two copies of a notebook with different prefixes may come from different people with the same name.
     """
 
-    def doubted(self, doubt: str) -> Upload:
+    def with_warning(self, doubt: str) -> Upload:
         """Return a copy with `doubt` added to the warnings that the instructor sees next to the grade."""
         return replace(self, origin=replace(self.origin, notes=joined([self.origin.notes, doubt])))
 

@@ -45,7 +45,7 @@ def _visible_children(folder: Path) -> list[Path]:
         return []
 
 
-def examined(path: Path, root: Path) -> File:
+def describe_file(path: Path, root: Path) -> File:
     """Describe a file as ``collect`` does, but read only the formats that ``grade`` reads."""
     parts = tuple(map(normal, path.relative_to(root).parts))
     return replace(notebook_file(path), parts=parts, content=_content(path))

@@ -114,9 +114,9 @@ class LabNotebook(CourseNotebook):
     def saved_file(self) -> Path:
         return self.submitted.path
 
-    def has_other_answers(self) -> bool:
+    def may_use_reference_solutions(self) -> bool:
         """Whether reference solutions may replace earlier answers, as when the lab builds on other labs."""
-        return bool(self.lab.bases) or super().has_other_answers()
+        return bool(self.lab.bases) or super().may_use_reference_solutions()
 
     def setup(self) -> None:
         """Start a kernel in a fresh course copy that includes the solutions to earlier notebooks."""

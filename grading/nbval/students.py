@@ -24,7 +24,7 @@ from grading.lms.layouts import attribute
 from grading.lms.named_folders import ADVICE
 from grading.lms.upload_details import content
 from grading.lms.uploads import Upload, listed
-from grading.nbval.files import NO_FILE, examined, paths_below
+from grading.nbval.files import NO_FILE, describe_file, paths_below
 from grading.nbval.single_student import (
     DOWNLOAD_NUMBER,
     belongs_to_one_student,
@@ -48,7 +48,7 @@ def find_students(
     notebook_names = {path.stem for lab in labs.values() for path in lab.lab.folder.glob("*.ipynb")}
     root = _root(arguments, course_folders)
     paths = sorted({path for argument in arguments for path in paths_below(argument, is_excluded)})
-    files = [examined(path, root) for path in paths]
+    files = [describe_file(path, root) for path in paths]
     # ``attribute`` returns copies of the files, and normalizes their paths. Only `read` stays the same.
     path_by_reader = {file.read: path for file, path in zip(files, paths, strict=True)}
 
@@ -101,7 +101,7 @@ def _root(arguments: Sequence[Path], course_folders: Collection[str]) -> Path:
 def _as_one_student(uploads: Sequence[Upload], student: str) -> list[Upload]:
     named = {upload.student: upload.file.path for upload in uploads if upload.student and content(upload).lab}
     doubt = MERGED_DOUBT.format(listed(named.values())) if len(named) > 1 else ""
-    return [Upload(upload.file, student).doubted(doubt) for upload in uploads]
+    return [Upload(upload.file, student).with_warning(doubt) for upload in uploads]
 
 
 def _unassign_shared_folders(uploads: Sequence[Upload]) -> list[Upload]:
@@ -129,4 +129,4 @@ def _named_by_path(upload: Upload, root: Path, course_folders: Collection[str]) 
         name = f"{root.name}/{upload.file.parts[0]}"  # keeps the notebooks of one course folder together
     else:
         name = upload.file.path
-    return replace(upload, student=name).doubted(upload.problem or UNNAMED_DOUBT)
+    return replace(upload, student=name).with_warning(upload.problem or UNNAMED_DOUBT)

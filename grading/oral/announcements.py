@@ -40,7 +40,7 @@ RECEIVED_MAX = 160
 
 def affected_calls(announced: Observation) -> list[int]:
     """Return the indexes of the handler calls in which the change takes effect."""
-    return [index for index, call in enumerate(announced.calls) if TAKES_EFFECT in call.reports]
+    return [index for index, call in enumerate(announced.calls) if TAKES_EFFECT in call.printed_lines]
 
 
 def affected_entries(call: HandlerCall, background: Background) -> dict[int, object]:

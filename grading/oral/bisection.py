@@ -60,7 +60,7 @@ class Bisection:
         """Repeat the run, with the submitted code from the call at index `first_off` on."""
         on = [call for call, index in self._switch_points.items() if index < first_off]
         off = [call for call, index in self._switch_points.items() if index >= first_off]
-        return self._observe(self._candidate.switched_in(self._program, _switch_offs(on, off)), states)
+        return self._observe(self._candidate.applied_until(self._program, _switch_offs(on, off)), states)
 
     def _still_fails(self, first_off: int) -> bool:
         rerun = self.run_switched_off(first_off)

@@ -60,7 +60,7 @@ class Candidate:
         """Return the program with this change."""
         return _with_source(program, self.section, self.mutant.text)
 
-    def announced_in(self, program: Bundle, *, compares: bool = True) -> Bundle:
+    def applied_with_reporting(self, program: Bundle, *, compares: bool = True) -> Bundle:
         """Return the program with this change, instrumented to report when the change takes effect.
 
         With `compares`, a changed condition is evaluated in both versions, which repeats its side effects.
@@ -69,7 +69,7 @@ class Candidate:
         source = rewrite(self.section.source, self.mutant)
         return _with_source(program, self.section, source)
 
-    def switched_in(self, program: Bundle, switch_offs: Mapping[str, SwitchOff]) -> Bundle:
+    def applied_until(self, program: Bundle, switch_offs: Mapping[str, SwitchOff]) -> Bundle:
         """Return the program with this change, which each node drops at its point in `switch_offs`."""
         return _with_source(program, self.section, switched(self.section.source, self.mutant, switch_offs))
 

@@ -39,7 +39,7 @@ class DecisiveStep:
     """The function's arguments and the condition's operands, for each time that the change takes effect."""
     submitted_state: Snapshot
     """The state in which the submitted code leaves the node."""
-    first_place: int
+    first_affected_index: int
     """The index of the first call in which the change takes effect."""
     is_decisive: bool
     """Whether the run passes if the change is switched off from this step on."""
@@ -81,7 +81,7 @@ def _announced_run(
     """Run a version that prints when the change takes effect. Return None unless it is `like` that run."""
     # Comparing evaluates a condition twice, which alters the run if the condition has side effects.
     for compares in (True, False):
-        announced = observe(candidate.announced_in(program, compares=compares), NO_STATES)
+        announced = observe(candidate.applied_with_reporting(program, compares=compares), NO_STATES)
         if _behaviour(announced) == _behaviour(like):
             return announced
     return None
@@ -122,9 +122,9 @@ def _first_difference(
             run=changed_run,
             place=index,
             contrast=contrast,
-            values=values_read(call.reports, already_shown),
+            values=values_read(call.printed_lines, already_shown),
             submitted_state=submitted.state,
-            first_place=affected[0],
+            first_affected_index=affected[0],
             is_decisive=submitted_run.passes,
             entries=list(entries),
         )

@@ -88,7 +88,7 @@ def question_about(finding: Finding) -> ChangeQuestion:
         rows_min=story.rows_min,
         contrast=cause.contrast,
         values=cause.values,
-        is_first=cause.place == cause.first_place,
+        is_first=cause.place == cause.first_affected_index,
         is_decisive=cause.is_decisive,
         violates_at_once=story.violates_at_once,
         is_about_history=named_violation is not None and not named_violation.at,  # at no single event
@@ -100,7 +100,7 @@ def _harm_text(finding: Finding) -> str:
     harm = finding.cause.run.harm
     if harm is None:
         return ""
-    sentences = [harm.text, finding.story.final_state(), finding.story.cluster()]
+    sentences = [harm.text, finding.story.describe_final_state(), finding.story.describe_servers()]
     return " ".join(sentence for sentence in sentences if sentence)
 
 

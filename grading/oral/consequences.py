@@ -14,7 +14,7 @@ from collections.abc import Sequence
 
 from grading.oral.observed_steps import changed_attributes, descendants
 from grading.oral.outline import stalled_attempts
-from grading.oral.timeline import FailureTimeline, application_of
+from grading.oral.timeline import FailureTimeline, applying_step
 from labkit.diagnosis.run_step import RunStep
 from labkit.nodes.formatting import state_changes
 
@@ -52,7 +52,7 @@ def _affected_deliveries(timeline: FailureTimeline, outline: Sequence[RunStep]) 
     for step in outline:
         if step.is_restart:
             affected += step.deliveries[:1]
-    return [application_of(step) for step in affected]
+    return [applying_step(step) for step in affected]
 
 
 def _next_update(timeline: FailureTimeline) -> list[RunStep]:

@@ -21,7 +21,7 @@ from grading.oral.observation import HandlerCall
 from grading.oral.saves import saved_differently, storage_of, without_repeated_saves
 from grading.oral.state_contrast import describe_final_state, state_differences
 from grading.oral.wording import SheetWording, is_action
-from labkit.nodes.background import Background, Foreground, own_effects
+from labkit.nodes.background import Background, Foreground, without_repeated_input
 from labkit.nodes.plain import counted
 from labkit.nodes.trace import Event, events_of
 from labkit.state.diff import StateChange
@@ -154,7 +154,7 @@ class CallComparison:
     def _effects(self, call: HandlerCall, log_saves: Sequence[str] = ()) -> list[Event]:
         """Return the effects that a sheet lists for a call."""
         foreground = self._foreground(call, log_saves)
-        return list(filter(is_action, own_effects(foreground.input, foreground.effects)))
+        return list(filter(is_action, without_repeated_input(foreground.input, foreground.effects)))
 
     def _crash_texts(self, call: HandlerCall) -> list[str]:
         """Describe the crash within a call, if there is one, with the effects that it prevents."""

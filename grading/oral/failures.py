@@ -29,7 +29,7 @@ class Weakness(IntEnum):
     NO_HARM = 100
 
 
-class Sequel(NamedTuple):
+class HarmReproduction(NamedTuple):
     """How to reproduce harm: repeat the failed run's `schedule`, then run the `continuation`."""
 
     schedule: FailedSchedule
@@ -48,7 +48,7 @@ class MutantFailure:
     weakness: int = 0
     """The sum of the weaknesses that do not depend on the other questions."""
     harm: Harm | None = None
-    sequel: Sequel | None = None
+    sequel: HarmReproduction | None = None
 
     def weakened(self, weakness: int) -> MutantFailure:
         """Return this failure with an additional weakness."""

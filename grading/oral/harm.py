@@ -81,8 +81,8 @@ def no_progress(operation: Operation, now_us: int | None, waited_ms: float, down
     """Describe an operation that has no reply at `now_us`, `waited_ms` after the last fault and reply."""
     servers = f"only {', '.join(down)} down" if down else "all servers up"
     text = (
-        f"{call_of(operation)}, invoked at {time_of(operation.invoked_us)}, has no result at "
-        f"{time_of(now_us)}, after {waited_ms:,.0f} ms of a reliable network with {servers}."
+        f"{call_of(operation)}, invoked at {format_ms(operation.invoked_us)}, has no result at "
+        f"{format_ms(now_us)}, after {waited_ms:,.0f} ms of a reliable network with {servers}."
     )
     return Harm(NO_PROGRESS, text, operation)
 
@@ -99,7 +99,7 @@ def call_of(operation: Operation) -> str:
     return f"{operation.client}'s {operation.f}({', '.join(arguments)})"
 
 
-def time_of(time_us: int | None) -> str:
+def format_ms(time_us: int | None) -> str:
     """Format a time in whole milliseconds."""
     return f"{(time_us or 0) // 1000:,} ms"
 
@@ -168,7 +168,7 @@ def _missing(read: _Access, writes: Sequence[_Access], reads: Sequence[_Access])
 
     result = readable(read.result, RESULT_MAX)
     text = (
-        f"{call_of(write.operation)} completes at {time_of(write.operation.returned_us)}. "
+        f"{call_of(write.operation)} completes at {format_ms(write.operation.returned_us)}. "
         f"{_describe_read(read, result)}, without {write.value!r}.{_LATER_READS[kind]}"
     )
     return Harm(kind, text, read.operation, write.operation, write.value, write.key)
@@ -210,6 +210,6 @@ def _shortened_around(value: str, result: object) -> str:
 def _describe_read(read: _Access, result: str) -> str:
     operation = read.operation
     return (
-        f"{operation.client}'s read of {read.key!r}, invoked at {time_of(operation.invoked_us)}, "
+        f"{operation.client}'s read of {read.key!r}, invoked at {format_ms(operation.invoked_us)}, "
         f"returns {result}"
     )

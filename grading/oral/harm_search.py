@@ -23,7 +23,7 @@ from dataclasses import dataclass, field, replace
 
 from grading.oral.bank import Clients
 from grading.oral.continuation import Continuation, FailedSchedule, continuations
-from grading.oral.failures import MutantFailure, Sequel, Weakness
+from grading.oral.failures import HarmReproduction, MutantFailure, Weakness
 from grading.oral.harm import NO_PROGRESS, Harm
 from grading.oral.metering import Loader, MeteredProgram
 from grading.oral.runs import ScenarioResult
@@ -68,7 +68,9 @@ class HarmSearch:
             return failure.weakened(Weakness.NO_HARM)
         return first_stall.weakened(Weakness.UNSAFE_BUT_ONLY_A_STALL)
 
-    def _harms(self, changed: MeteredProgram, failure: MutantFailure) -> Iterator[tuple[Harm, Sequel]]:
+    def _harms(
+        self, changed: MeteredProgram, failure: MutantFailure
+    ) -> Iterator[tuple[Harm, HarmReproduction]]:
         """Continue a failed run in several ways, and yield the harm that the original does not cause."""
         spent_before = self.loader.budget.spent
         schedule = self._schedule_of(changed, failure.outcome)
@@ -79,7 +81,7 @@ class HarmSearch:
                 with self.loader.loaded(self.program) as original:
                     original_passes = schedule.observe(original, continuation).passes
                 if original_passes:
-                    yield harm, Sequel(schedule, continuation)
+                    yield harm, HarmReproduction(schedule, continuation)
             if self.loader.budget.spent - spent_before > HARM_EVENTS:
                 return
 

@@ -41,7 +41,7 @@ def earlier_arrivals(timeline: FailureTimeline, step: RunStep) -> list[RunStep]:
     return []
 
 
-def first_execution(timeline: FailureTimeline, step: RunStep) -> RunStep | None:
+def first_step_with_same_reply(timeline: FailureTimeline, step: RunStep) -> RunStep | None:
     """If a step changes state and repeats a reply to a client, return the step that first sent it."""
     if not changed_attributes(step):
         return None

@@ -36,7 +36,9 @@ SIZES = (
 """The sizes to which the answers are cut in turn, until they fit. Essential rows always stay."""
 
 
-def fitted(changes: Sequence[ChangeQuestion], questions: Sequence[BankQuestion]) -> list[PrintedAnswer]:
+def answers_fitted_to_pages(
+    changes: Sequence[ChangeQuestion], questions: Sequence[BankQuestion]
+) -> list[PrintedAnswer]:
     """Return the answers. Leave out the least relevant rows and the outer lines of code, as far as needed."""
     other_lines = FIXED_LINES + sum(question_height(question) for question in questions)
     for pages in 2, 3:

@@ -23,7 +23,7 @@ class HandlerCall:
     clock_us: int | None
     effects: list[Effect]
     """The sends, saves and so on that the handler requested, even those that a crash prevented."""
-    reports: list[str]
+    printed_lines: list[str]
     """The lines that the handler printed. They are not among its `effects`."""
     before: Snapshot
     state: Snapshot

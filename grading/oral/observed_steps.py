@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 
 from grading.oral.observation import HandlerCall, Observation
 from labkit.diagnosis.run_step import RunStep
-from labkit.diagnosis.step_recorder import Watched, steps_of
+from labkit.diagnosis.step_recorder import RecordingProgram, steps_of
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import events_of
 
@@ -19,7 +19,7 @@ def observed_steps(run: Observation) -> list[RunStep]:
     if run.simulation is None:
         return _steps_without_trace(run.calls)
     # ``steps_of`` expects the recorder that watched the run. Fill one with the calls recorded here.
-    watched = Watched(run.simulation.program, with_states=True)
+    watched = RecordingProgram(run.simulation.program, with_states=True)
     watched.calls = [(call.effects, call.state) for call in run.calls]
     return steps_of(run.simulation.trace, watched)
 

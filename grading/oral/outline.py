@@ -11,7 +11,7 @@ depends on the *harm* that a client sees::
 from __future__ import annotations
 
 from grading.oral.observed_steps import changed_attributes, descendants
-from grading.oral.timeline import FailureTimeline, application_of
+from grading.oral.timeline import FailureTimeline, applying_step
 from labkit.diagnosis.run_step import RunStep
 
 UNFINISHED_STEPS = 10
@@ -56,7 +56,7 @@ def stalled_attempts(timeline: FailureTimeline) -> list[RunStep]:
         return not changed_attributes(step) and not step.lost
 
     reactions = sorted(latest_by_kind.values(), key=is_uneventful)
-    attempts = [application_of(step) for step in reactions]
+    attempts = [applying_step(step) for step in reactions]
     following = [step for step in descendants(attempts[:1]) if step.node in timeline.servers]
     return attempts + following[:2]
 

@@ -24,7 +24,7 @@ from itertools import islice
 from grading.oral.consequences import consequences, turning_points
 from grading.oral.fault_ranking import ranked_faults
 from grading.oral.faults import FaultGroup
-from grading.oral.heuristics import earlier_arrivals, first_execution, sending_steps
+from grading.oral.heuristics import earlier_arrivals, first_step_with_same_reply, sending_steps
 from grading.oral.observed_steps import changed_attributes
 from grading.oral.outline import outline_of
 from grading.oral.timeline import FailureTimeline
@@ -93,7 +93,7 @@ class EventRanking:
         yield from earlier_arrivals(timeline, timeline.decisive)[:1]
         for step in self.losses_and_gains[:1] + consequences(timeline, self.outline)[:1]:
             yield step
-            if original := first_execution(timeline, step):
+            if original := first_step_with_same_reply(timeline, step):
                 yield original
 
     def _without_noise(self, items: Iterable[StepOrFaults]) -> Iterator[StepOrFaults]:

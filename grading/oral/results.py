@@ -17,7 +17,7 @@ from grading.oral.observed_steps import has_states
 from grading.oral.wording import SheetWording, is_action
 from grading.oral.write_tracking import changes_to_write, describe_write_change
 from labkit.diagnosis.run_step import RunStep
-from labkit.nodes.background import own_effects
+from labkit.nodes.background import without_repeated_input
 from labkit.nodes.effect_lines import shortened
 from labkit.nodes.formatting import as_words, attribute_of, state_changes
 from labkit.nodes.trace import Event
@@ -47,7 +47,7 @@ def results_of(
     `clients`, changes to `attributes`, the written `value`, and these `entries` of a replicated log.
     """
     wording = SheetWording(value)
-    effects = list(filter(is_action, own_effects(step.visible_event, step.effects)))
+    effects = list(filter(is_action, without_repeated_input(step.visible_event, step.effects)))
     wanted = list(_wanted_effects(effects, clients, entries, wording))
     lines = ranked_lines(wording, effects, wanted)
     changes, unlisted = _ranked_changes(step, attributes, wording)

@@ -15,7 +15,7 @@ from grading.classroom.record import CheckResult
 from grading.classroom.report import replacing
 from grading.oral.bank import BankQuestion
 from grading.oral.diff_lines import CodeLine, marked
-from grading.oral.layout import fitted
+from grading.oral.layout import answers_fitted_to_pages
 from grading.oral.preparation import Prepared, attempt_names
 from grading.teaching.feedback import Failure, file_of
 from grading.teaching.pages import render_from
@@ -66,7 +66,7 @@ def write_sheets(
         **shared,
         prepared=prepared,
         questions=questions,
-        answers=fitted(prepared["changes"], questions),
+        answers=answers_fitted_to_pages(prepared["changes"], questions),
         failures=[_failure(change["check"]) for change in prepared["changes"]],
         sources=[(place, _numbered(source)) for place, source in prepared["sources"]],
         report_style="".join(map(stylesheet, ("base", "report"))),

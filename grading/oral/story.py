@@ -55,7 +55,7 @@ class Story:
         steps = sorted(chosen | senders, key=lambda step: step.number)
         return tuple(_formatted(step) for step in steps)
 
-    def final_state(self) -> str:
+    def describe_final_state(self) -> str:
         """If a client waits forever, describe the values from the decisive step that last to the end."""
         timeline = self._timeline
         node = timeline.decisive.node
@@ -68,7 +68,7 @@ class Story:
         listed = " and ".join(values[:FINAL_VALUES_MAX])
         return f"At the end, {node} has {listed}, as after the marked step."
 
-    def cluster(self) -> str:
+    def describe_servers(self) -> str:
         """Name the servers of a small system. The rows alone do not show that a server has no peers."""
         servers = self._timeline.servers
         if len(servers) > SERVERS_LISTED_MAX:

@@ -46,7 +46,7 @@ class FailureTimeline:
 
         self.steps = observed_steps(cause.run)
         self.decisive = self.steps[cause.place]
-        self.first_affected = self.steps[cause.first_place]
+        self.first_affected = self.steps[cause.first_affected_index]
         self.invariant_violation = self._step_at(violation.at) if violation and violation.at else None
         self.witness = self.end_of(self.harm.witness) if self.harm else None
 
@@ -118,7 +118,7 @@ class FailureTimeline:
         return self.steps[max(0, index)]
 
 
-def application_of(step: RunStep) -> RunStep:
+def applying_step(step: RunStep) -> RunStep:
     """If a step only submits an entry to a given log, return the step that applies it; else the step."""
     effect_kinds = {effect.kind for effect in step.effects}
     only_submits = effect_kinds == {"submit"} and not changed_attributes(step)

@@ -14,7 +14,7 @@ VALUES = ("ant", "bee", "cat", "dog", "eel", "fox", "hen", "owl", "pig", "ram", 
 
 def random_renaming(protocol: str, draw: Draw) -> dict[str, str]:
     """Return {placeholder: replacement} for a protocol such as "exam/paxos"."""
-    placeholders = sorted(set(bank.RENAMED.findall(bank.source(protocol))))
+    placeholders = sorted(set(bank.PLACEHOLDER.findall(bank.source(protocol))))
     numbers = [word for word in placeholders if word.isdigit()]
     node_ids = [word for word in placeholders if word[0].isupper()]
     return _rename_values(draw) | _rename_numbers(numbers, draw) | _rename_nodes(node_ids, draw)

@@ -28,7 +28,7 @@ from typing import Any
 from labkit.notebook.study.practice_model import ProtocolModel
 
 FOLDER = Path(__file__).parent
-RENAMED = re.compile(r"\b(?:[A-Z]\d|tea|jam|[12]\d\d)\b")
+PLACEHOLDER = re.compile(r"\b(?:[A-Z]\d|tea|jam|[12]\d\d)\b")
 """The placeholders that each exam version replaces: node ids, the values "tea" and "jam", and 100 to 299.
 
 A model may rely on their order, and on differences within one hundred: 100 and 103 always stay 3 apart.
@@ -70,10 +70,10 @@ def source(name: str) -> str:
 
 
 def load(name: str, renaming: Mapping[str, str] | None = None) -> Protocol:
-    """Read a protocol. If `renaming` is given, it has a replacement for each word that `RENAMED` matches."""
+    """Read a protocol. If `renaming` is given, it replaces each word that `PLACEHOLDER` matches."""
     text = source(name)
     if renaming:
-        text = RENAMED.sub(lambda match: renaming[match.group()], text)
+        text = PLACEHOLDER.sub(lambda match: renaming[match.group()], text)
     stored = tomllib.loads(text)
     changes = {title: _change(stored, **edit) for title, edit in stored["changes"].items()}
     return Protocol(stored["title"], stored["labs"], changes)

@@ -18,7 +18,7 @@ from functools import cache
 from grading.schedules.bank import load
 from grading.schedules.property_search import ExactSpace, PropertySearch, Schedules, ShortestSearch
 from labkit.nodes.counterexample import ScheduleStep
-from labkit.nodes.garbage_collection import without_collection
+from labkit.nodes.garbage_collection import gc_disabled
 from labkit.notebook.study.practice_model import ProtocolModel
 from labkit.notebook.study.practice_schedule import Move, Schedule
 from labkit.runs.states import Space
@@ -38,7 +38,7 @@ def solutions(protocol: str, name: str) -> dict[str, list[Move]]:
     return {violated: _moves(change.model, steps) for violated, steps in violations.items()}
 
 
-@without_collection()
+@gc_disabled()
 def shortest_violations(model: ProtocolModel) -> Schedules:
     """Return a shortest schedule for each violated property, or {} if a complete search finds none.
 

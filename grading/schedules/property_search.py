@@ -18,7 +18,7 @@ from labkit.nodes.counterexample import ScheduleStep
 from labkit.notebook.study.practice_model import ProtocolModel
 from labkit.runs.frozen import thaw
 from labkit.runs.search import Goal, Search
-from labkit.runs.states import Edge, Global, Local, Space
+from labkit.runs.states import Edge, GlobalState, LocalState, Space
 
 STATES_MAX = 100_000
 """A model whose search is still unfinished at this many states is rejected as too large."""
@@ -33,7 +33,7 @@ class PropertySearch(Search):
     """A breadth-first search that records the first schedule to violate each property.
 
     The base class explores `space`, the graph of the model's states, and calls `_add_successor` for each new
-    one. A `Global` state is a pair: the `Local` state of each node, and the messages sent so far. The search
+    one. A `GlobalState` is a pair: the `LocalState` of each node, and the messages sent so far. The search
     can end once all `wanted` properties have been violated.
     """
 
@@ -42,7 +42,7 @@ class PropertySearch(Search):
         super().__init__(space, initial_state)
         self._model = model
         self._wanted = set(wanted)
-        self._violations_cache: dict[tuple[Local, ...], list[str]] = {}
+        self._violations_cache: dict[tuple[LocalState, ...], list[str]] = {}
         self.schedules: Schedules = {}
 
     def find_violations(self) -> Schedules:
@@ -59,7 +59,7 @@ class PropertySearch(Search):
         is_unsafe_and_large = bool(self.schedules) and len(self.states) >= STATES_IF_UNSAFE
         return is_unsafe_and_large or self._wanted <= self.schedules.keys()
 
-    def _add_successor(self, index: int, edge: Edge, state: Global, goal: Goal | None) -> bool:
+    def _add_successor(self, index: int, edge: Edge, state: GlobalState, goal: Goal | None) -> bool:
         """Visit a state, and record the properties that it violates. Return True to end the search."""
         if super()._add_successor(index, edge, state, goal):
             return True
@@ -68,7 +68,7 @@ class PropertySearch(Search):
                 self.schedules[name] = self.schedule()
         return self._can_stop()
 
-    def _violated_in(self, state: Global) -> list[str]:
+    def _violated_in(self, state: GlobalState) -> list[str]:
         """Return the violated properties. They depend only on the nodes' states, and are cached by those."""
         node_states, _ = state
         if node_states not in self._violations_cache:
@@ -86,9 +86,9 @@ class ExactSpace(Space):
     search takes those as early as possible, which saves states but lengthens schedules.
     """
 
-    def options(self, place: int, local: Local, emitted: int) -> tuple[list[Edge], list[Edge]]:
+    def enabled_edges(self, place: int, local: LocalState, emitted: int) -> tuple[list[Edge], list[Edge]]:
         """Return the (ordinary steps, self-loops) of one node, with all of them counted as ordinary."""
-        edges, loops = super().options(place, local, emitted)
+        edges, loops = super().enabled_edges(place, local, emitted)
         return edges + loops, []
 
 

@@ -27,7 +27,7 @@ from grading.teaching.marker_oral_sheets import copy_oral_sheets
 from grading.teaching.marker_roster import markers_in
 from grading.teaching.marking import add_sheets
 from grading.teaching.sample import write_sample
-from grading.teaching.sample_project import project_beside
+from grading.teaching.sample_project import sample_project_for
 from labkit.nodes.plain import counted
 from labkit.notebook.course.lab import CourseError
 
@@ -271,7 +271,7 @@ def _sample(arguments: argparse.Namespace) -> int:
             students=arguments.students, folder=shlex.quote(str(arguments.folder)), lab=lab.id
         )
     )
-    sample_has_project = project_beside(lab) is not None
+    sample_has_project = sample_project_for(lab) is not None
     if sample_has_project:
         print(PROJECT_STEPS)
     return 0

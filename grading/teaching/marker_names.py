@@ -19,10 +19,10 @@ from labkit.notebook.course.lab import CourseError
 MARKER_LENGTH_MAX = 60
 
 
-def file_name(marker: str) -> str:
+def sanitized_name(marker: str) -> str:
     """Return a marker's name without punctuation.
 
-    >>> file_name("Dr. शिक्षक")
+    >>> sanitized_name("Dr. शिक्षक")
     'Dr शिक्षक'
     """
     # ``\w`` does not match combining marks, so ``word_characters`` adds those in this name.

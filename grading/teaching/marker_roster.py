@@ -19,7 +19,7 @@ from grading.classroom.report import label
 from grading.classroom.tables import heading_key
 from grading.lms.export import match_class
 from grading.lms.roster import Roster
-from grading.teaching.marker_names import file_name, name_key
+from grading.teaching.marker_names import name_key, sanitized_name
 from labkit.notebook.course.lab import CourseError
 
 NO_MARKER = re.compile(rf"(?i)#?N/A|#NV|{FORMULA_ERROR.pattern}")
@@ -47,7 +47,7 @@ def markers_in(roster: Roster, heading: str, records: Sequence[Record]) -> dict[
             continue
         cell = roster.rows[match.row][column]
         spelling = " ".join(unicodedata.normalize("NFC", cell).split())
-        name = file_name(spelling)
+        name = sanitized_name(spelling)
         if not name or NO_MARKER.fullmatch(unicodedata.normalize("NFKC", spelling)):
             continue
 
@@ -57,5 +57,5 @@ def markers_in(roster: Roster, heading: str, records: Sequence[Record]) -> dict[
                 f"The markers {first_spelling!r} and {spelling!r} in {table.name} would share a folder. "
                 "Write them alike, or give them different names."
             )
-        marker_by_student[record["student"]] = file_name(first_spelling)
+        marker_by_student[record["student"]] = sanitized_name(first_spelling)
     return marker_by_student

@@ -83,7 +83,7 @@ def write_sample(lab: CourseLab, folder: Path, students: int) -> None:
 
 def _write_class(lab: CourseLab, folder: Path, students: int) -> None:
     numbers = range(1, students + 1)
-    project = sample_project.project_beside(lab)
+    project = sample_project.sample_project_for(lab)
     settings = SETTINGS.format(lab=lab.id, due=DUE, extension=DUE + timedelta(days=3))
     columns = {f"Lab {lab.id} (77)": sum(lab.points.values())}  # Canvas appends the assignment's id
     if project:

@@ -62,7 +62,7 @@ SHEETS = {
 """The sheets as two markers return them. Ben's spreadsheet writes semicolons and decimal commas."""
 
 
-def project_beside(lab: CourseLab) -> CourseLab | None:
+def sample_project_for(lab: CourseLab) -> CourseLab | None:
     """Return the project that a sample class submits after `lab`, or None if there is none."""
     root = lab.lab.root
     if lab.id == PROJECT or PROJECT not in all_labs(root):

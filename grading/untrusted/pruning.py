@@ -63,7 +63,9 @@ def _loader_statements(section: Section, choices: Mapping[int, Choice]) -> list[
     for index, use in enumerate(cell.statements):
         if index in choices:
             choice = choices[index]
-            is_candidate = bool(choice.run or choice.reason)  # a reason for skipping it is reported
+            is_candidate = bool(
+                choice.statement_to_run or choice.reason
+            )  # a reason for skipping it is reported
         else:
             is_candidate = id(use) in loaded_by_default
         if is_candidate:

@@ -83,7 +83,7 @@ class Fleet:
         self.clock = Clock(monotonic_ns() // 1000)
         self.skew_us = 0
         """An upper bound on the difference between ``clock`` and the clock of any member."""
-        self.late_us = 0
+        self.max_link_change_delay_us = 0
         """The longest delay with which a member has applied a link change."""
 
         self._settings = BootSettings(bundle.encoded(), system.encoded(), link, seed, time_scale)
@@ -122,7 +122,7 @@ class Fleet:
 
     def host_of(self, member_id: NodeId) -> str:
         """Return the IP address of the machine that runs member `member_id`."""
-        return self._launcher.address_of(self.members[member_id].place)
+        return self._launcher.address_of(self.members[member_id].machine_id)
 
     # -- process lifecycle ----------------------------------------------------------------------
 
@@ -142,12 +142,12 @@ class Fleet:
             member.up = True
 
         first_member = next(iter(self.members.values()))
-        self._launcher.warm(first_member.place)  # a spare process makes the next restart fast
+        self._launcher.warm(first_member.machine_id)  # a spare process makes the next restart fast
 
     def _create_processes(self, members: Mapping[NodeId, LiveMember]) -> dict[NodeId, str]:
         """Give each member a new process. Return the machine name that each process reports."""
         for member_id, member in members.items():
-            member.process = self._launcher.take(member.place)
+            member.process = self._launcher.take(member.machine_id)
             self._unreaped_processes[member_id] = member.process
 
         hellos = self._call_all_or_raise(members, "hello", timeout_s=BOOT_TIMEOUT_S)
@@ -155,7 +155,7 @@ class Fleet:
             member.incarnation += 1
             member.state_request = None
             member.pid = hellos[member_id]["pid"]
-            self._launcher.register_process(member.place, member.pid, hellos[member_id]["started"])
+            self._launcher.register_process(member.machine_id, member.pid, hellos[member_id]["started"])
         return {member_id: hello["machine"] for member_id, hello in hellos.items()}
 
     def _load_program(
@@ -271,7 +271,7 @@ class Fleet:
         sequence_number = len(self.changes)
         responses = self._call_reachable(running, "change_links", sequence_number, change, at_us)
         for applied_us in responses.values():
-            self.late_us = max(self.late_us, applied_us - at_us)
+            self.max_link_change_delay_us = max(self.max_link_change_delay_us, applied_us - at_us)
         return at_us
 
     def call(self, member_id: NodeId, command: str, *args: Any) -> None:

@@ -47,7 +47,7 @@ def _start_host(session: ClusterSession, stderr: IO[bytes]) -> subprocess.Popen[
     )
 
 
-class Piped:
+class PipedProcess:
     """A ``Process`` that is a child process, controlled through its standard input and output.
 
     ``ask`` writes a numbered request and returns a future. A background thread reads the responses, and
@@ -158,7 +158,7 @@ class SubprocessLauncher:
     def __init__(self, session: ClusterSession) -> None:
         self._folder = session.folder
         self._fork_server = forking.ForkServer(session, child_environment()) if forking.is_enabled() else None
-        self._spares = Spares(lambda _place: Piped(session, self._fork_server))
+        self._spares = Spares(lambda _place: PipedProcess(session, self._fork_server))
         self.take = self._spares.take
         self.warm = self._spares.warm
 

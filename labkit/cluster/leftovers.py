@@ -29,7 +29,7 @@ RAY_TITLE_PREFIX = "ray::"
 """The prefix of the process title that replaces the command line of a running Ray worker or agent."""
 
 
-def users_of(folder: Path) -> Iterator[tuple[int, str]]:
+def processes_using(folder: Path) -> Iterator[tuple[int, str]]:
     """Yield the pid and start time of this user's Ray and node processes that use `folder`.
 
     A renamed process is recognised by its open log files. This matters for ``ray::DashboardAgent`` and

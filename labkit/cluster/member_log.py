@@ -11,7 +11,7 @@ from __future__ import annotations
 from labkit.cluster.host.codec import pack, saved_names
 from labkit.cluster.host.record import EFFECT_COUNT, EFFECT_KINDS, READ_BYTES, Row, parse
 from labkit.cluster.process import Process
-from labkit.nodes.garbage_collection import without_collection
+from labkit.nodes.garbage_collection import gc_disabled
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import DATA, KIND, TIME
 
@@ -44,7 +44,7 @@ class MemberLogReader:
 
     def all_rows(self) -> list[Row]:
         """Return all rows that ``read_new`` has fetched."""
-        with without_collection():  # garbage collection would double the parsing time and free nothing
+        with gc_disabled():  # garbage collection would double the parsing time and free nothing
             new_rows: list[Row] = []
             for chunk in self._unparsed_chunks:
                 rows, _ = parse(chunk)

@@ -26,7 +26,7 @@ class LiveMember:
 
     def __init__(self, id: NodeId, place: str, log: str) -> None:
         self.id = id
-        self.place = place  # the launcher's id for the member's machine
+        self.machine_id = place  # the launcher's id for the member's machine
         self.log = log  # the log's path on that machine
 
         self.process: Process  # set by the ``Fleet`` at each start

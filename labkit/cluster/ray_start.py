@@ -15,7 +15,7 @@ import time
 from typing import Any
 
 from labkit.cluster.interrupts import uninterrupted
-from labkit.cluster.leftovers import users_of
+from labkit.cluster.leftovers import processes_using
 from labkit.cluster.limits import cores
 from labkit.cluster.ray_patches import silence_expected_errors, without_services
 from labkit.cluster.ray_refusals import (
@@ -129,4 +129,6 @@ def _import_ray() -> Any:
 def stop_ray_processes(session: ClusterSession) -> None:
     """Shut down Ray, and kill any processes left by a failed start. Ray would keep them until we exit."""
     shut_down_ray()
-    kill_processes([*users_of(session.folder / RAY_FOLDER), *users_of(session.folder / RETRY_FOLDER)])
+    kill_processes(
+        [*processes_using(session.folder / RAY_FOLDER), *processes_using(session.folder / RETRY_FOLDER)]
+    )

@@ -25,7 +25,7 @@ from pathlib import Path
 
 from labkit.cluster.host import windows
 from labkit.cluster.host.machine import has_numeric_start_times, has_proc, is_alive, send_signal, start_time
-from labkit.cluster.leftovers import users_of as users_of
+from labkit.cluster.leftovers import processes_using as processes_using
 from labkit.cluster.process import ClusterError
 from labkit.cluster.watchdog import Watchdog, WindowsWatchdog
 
@@ -105,7 +105,7 @@ def remove_session(folder: Path) -> None:
     The processes are listed and killed repeatedly, because Ray may start another worker in the meantime.
     """
     for _ in range(KILL_ROUNDS):
-        candidates = [*_registered_processes(folder), *users_of(folder)]
+        candidates = [*_registered_processes(folder), *processes_using(folder)]
         running = [(pid, started_at) for pid, started_at in candidates if _is_running(pid, started_at)]
         if not running:
             break

@@ -23,7 +23,7 @@ from labkit.notebook.course.lab import CourseError
 from labkit.notebook.display.report import Report, skipped_milestones
 from labkit.notebook.program import answers, check_history
 from labkit.notebook.program.project import project_of
-from labkit.notebook.study.home_page import note_check
+from labkit.notebook.study.home_page import update_after_check
 
 
 def run_targets(targets: Sequence[Target], options: argparse.Namespace) -> int:
@@ -34,7 +34,7 @@ def run_targets(targets: Sequence[Target], options: argparse.Namespace) -> int:
         result = _run_target(target, options)
         results.append(result)
         _record_progress(target, result.report)
-        note_check(target.lab, _current_exercise(results))  # updates the course's home page
+        update_after_check(target.lab, _current_exercise(results))  # updates the course's home page
 
         printer.show(result)
         if result.counts_as_pass:

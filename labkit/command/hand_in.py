@@ -29,12 +29,12 @@ from labkit.nodes.plain import counted
 from labkit.notebook.course.cells import Cell, answered_in
 from labkit.notebook.course.lab import CourseError, Lab, is_strict
 from labkit.notebook.display.shell import notebook_file, notebook_shell
-from labkit.notebook.program.newer_syntax import OLDEST, RUNNING
+from labkit.notebook.program.newer_syntax import OLDEST, PYTHON_MINOR
 from labkit.notebook.program.project import project_of
 
 NEWER_PYTHON_WARNING = (
-    f"You use Python 3.{RUNNING}. Methods that are newer than 3.{OLDEST} may get no warning here, but fail "
-    "in a grader with an older Python. Ask your instructor which version grades your work."
+    f"You use Python 3.{PYTHON_MINOR}. Methods that are newer than 3.{OLDEST} may get no warning here, "
+    "but fail in a grader with an older Python. Ask your instructor which version grades your work."
 )
 
 
@@ -163,6 +163,6 @@ def _no_work_message(work: WorkFolder, archive: Path) -> str:
 def _upload_message(archive: Path, warnings: int) -> str:
     see_above = f" Read the {counted(warnings, 'warning')} above first." if warnings else ""
     message = f"Upload {archive.name}; nothing has been submitted yet.{see_above}"
-    if RUNNING > OLDEST:  # the minor versions of this Python and of the oldest supported one
+    if PYTHON_MINOR > OLDEST:  # the minor versions of this Python and of the oldest supported one
         return f"{NEWER_PYTHON_WARNING}\n{message}"
     return message

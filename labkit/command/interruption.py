@@ -72,7 +72,7 @@ def _ignore_sigint() -> None:
 
 @contextmanager
 def starting_workers() -> Iterator[None]:
-    """Postpone Ctrl-C within the block, and in the processes that it starts until ``ignore_in_worker``.
+    """Postpone Ctrl-C within the block, and in its child processes until ``ignore_sigint_in_worker``.
 
     Otherwise a worker that is still importing its modules would print a traceback.
     """
@@ -83,7 +83,7 @@ def starting_workers() -> Iterator[None]:
         _mask_sigint("SIG_UNBLOCK")
 
 
-def ignore_in_worker() -> None:
+def ignore_sigint_in_worker() -> None:
     """Leave Ctrl-C to the parent process, which receives it too and stops its workers."""
     signal.signal(signal.SIGINT, lambda *_: None)  # the worker's own children would inherit SIG_IGN
     _mask_sigint("SIG_UNBLOCK")

@@ -56,7 +56,7 @@ class CourseNotebook(IPyNbFile):  # type: ignore[misc]  # nbval has no type anno
     def collect(self) -> Iterator[pytest.Item]:
         """Yield a test item per code cell. Check cells that the student deleted are run at the end."""
         self._cells_with_varying_output = set(
-            varying_cells(self.cells, has_other_answers=self.has_other_answers())
+            varying_cells(self.cells, has_other_answers=self.may_use_reference_solutions())
         )
         self._name_counts: Counter[str] = Counter()
         self._items = list(self._build_items())
@@ -117,7 +117,7 @@ class CourseNotebook(IPyNbFile):  # type: ignore[misc]  # nbval has no type anno
         """Return the file with the cells' tags and saved outputs."""
         return Path(self.path)
 
-    def has_other_answers(self) -> bool:
+    def may_use_reference_solutions(self) -> bool:
         """Whether reference solutions may replace the learner's answers to earlier notebooks."""
         return any(used_answers(cell.source) for cell in self.cells if cell.cell_type == "code")
 

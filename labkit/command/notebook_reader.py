@@ -20,7 +20,7 @@ from labkit.notebook.course.cells import (
     read_notebook,
 )
 from labkit.notebook.course.lab import Lab
-from labkit.notebook.course.merge_conflicts import versions
+from labkit.notebook.course.merge_conflicts import conflict_sides
 from labkit.notebook.program.project import project_of
 from labkit.notebook.program.project_file import saved_code, with_embedded
 
@@ -74,7 +74,7 @@ class NotebookReader:
         if project is None or not saved_code(project, [], path.parent, self.lab.folder).file_text:
             raise conflict
 
-        first, second = (text.encode() for text in versions(data.decode(errors="replace")))
+        first, second = (text.encode() for text in conflict_sides(data.decode(errors="replace")))
         try:
             cells = cells_in(first, path)
         except ValueError:

@@ -97,7 +97,7 @@ class SavedNotebook:
             with_later_changes = run(self._whole_program())
             if _points(with_later_changes) > _points(report):
                 report = with_later_changes
-                warnings = [self._order.relies_on_later_change(question)]
+                warnings = [self._order.later_change_warning(question)]
 
         # Do not wait for a hanging project a second time.
         project_hangs = self._project_code is not None and report.never_returned
@@ -121,7 +121,7 @@ class SavedNotebook:
 
     def _possible_causes(self, question: str) -> list[str]:
         """Return warnings about replaced, misplaced or omitted code, which may explain a failure."""
-        warnings = [*self._order.replaced_helpers(question), *self._order.misplaced()]
+        warnings = [*self._order.replaced_helpers(question), *self._order.ungraded_definition_warnings()]
         if self._project_code:
             warnings.extend(self._project_code.omissions)
         return warnings

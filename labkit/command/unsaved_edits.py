@@ -13,7 +13,7 @@ from labkit.command.notebook_file import NotebookFile
 from labkit.notebook.course.cells import lab_in
 from labkit.notebook.course.lab import CourseError, Lab
 from labkit.notebook.program.exercise import current_code, recorder
-from labkit.notebook.program.warnings import Ran, unsaved
+from labkit.notebook.program.warnings import ExecutedCell, unsaved
 
 
 def refuse_unsaved_edits(
@@ -36,7 +36,7 @@ def refuse_unsaved_edits(
         )
 
 
-def _cells_to_compare(lab: Lab, executed: Sequence[Ran]) -> Sequence[Ran]:
+def _cells_to_compare(lab: Lab, executed: Sequence[ExecutedCell]) -> Sequence[ExecutedCell]:
     """Return the cells whose answers must also be in the saved notebook."""
     project_code = current_code(lab)
     if not project_code:
@@ -45,5 +45,5 @@ def _cells_to_compare(lab: Lab, executed: Sequence[Ran]) -> Sequence[Ran]:
         return []
     # In a project lab, a generated last cell marks the required classes as answers. Treat that cell as
     # executed, so that `unsaved` detects edits to those classes.
-    generated = [Ran(cell, when=None) for cell in project_code.cells[-1:]]
+    generated = [ExecutedCell(cell, when=None) for cell in project_code.cells[-1:]]
     return [*executed, *generated]

@@ -104,10 +104,10 @@ def _without_reads(relation: ReadsFrom) -> ReadsFrom:
         sessions.append(writes)
 
     previous = {}
-    for write_id, op in relation.previous.items():
+    for write_id, op in relation.before_indeterminate.items():
         if op.id in latest_write:
             previous[write_id] = latest_write[op.id]
-    return replace(relation, sessions=sessions, previous=previous)
+    return replace(relation, sessions=sessions, before_indeterminate=previous)
 
 
 def _view_of(index: int, relation: ReadsFrom, only_writes: ReadsFrom) -> ReadsFrom:
@@ -115,8 +115,12 @@ def _view_of(index: int, relation: ReadsFrom, only_writes: ReadsFrom) -> ReadsFr
     sessions = list(only_writes.sessions)
     sessions[index] = relation.sessions[index]
     own_ids = {op.id for op in sessions[index]}
-    own_previous = {write_id: op for write_id, op in relation.previous.items() if op.id in own_ids}
-    return replace(relation, sessions=sessions, previous=only_writes.previous | own_previous)
+    own_previous = {
+        write_id: op for write_id, op in relation.before_indeterminate.items() if op.id in own_ids
+    }
+    return replace(
+        relation, sessions=sessions, before_indeterminate=only_writes.before_indeterminate | own_previous
+    )
 
 
 def _saturate(order: Order, reads: Sequence[Operation], relation: ReadsFrom) -> None:

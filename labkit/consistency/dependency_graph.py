@@ -8,7 +8,7 @@ Serializability forbids that cycle, and snapshot isolation allows it, so each le
 >>> write_skew = [Dependency(1, 2, "rw"), Dependency(2, 1, "rw")]
 >>> len(find_cycle(transaction_graph(write_skew)))  # serializability
 2
->>> find_cycle(event_graph(write_skew))  # snapshot isolation
+>>> find_cycle(start_commit_graph(write_skew))  # snapshot isolation
 ()
 
 The edges may pass through a *hub*, an extra node with a negative number, so that m readers that all missed n
@@ -35,7 +35,7 @@ def transaction_graph(edges: Iterable[Dependency]) -> Graph:
     return graph
 
 
-def event_graph(edges: Iterable[Dependency]) -> Graph:
+def start_commit_graph(edges: Iterable[Dependency]) -> Graph:
     """Build the dependency graph with a start node and a commit node per transaction.
 
     A ``ww`` or ``wr`` edge means that the first transaction commits before the second starts. An ``rw`` edge

@@ -21,7 +21,7 @@ from typing import NamedTuple
 
 from labkit.consistency.cycle_search import find_cycle
 from labkit.consistency.cycles import Dependency, EdgePath, anomaly_of
-from labkit.consistency.dependency_graph import event_graph, transaction_graph
+from labkit.consistency.dependency_graph import start_commit_graph, transaction_graph
 from labkit.consistency.linearizability.check import BUDGET
 from labkit.consistency.linearizability.judgement import (
     Contradiction,
@@ -147,7 +147,7 @@ def _find_forbidden_cycle(
 
     if lost_update := next(transactions.lost_updates(), None):
         return _ForbiddenCycle(lost_update, "lost update (G-single in either version order)")
-    if cycle := find_cycle(event_graph(edges)):  # a cycle without two adjacent rw edges
+    if cycle := find_cycle(start_commit_graph(edges)):  # a cycle without two adjacent rw edges
         return _ForbiddenCycle(cycle)
     if level == "snapshot isolation":
         return _cycle_of_unread_appends(transactions, edges, budget)

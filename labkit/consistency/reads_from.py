@@ -44,12 +44,12 @@ class Anomaly(Exception):
 class ReadsFrom:
     """The operations of a history grouped by session, and the write that each read observed.
 
-    ``writer`` maps a read's id to that write, or to None if the read returned the initial value. ``previous``
-    maps an indeterminate write's id to the previous operation of the same process.
+    ``writer`` maps a read's id to that write, or to None if the read returned the initial value.
+    ``before_indeterminate`` maps an indeterminate write's id to the previous operation of the same process.
     """
 
     sessions: list[list[Operation]] = field(default_factory=list)
-    previous: dict[int, Operation] = field(default_factory=dict)
+    before_indeterminate: dict[int, Operation] = field(default_factory=dict)
     writer: dict[int, Operation | None] = field(default_factory=dict)
 
     @property
@@ -85,7 +85,7 @@ def _add_sessions(relation: ReadsFrom, operations: list[Operation]) -> None:
         elif op.id in observed_ids:
             relation.sessions.append([op])
             if session:
-                relation.previous[op.id] = session[-1]
+                relation.before_indeterminate[op.id] = session[-1]
     relation.sessions += by_process.values()
 
 

@@ -103,7 +103,7 @@ def _full_sessions(relation: ReadsFrom) -> Iterator[list[Operation]]:
     """
     session_of = {op.id: session for session in relation.sessions for op in session}
     for session in relation.sessions:
-        previous = relation.previous.get(session[0].id) if session else None
+        previous = relation.before_indeterminate.get(session[0].id) if session else None
         if previous is None:
             yield session
         else:

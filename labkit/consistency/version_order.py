@@ -27,7 +27,7 @@ from typing import Any, NamedTuple
 from labkit.consistency.components import components
 from labkit.consistency.cycle_search import find_cycle
 from labkit.consistency.cycles import Dependency, EdgePath
-from labkit.consistency.dependency_graph import event_graph, transaction_graph
+from labkit.consistency.dependency_graph import start_commit_graph, transaction_graph
 from labkit.consistency.locking_schedule import Appends, LockingSchedule, is_acyclic
 from labkit.consistency.step_budget import StepBudget
 
@@ -78,7 +78,7 @@ def _search(edges: list[Dependency], appends: Appends, budget: StepBudget) -> Un
     while stack:
         assumed = stack.pop()
         budget.spend(len(edges) + len(assumed))
-        graph = event_graph([*edges, *assumed])
+        graph = start_commit_graph([*edges, *assumed])
 
         if assumed and not is_acyclic(graph):
             first_cycle = first_cycle or find_cycle(graph)

@@ -21,7 +21,7 @@ from labkit.nodes.system import Call
 from labkit.nodes.trace import Event, event_of
 from labkit.runs.disk import Damage
 from labkit.runs.network import Stream
-from labkit.runs.runtime import Ends, Member, Runtime
+from labkit.runs.runtime import LinkEnds, Member, Runtime
 
 DEFAULT_DELAY_US = 1_000
 """The latency of a link that the recorded run never used."""
@@ -53,7 +53,7 @@ class ManualRuntime(Runtime):
         self.messages: dict[int, Event] = {}  # every ``send`` event so far
         self.in_flight: dict[int, Event] = {}  # those that are neither delivered nor lost yet
         self._arrival_us: dict[int, int] = {}
-        self.cut_links: frozenset[Ends] = frozenset()  # the links that are down, as (source, destination)
+        self.cut_links: frozenset[LinkEnds] = frozenset()  # the links that are down, as (source, destination)
         self.drops_automatically = True  # whether cuts and crashes lose messages without a call of ``drop``
 
     @property
@@ -172,7 +172,7 @@ class ManualRuntime(Runtime):
         gap_us = 0 if first else round(self.system.gap_ms * 1000)
         self._free_at_us[member.id] = self._time_us + gap_us
 
-    def _lose_messages(self, is_lost: Callable[[Ends], bool]) -> None:
+    def _lose_messages(self, is_lost: Callable[[LinkEnds], bool]) -> None:
         if self.drops_automatically:
             for number, sent in list(self.in_flight.items()):
                 if is_lost((sent.node, sent.peer or "")):

@@ -18,13 +18,13 @@ from labkit.debugger.steps import Step
 from labkit.debugger.timeline import Timeline, numbered_sends
 from labkit.debugger.trace_steps import split, with_logged_states
 from labkit.nodes.facts import Violation
-from labkit.nodes.garbage_collection import without_collection
+from labkit.nodes.garbage_collection import gc_disabled
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
 from labkit.nodes.node_state import snapshot_of
 from labkit.nodes.trace import Trace
 from labkit.runs.explorer import Judge
-from labkit.runs.runtime import Ends, Runtime
+from labkit.runs.runtime import LinkEnds, Runtime
 from labkit.state.values import LastChange
 
 READ_ONLY = "This trace is read-only. It records messages, storage and output, but not the nodes' attributes."
@@ -46,7 +46,7 @@ def record(source: Any, judge: Judge | None = None, violation: Violation | None 
             f'cannot debug a {type(source).__name__}; pass an exercise such as "9.1", a simulated run, '
             "a cluster or a trace"
         )
-    with without_collection():
+    with gc_disabled():
         steps, step_index_by_event = split(trace, getattr(source, "fault_details", {}))
         history = getattr(source, "history", None) or History()
 
@@ -84,10 +84,10 @@ def _setup_of(run: Runtime, steps: list[Step], judge: Judge | None) -> Setup:
     )
 
 
-def _median_delays_us(steps: list[Step]) -> dict[Ends, int]:
+def _median_delays_us(steps: list[Step]) -> dict[LinkEnds, int]:
     """Return the median latency of each link on which a message arrived."""
     sends = numbered_sends(steps)
-    delays_us: dict[Ends, list[int]] = {}
+    delays_us: dict[LinkEnds, list[int]] = {}
     for step in steps:
         event = step.event
         if event.kind == "deliver" and event.time_us is not None:

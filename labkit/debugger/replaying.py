@@ -16,7 +16,7 @@ from labkit.debugger.run_setup import Setup
 from labkit.debugger.stepper import Stepper
 from labkit.debugger.steps import DebuggerError, Step
 from labkit.debugger.timeline import Timeline, numbered_sends
-from labkit.nodes.garbage_collection import without_collection
+from labkit.nodes.garbage_collection import gc_disabled
 from labkit.state.text import UNLIMITED, text
 from labkit.state.values import is_same
 
@@ -36,7 +36,7 @@ def stepper_at(timeline: Timeline, setup: Setup, index: int) -> Stepper:
     steps = timeline.steps[: index + 1]
     sends = numbered_sends(steps)
     advice = " Use rerun() to run this schedule on the current code, and branch from there."
-    with without_collection():
+    with gc_disabled():
         for step in steps:
             replayed = stepper.replay(step, sends, with_state=False)
             if replayed is None or outputs_of(replayed) != outputs_of(step):

@@ -13,7 +13,7 @@ from labkit.debugger.timeline import Timeline
 from labkit.figures.replicas import Element, elements
 from labkit.runs.replica_state import protocol_tables
 from labkit.state.conflicts import ConflictEvidence
-from labkit.state.replicas import comparison
+from labkit.state.replicas import titled_comparison
 from labkit.state.tables import Table
 
 
@@ -33,7 +33,9 @@ def replica_panel(debugger: Session) -> Element | None:
 
     title = f"Replicas after step {step.number}"
     about = f"{step.node} {failure_message}"  # the tables give priority to what this text names
-    tables = comparison(title, debugger.replicas(), about, lab_tables, _evidence(timeline, debugger.position))
+    tables = titled_comparison(
+        title, debugger.replicas(), about, lab_tables, _evidence(timeline, debugger.position)
+    )
     return elements(tables) if tables else None
 
 

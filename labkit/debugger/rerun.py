@@ -14,7 +14,7 @@ from labkit.debugger.run_setup import Setup
 from labkit.debugger.stepper import Stepper
 from labkit.debugger.steps import Step
 from labkit.debugger.timeline import Timeline, numbered_sends
-from labkit.nodes.garbage_collection import without_collection
+from labkit.nodes.garbage_collection import gc_disabled
 from labkit.state.text import UNLIMITED
 
 
@@ -37,7 +37,7 @@ def rerun(timeline: Timeline, setup: Setup) -> tuple[Timeline, Difference | None
     steps: list[Step] = []
     difference = None
     skipped = 0
-    with without_collection():
+    with gc_disabled():
         for old in timeline.steps:
             new = stepper.replay(old, sends)
             if new is None:

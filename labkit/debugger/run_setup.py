@@ -10,7 +10,7 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.program import Program
 from labkit.nodes.system import Call, System
 from labkit.runs.explorer import Judge
-from labkit.runs.runtime import Derive, Ends
+from labkit.runs.runtime import Derive, LinkEnds
 
 
 class ScheduledCall(NamedTuple):
@@ -35,9 +35,9 @@ class Setup:
     """False if the run is only an order of events, and its nodes have no clock."""
     calls: Mapping[NodeId, tuple[ScheduledCall, ...]] = field(default_factory=dict)
     """Each client's operations."""
-    delays_us: Mapping[Ends, int] = field(default_factory=dict)
+    delays_us: Mapping[LinkEnds, int] = field(default_factory=dict)
     """The latency of each link, by (source, destination)."""
-    unchecked: str = ""
+    unchecked_warning: str = ""
     """A warning that some of the check's assertions cannot be evaluated once the schedule or code changes."""
     is_hidden: bool = False
     """Whether the run is from one of the grader's hidden checks. If so, that warning always applies."""

@@ -24,7 +24,7 @@ from labkit.debugger.stepper import Stepper
 from labkit.debugger.steps import DebuggerError
 from labkit.debugger.timeline import Timeline
 from labkit.nodes.formatting import cut
-from labkit.nodes.garbage_collection import without_collection
+from labkit.nodes.garbage_collection import gc_disabled
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
 from labkit.runs.disk import Damage
@@ -139,7 +139,7 @@ class Session(Cursor):
         stepper = self._stepper
         self._stepper = None  # an interrupted stepper must not be used again
         is_at_end = start == len(self.timeline.steps) - 1
-        with self._guard(), without_collection():
+        with self._guard(), gc_disabled():
             if stepper is None or not is_at_end:
                 stepper = stepper_at(self.timeline, setup, start)
             steps = self.timeline.steps[: start + 1] + perform(stepper, action)
@@ -221,7 +221,7 @@ class Session(Cursor):
             subject = "branch" if self._actions else "run"
             caveat = ""  # warns that some of the check's assertions could not be evaluated
             if timeline.setup and (is_rerun_or_branch or timeline.setup.is_hidden):
-                caveat = timeline.setup.unchecked
+                caveat = timeline.setup.unchecked_warning
             return f"No invariant is violated on this {subject}. {caveat}".strip()
 
         if timeline.failed_at is not None:

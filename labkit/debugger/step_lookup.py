@@ -12,7 +12,7 @@ from typing import NamedTuple
 from labkit.debugger.steps import Step
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import Event
-from labkit.runs.runtime import Ends
+from labkit.runs.runtime import LinkEnds
 
 MessageKey = tuple[NodeId | None, int]
 """A message's sender and number. In a real cluster, each sender numbers its own messages."""
@@ -29,7 +29,7 @@ class _CutsChange(NamedTuple):
     """The `links` that are cut from the step at `step_index` on."""
 
     step_index: int
-    links: frozenset[Ends]
+    links: frozenset[LinkEnds]
 
 
 @dataclass

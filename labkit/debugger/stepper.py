@@ -32,7 +32,7 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.node_state import snapshot_of
 from labkit.nodes.system import Call
 from labkit.nodes.trace import Event, event_of
-from labkit.runs.runtime import Ends, Member
+from labkit.runs.runtime import LinkEnds, Member
 
 
 class Stepper:
@@ -138,7 +138,7 @@ class Stepper:
         return Event(time_us=None, kind=kind, node=node, peer=None, data=data)
 
     def _healed_network(self) -> NetworkSettings:
-        no_cuts = frozenset[Ends]()
+        no_cuts = frozenset[LinkEnds]()
         clocks = {name: (member.skew_us, member.drift_ppm) for name, member in self.runtime.members.items()}
         return no_cuts, clocks
 

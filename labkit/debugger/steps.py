@@ -17,10 +17,10 @@ from dataclasses import dataclass, field
 from functools import cached_property, partial
 from typing import Any, NamedTuple
 
-from labkit.nodes.background import Background, Foreground, own_effects
+from labkit.nodes.background import Background, Foreground, without_repeated_input
 from labkit.nodes.formatting import brief
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import Ends
+from labkit.nodes.network_change import LinkEnds
 from labkit.nodes.system import Call
 from labkit.nodes.trace import FAULTS, Event
 from labkit.nodes.wording import CRASHES_IN_HANDLER, Wording, background_left_out
@@ -29,7 +29,7 @@ from labkit.state.declaration import Display, Snapshot
 from labkit.state.diff import StateChange, differences
 from labkit.state.text import UNLIMITED, text
 
-NetworkSettings = tuple[frozenset[Ends], Mapping[NodeId, tuple[int, int]]]
+NetworkSettings = tuple[frozenset[LinkEnds], Mapping[NodeId, tuple[int, int]]]
 """The links that are cut, and the (skew, drift) of each node's clock."""
 FaultDetail = Damage | NetworkSettings | None
 """The data for replaying a fault: a crash's damage to the disk, or the settings after a network change."""
@@ -86,7 +86,7 @@ class Step:
     """The event's index in the original trace."""
     before: NodeState = NodeState()  # noqa: RUF009 - immutable
     after: NodeState = NodeState()  # noqa: RUF009
-    cuts: frozenset[Ends] | None = None
+    cuts: frozenset[LinkEnds] | None = None
     """The links that are cut after this step, if it or a preceding ``network.heal`` may have changed them."""
     background: Background | None = field(default=None, compare=False)
     """If the run uses a given log, this tells the log's own events and state from the student's."""
@@ -181,7 +181,9 @@ class Step:
         ]
         event, effects, hidden_count = self.foreground
         hidden_count += len(changes) - len(shown_changes)
-        return StepResults(shown_changes, shown_storage_changes, own_effects(event, effects), hidden_count)
+        return StepResults(
+            shown_changes, shown_storage_changes, without_repeated_input(event, effects), hidden_count
+        )
 
     # -- as text --------------------------------------------------------------------------------
 

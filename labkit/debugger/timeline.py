@@ -28,7 +28,7 @@ from labkit.nodes.facts import Violation
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import HANDLERS, Event, Trace
-from labkit.runs.runtime import Ends
+from labkit.runs.runtime import LinkEnds
 from labkit.state.conflicts import ConflictEvidence, Moment, evidence_for
 from labkit.state.values import MISSING, Path, is_unchanged, lookup
 
@@ -117,7 +117,7 @@ class Timeline:
         """Return the index of the step that contains the event at index `row` of the original trace."""
         return max(0, bisect_right(self.steps, row, key=lambda step: step.row) - 1)
 
-    def cuts(self, index: int) -> frozenset[Ends]:
+    def cuts(self, index: int) -> frozenset[LinkEnds]:
         """Return the links that are down after step `index`. The set is empty if cuts were not recorded."""
         changes = self._lookup.cut_changes
         count = bisect_right(changes, index, key=lambda change: change.step_index)

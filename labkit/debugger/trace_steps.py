@@ -14,7 +14,7 @@ from typing import Any
 from labkit.debugger.numbering import Numbering
 from labkit.debugger.steps import NodeState, Step
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import Ends, NetworkChange
+from labkit.nodes.network_change import LinkEnds, NetworkChange
 from labkit.nodes.steps import steps_in
 from labkit.nodes.trace import Event, Trace
 
@@ -52,7 +52,7 @@ def _add_cuts(steps: list[Step], unlogged_heals: Mapping[int, list[Event]]) -> N
     trace index, and each one shows in the step that follows it.
     """
     heal_rows = deque(sorted(unlogged_heals))
-    cuts: frozenset[Ends] = frozenset()
+    cuts: frozenset[LinkEnds] = frozenset()
     for step in steps:
         while heal_rows and heal_rows[0] <= step.row:
             for heal in unlogged_heals[heal_rows.popleft()]:

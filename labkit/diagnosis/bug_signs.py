@@ -30,7 +30,7 @@ def first_lost_append(steps: Sequence[RunStep]) -> Iterator[RunStep]:
 
 def _loses_appended_text(step: RunStep) -> bool:
     """Whether a step replaces a string by an older version of it, or by one that has diverged from it."""
-    if step.is_restart or step.keeps_state:
+    if step.is_restart or step.keeps_attributes:
         return False
     return any(map(_is_reverted, differences(step.state_before, step.state_after)))
 
@@ -62,7 +62,7 @@ def _creates(step: RunStep, path: Path) -> bool:
 
 def last_lossy_restart(steps: Sequence[RunStep]) -> list[RunStep]:
     """Return the last restart that did not restore the node's state, in a list of at most one."""
-    return [step for step in steps if step.is_restart and not step.keeps_state][-1:]
+    return [step for step in steps if step.is_restart and not step.keeps_attributes][-1:]
 
 
 def suspect_snapshot_saves(steps: Iterable[RunStep]) -> list[RunStep]:
@@ -70,7 +70,7 @@ def suspect_snapshot_saves(steps: Iterable[RunStep]) -> list[RunStep]:
     latest_save: dict[str, RunStep] = {}
     suspect_saves = []
     for step in steps:
-        if step.is_restart and step.node in latest_save and not step.keeps_state:
+        if step.is_restart and step.node in latest_save and not step.keeps_attributes:
             suspect_saves.append(latest_save[step.node])
         if step.snapshot_save:
             latest_save[step.node] = step

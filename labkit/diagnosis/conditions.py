@@ -2,7 +2,7 @@
 
 A report uses this to show why a server keeps ignoring a message. ``judging/timed_report.py`` repeats the run:
 
-    traced = Traced(program, numbers=[40])
+    traced = ConditionTracingProgram(program, numbers=[40])
     ...  # run the simulation again, with `traced` as its program
     traced.conditions[40]  # [Condition("locks.py", 18, "key not in self.locks", is_true=False, ...)]
 
@@ -24,7 +24,7 @@ from labkit.nodes.program import Program
 HANDLER_METHODS = ("start", "deliver", "fire", "invoke")
 
 
-class Traced:
+class ConditionTracingProgram:
     """Wraps a program to trace the steps (handler calls) in `numbers`, which count from 1.
 
     After a run, ``conditions`` lists each such step's conditions, in the order in which they were decided.
@@ -60,9 +60,9 @@ class Traced:
 
 
 class _TracedHandle:
-    """Passes a node's handler calls through ``Traced.step``, and all other calls straight to its handle."""
+    """Passes a node's handler calls through ``ConditionTracingProgram.step``, and others to its handle."""
 
-    def __init__(self, handle: Any, program: Traced) -> None:
+    def __init__(self, handle: Any, program: ConditionTracingProgram) -> None:
         self._handle = handle
         self._program = program
 

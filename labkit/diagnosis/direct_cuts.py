@@ -11,20 +11,20 @@ from collections.abc import Iterable, Iterator
 
 from labkit.diagnosis.fault_wording import NETWORK_CHANGE_MAX, until_text
 from labkit.nodes.formatting import cut as truncate
-from labkit.nodes.network_change import Ends
+from labkit.nodes.network_change import LinkEnds
 from labkit.runs.scripted import Injected, ScriptedSimulation
 
 
-def direct_cuts_in(run: ScriptedSimulation) -> Iterator[tuple[Injected, frozenset[Ends]]]:
+def direct_cuts_in(run: ScriptedSimulation) -> Iterator[tuple[Injected, frozenset[LinkEnds]]]:
     """Yield each partition that was made through ``run.network``, with the links that it newly cut."""
-    already_cut = frozenset[Ends]()
+    already_cut = frozenset[LinkEnds]()
     for time_us, cut_links in run.cuts_at.items():
         if time_us in run.direct_cuts and (newly_cut := cut_links - already_cut):
             yield run.direct_cuts[time_us], newly_cut
         already_cut = cut_links
 
 
-def describe_direct_cut(run: ScriptedSimulation, fault: Injected, links: frozenset[Ends]) -> str:
+def describe_direct_cut(run: ScriptedSimulation, fault: Injected, links: frozenset[LinkEnds]) -> str:
     """Return a text such as "partition n2 | n1 n3, until 90 ms"."""
     healed = (time for time, cuts in run.cuts_at.items() if time > fault.time_us and links.isdisjoint(cuts))
     end_us = next(healed, None)
@@ -32,7 +32,7 @@ def describe_direct_cut(run: ScriptedSimulation, fault: Injected, links: frozens
     return f"partition {text}{until_text(end_us)}"
 
 
-def _describe_links(links: Iterable[Ends]) -> Iterator[str]:
+def _describe_links(links: Iterable[LinkEnds]) -> Iterator[str]:
     """Describe cut links briefly, starting with the node that has lost the most links in both directions.
 
     >>> list(_describe_links([("n1", "n2"), ("n2", "n1"), ("n2", "n3"), ("n3", "n2"), ("n1", "n3")]))

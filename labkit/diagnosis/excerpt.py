@@ -34,7 +34,7 @@ class Excerpt:
     ) -> None:
         failure = FailureSite(run, steps, subjects)
         self.failure = failure
-        self.all = steps
+        self.run_steps = steps
         self.subjects = subjects
         self.cycle = [steps[number - 1] for number in cycle]
 
@@ -77,11 +77,11 @@ class Excerpt:
     @cached_property
     def tick_counters(self) -> frozenset[str]:
         """The numeric attributes that periodic timers update, such as ``elapsed``. Reports list them last."""
-        return frozenset(chain.from_iterable(step.changed for step in self.all if step.is_tick))
+        return frozenset(chain.from_iterable(step.changed for step in self.run_steps if step.is_tick))
 
     def step_at(self, row: int) -> RunStep:
         """Return the last step that began at or before index `row` of the trace."""
-        return step_at_row(self.all, row)
+        return step_at_row(self.run_steps, row)
 
 
 def _headline_step(failure: FailureSite) -> RunStep:

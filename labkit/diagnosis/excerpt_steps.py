@@ -21,7 +21,7 @@ from labkit.diagnosis.run_step import RunStep
 from labkit.diagnosis.step_changes import relevant_changes
 from labkit.diagnosis.step_notes import fault_notes
 from labkit.diagnosis.step_notes import timing_notes as timing_notes
-from labkit.nodes.background import own_effects
+from labkit.nodes.background import without_repeated_input
 from labkit.nodes.counterexample import FormattedStep
 from labkit.nodes.effect_lines import BRIEF, Describer, EffectLine, effect_lines, shortened
 from labkit.nodes.formatting import ChangeSummary
@@ -72,7 +72,7 @@ def _log_action_and_effects(step: RunStep) -> tuple[str, Sequence[Event]]:
     if step.is_background and step.snapshot_save:
         return STORES_SNAPSHOT, [step.snapshot_save]
     log_action = BRIEF.effect(step.visible_event) if step.visible_event.kind == "apply" else ""
-    return log_action, own_effects(step.visible_event, step.effects)
+    return log_action, without_repeated_input(step.visible_event, step.effects)
 
 
 def _has_priority(step: RunStep, excerpt: Excerpt, line: EffectLine) -> bool:

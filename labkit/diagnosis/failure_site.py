@@ -105,7 +105,7 @@ class FailureSite:
         if self.operations:
             return any(operation.outcome != "ok" for operation in self.operations)
 
-        changes = (step for step in self.steps if not step.keeps_state and not step.is_tick)
+        changes = (step for step in self.steps if not step.keeps_attributes and not step.is_tick)
         last_change_us = max((step.time_us for step in changes if step.node in self.servers), default=0)
         last_quarter_us = self.run.now_us * 3 // 4
         return last_change_us < last_quarter_us

@@ -70,7 +70,7 @@ class FaultSteps:
     def _affected_by_partition(self, later: Sequence[RunStep]) -> list[RunStep]:
         senders_of_lost_messages = [step for step in later if step.lost]
         for step in senders_of_lost_messages:
-            lost_subject_values = self._moves.carried_by(step.lost)
+            lost_subject_values = self._moves.subjects_in(step.lost)
             if lost_subject_values:
                 return [step]
         return senders_of_lost_messages[:1]

@@ -74,7 +74,7 @@ def _hide_background(step: RunStep, background: Background) -> None:
     if background.owns(step.event):
         step.is_duplicate = False
         step.is_late = False
-        step.is_background = not step.effects and step.keeps_state
+        step.is_background = not step.effects and step.keeps_attributes
 
 
 def _snapshot_save(effects: Sequence[Event], background: Background) -> Event | None:

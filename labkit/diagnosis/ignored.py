@@ -22,7 +22,7 @@ from labkit.diagnosis.run_step import RunStep
 from labkit.nodes.wording import NO_EFFECT, Wording
 from labkit.state.text import cut, readable
 
-Evaluated = Mapping[int, Sequence[Condition]]
+ConditionsByStep = Mapping[int, Sequence[Condition]]
 """The conditions that some steps evaluated, by step number."""
 
 REPEATS_MIN = 3
@@ -60,7 +60,7 @@ class Ignored:
         """Whether the server sends something each time."""
         return bool(_sent_classes(self.last))
 
-    def last_conditions(self, evaluated: Evaluated) -> list[Condition]:
+    def last_conditions(self, evaluated: ConditionsByStep) -> list[Condition]:
         """Return up to two conditions that show why the input was ignored in the ``last`` step.
 
         The handler's final condition is always included, but it is often in a helper, such as one that sends
@@ -79,7 +79,7 @@ class Ignored:
         deciding = opposite[:1] or second_to_last
         return list(dict.fromkeys(deciding + final))
 
-    def lines(self, evaluated: Evaluated, *, is_backup: bool) -> list[str]:
+    def lines(self, evaluated: ConditionsByStep, *, is_backup: bool) -> list[str]:
         """Describe the input, and below it the last conditions."""
         count = f"{len(self.steps):,} times, last in step {self.last.number}"
         if is_backup:
@@ -115,7 +115,7 @@ def _last_accepted(steps: Sequence[RunStep], ignoring: RunStep) -> RunStep | Non
     return None
 
 
-def _conditions(step: RunStep, evaluated: Evaluated) -> list[Condition]:
+def _conditions(step: RunStep, evaluated: ConditionsByStep) -> list[Condition]:
     """Return a step's conditions. If it applies a log entry, only those inside ``apply`` count."""
     conditions = evaluated.get(step.number, ())
     return [condition for condition in conditions if condition.is_in_apply or not step.applied]
@@ -138,12 +138,12 @@ def changes_nothing(step: RunStep) -> bool:
         return False
     if any(effect.kind not in STATELESS_EFFECTS for effect in step.effects):
         return False
-    return step.keeps_state or (step.visible_event.kind == "timer" and step.changes_only_numbers)
+    return step.keeps_attributes or (step.visible_event.kind == "timer" and step.changes_only_numbers)
 
 
 def _describe_result(step: RunStep) -> str:
-    if step.keeps_state and all(effect.kind == "apply" for effect in step.effects):
+    if step.keeps_attributes and all(effect.kind == "apply" for effect in step.effects):
         return NO_EFFECT
-    state = "no state" if step.keeps_state else "only numbers"
+    state = "no state" if step.keeps_attributes else "only numbers"
     messages = ", ".join(_sent_classes(step)) or "nothing"
     return f"sends {messages}, changes {state}"

@@ -56,7 +56,7 @@ def leftovers_in(steps: Sequence[RunStep], end_us: int) -> list[Leftover]:
     """Return the entries that are still there after these steps of the servers, and are not recent."""
     tracker = _EntryTracker()
     for step in steps:
-        if not step.keeps_state:
+        if not step.keeps_attributes:
             tracker.update(step)
     return list(tracker.leftovers(end_us))
 

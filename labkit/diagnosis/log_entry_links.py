@@ -76,6 +76,6 @@ class EntryLinker:
 def _entry_keeps_state(step: RunStep, number: int, entry_states: Sequence[State]) -> bool:
     """Whether the step's entry with this `number`, counted from 0, is known to change no state."""
     if number >= len(entry_states):  # only the effect of the whole step is known
-        return bool(step.attributes_before) and step.keeps_state
+        return bool(step.attributes_before) and step.keeps_attributes
     before = entry_states[number - 1] if number else step.attributes_before
     return not changed_keys(before, entry_states[number])

@@ -30,7 +30,7 @@ def operation_path(operation: Operation, steps: Sequence[RunStep]) -> list[RunSt
     if response is None or operation.outcome != "ok":
         return in_order(_consequences(invocation))
 
-    causes = [step for step in response.causes() if step.number > invocation.number]
+    causes = [step for step in response.causal_chain() if step.number > invocation.number]
     first_delivery = invocation.deliveries[:1]
     return in_order({invocation, *first_delivery, *causes})
 

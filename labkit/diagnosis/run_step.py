@@ -149,7 +149,7 @@ class RunStep:
         data = () if is_first_boot else event.data
         return ScheduleStep(event.kind, event.node, event.peer, data, self.crash_after_effects)
 
-    def causes(self) -> Iterator[RunStep]:
+    def causal_chain(self) -> Iterator[RunStep]:
         """Yield this step, its cause, the cause of that step, and so on."""
         step: RunStep | None = self
         while step is not None:
@@ -174,7 +174,7 @@ class RunStep:
         return self.state_after.attributes
 
     @property
-    def keeps_state(self) -> bool:
+    def keeps_attributes(self) -> bool:
         """Whether the step leaves the node's attributes as they were."""
         return not changed_keys(self.attributes_before, self.attributes_after)
 
@@ -195,7 +195,7 @@ class RunStep:
         """Whether this step changed an attribute or wrote to stable storage. Counting ticks is no change."""
         if self.is_tick:
             return False
-        return not self.keeps_state or any(effect.kind == "save" for effect in self.effects)
+        return not self.keeps_attributes or any(effect.kind == "save" for effect in self.effects)
 
     @property
     def crashes(self) -> bool:
@@ -224,7 +224,7 @@ class RunStep:
     @property
     def only_submits(self) -> bool:
         """Whether the step does no more than to pass entries to a given log."""
-        return {effect.kind for effect in self.effects} == {"submit"} and self.keeps_state
+        return {effect.kind for effect in self.effects} == {"submit"} and self.keeps_attributes
 
     def is_replica_of(self, other: RunStep) -> bool:
         """Whether this is the `other` step, or applies the same submitted entries with the same changes."""

@@ -24,7 +24,7 @@ from collections.abc import Collection, Iterator
 from itertools import islice
 
 from labkit.diagnosis.excerpt import Excerpt
-from labkit.diagnosis.ignored import Evaluated
+from labkit.diagnosis.ignored import ConditionsByStep
 from labkit.diagnosis.ignored_ranking import best_ignored
 from labkit.diagnosis.leftover_ranking import best_leftovers
 from labkit.diagnosis.run_step import RunStep
@@ -46,7 +46,7 @@ class Stall:
         """The ignored inputs to show. The caller traces their handlers, and passes the result to ``rows``."""
 
     @property
-    def origins(self) -> list[RunStep]:
+    def oldest_leftover_steps(self) -> list[RunStep]:
         """The step that added the oldest of the best leftovers, in a list of at most one.
 
         No conditions are traced yet, so ``rows`` may choose other leftovers.
@@ -54,7 +54,7 @@ class Stall:
         added = [leftover.added_in for leftover in best_leftovers(self._context, tested_names=())]
         return sorted(added, key=lambda step: step.number)[:1]
 
-    def rows(self, conditions: Evaluated) -> Iterator[tuple[str, str]]:
+    def rows(self, conditions: ConditionsByStep) -> Iterator[tuple[str, str]]:
         """Yield the report's (label, text) rows. `conditions` has the ``if`` tests of the traced handlers."""
         ignored_lines: list[str] = []
         tested_names: set[str] = set()

@@ -59,7 +59,7 @@ def stall_context(run: ScriptedSimulation, excerpt: Excerpt, given_nodes: Collec
     middle_us = (began_us + run.now_us) // 2
 
     servers = excerpt.servers.difference(given_nodes)
-    steps = [step for step in excerpt.all if step.node in servers and step.has_state]
+    steps = [step for step in excerpt.run_steps if step.node in servers and step.has_state]
     backups = _backups(steps, middle_us)
     active_servers = set(filter(run.is_up, servers)) - backups
 

@@ -58,7 +58,7 @@ def rank_failure_steps(failure: FailureSite, suspicion: Suspicion, headline_step
     # The lead-up: the retries of a stalled run, or the chain of messages that violated an invariant
     selection.add(retries, quota=2)
     if violation := failure.invariant_violation:
-        selection.add(_without_silent_boots(violation.causes()), quota=3)
+        selection.add(_without_silent_boots(violation.causal_chain()), quota=3)
 
     # A second turn for the main sources
     selection.add_suspicious(quota=3)

@@ -1,8 +1,8 @@
 """Record the steps (handler calls) of a simulation, with their causal links and the node's state.
 
-A trace has a run's events, but not the nodes' attributes. To get those, run a ``Watched`` program:
+A trace has a run's events, but not the nodes' attributes. To get those, run a ``RecordingProgram`` program:
 
-    watched = Watched(program, with_states=True)
+    watched = RecordingProgram(program, with_states=True)
     run = ScriptedSimulation(watched, system).run(1_000)
     steps = steps_of(run.trace, watched)
 
@@ -21,7 +21,7 @@ from labkit.diagnosis.given_log import hide_given_log
 from labkit.diagnosis.run_step import RunStep
 from labkit.diagnosis.step_links import linked_steps
 from labkit.diagnosis.step_marks import mark_late, mark_leaders, mark_ticks
-from labkit.nodes.background import ATTRIBUTE, background_of
+from labkit.nodes.background import BACKGROUND_ATTRIBUTE, background_of
 from labkit.nodes.effect_lines import skipped_effects
 from labkit.nodes.handle import Handle
 from labkit.nodes.history import Operation
@@ -34,7 +34,7 @@ from labkit.nodes.trace import Trace
 from labkit.state.declaration import Snapshot
 
 
-def steps_of(trace: Trace, watched: Watched) -> list[RunStep]:
+def steps_of(trace: Trace, watched: RecordingProgram) -> list[RunStep]:
     """Build the steps of a run from its trace and the handler calls that `watched` recorded."""
     steps = linked_steps(trace, len(watched.calls))  # the last handler may not have returned
     for step, (requested_effects, state) in zip(steps, watched.calls, strict=False):
@@ -51,7 +51,7 @@ def steps_of(trace: Trace, watched: Watched) -> list[RunStep]:
     return steps
 
 
-class Watched:
+class RecordingProgram:
     """Wraps a program to record each handler call's effects and, if `with_states`, the node's attributes."""
 
     def __init__(self, program: Program, *, with_states: bool) -> None:
@@ -77,9 +77,9 @@ class Watched:
 
 
 class _Recorder:
-    """A node's handle that records each handler call in a ``Watched`` program."""
+    """A node's handle that records each handler call in a ``RecordingProgram`` program."""
 
-    def __init__(self, handle: Handle, node: NodeId, watched: Watched) -> None:
+    def __init__(self, handle: Handle, node: NodeId, watched: RecordingProgram) -> None:
         self._handle = handle
         self._node = node
         self._watched = watched
@@ -132,4 +132,4 @@ class _Recorder:
 
 def _is_from_given_log(report: object) -> bool:
     """A given log marks the objects that it reports with a special attribute."""
-    return hasattr(report, ATTRIBUTE)
+    return hasattr(report, BACKGROUND_ATTRIBUTE)

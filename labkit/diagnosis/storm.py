@@ -87,7 +87,7 @@ def _longest_chain(steps: Sequence[RunStep], kinds: frozenset[_StepKind]) -> lis
         lengths[step] = lengths[step.cause] + 1 if _kind(step) in kinds else 0
 
     end = max(steps[-LAST_STEPS:], key=lambda step: lengths[step])
-    chain = list(islice(end.causes(), lengths[end]))
+    chain = list(islice(end.causal_chain(), lengths[end]))
     chain.reverse()
     return chain
 
@@ -98,7 +98,7 @@ def _kind(step: RunStep) -> _StepKind:
 
 def _recurring_kinds(step: RunStep) -> frozenset[_StepKind]:
     """Return the kinds that recur among a step's causes. Timers count only if messages alone do not recur."""
-    causes = list(islice(step.causes(), CAUSES_MAX))
+    causes = list(islice(step.causal_chain(), CAUSES_MAX))
     deliveries = takewhile(lambda cause: cause.event.kind == "deliver", causes)
     for chain in (deliveries, causes):
         counts = Counter(map(_kind, chain))

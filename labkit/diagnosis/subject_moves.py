@@ -50,7 +50,7 @@ def _moved_by_events(step: RunStep, kinds: Sequence[str], subjects: Subjects) ->
 
 
 def _moved_in_attributes(step: RunStep, subjects: Subjects) -> frozenset[object]:
-    if step.keeps_state:
+    if step.keeps_attributes:
         return NO_VALUES
 
     before = subjects.held_in(step.attributes_before)
@@ -79,7 +79,7 @@ class SubjectMoves:
         self._servers = servers
         self._subjects = subjects
 
-    def carried_by(self, events: Iterable[Event]) -> frozenset[object]:
+    def subjects_in(self, events: Iterable[Event]) -> frozenset[object]:
         """Return the subject values that occur in the data of `events`."""
         return NO_VALUES.union(*(self._subjects.within(event.data) for event in events))
 
@@ -102,4 +102,4 @@ class SubjectMoves:
         """Whether `step` involves a subject value. If no value moves, every step is relevant."""
         if not self.steps or step in self.steps:
             return True
-        return bool(self.carried_by([step.visible_event, *step.effects]))
+        return bool(self.subjects_in([step.visible_event, *step.effects]))

@@ -17,7 +17,7 @@ from contextlib import suppress
 from typing import Any
 
 from labkit.diagnosis.value_matcher import ValueMatcher
-from labkit.nodes.counterexample_summary import names_in
+from labkit.nodes.counterexample_summary import values_mentioned_in
 from labkit.nodes.facts import Violation
 from labkit.nodes.history import Operation
 from labkit.nodes.message import is_message
@@ -108,7 +108,7 @@ def strings_in(value: Any) -> Iterator[str]:
 def quoted_values(message: str) -> list[Any]:
     """Return the strings and tuples that a failure message quotes."""
     values: list[Any] = []
-    for name in names_in(message):
+    for name in values_mentioned_in(message):
         if not name.startswith("("):
             values.append(name)
             continue

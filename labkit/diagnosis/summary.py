@@ -22,7 +22,7 @@ NODES_NAMED_MAX = 6
 """A longer list of nodes is only counted."""
 
 
-def whereabouts(run: ScriptedSimulation, excerpt: Excerpt, states: dict[str, Snapshot]) -> str:
+def describe_value_holders(run: ScriptedSimulation, excerpt: Excerpt, states: dict[str, Snapshot]) -> str:
     """Say which servers hold the subject values at the end of the run, or "" if no step had one."""
     steps_with_subject_values = excerpt.failure.moves.steps
     if not steps_with_subject_values:

@@ -44,7 +44,7 @@ def turning_points(failure: FailureSite) -> Iterator[RunStep]:
 def _other_receipts(failure: FailureSite, server_moves: Sequence[RunStep]) -> Iterator[RunStep]:
     """Yield the steps in which a server receives a subject value and changes state, but moves none."""
     for step in failure.steps:
-        acts_on_value = step.changes_state and failure.moves.carried_by([step.visible_event])
+        acts_on_value = step.changes_state and failure.moves.subjects_in([step.visible_event])
         if acts_on_value and step.node in failure.servers and step not in server_moves:
             yield step
 
@@ -63,7 +63,7 @@ def _crashes_among(failure: FailureSite, steps: Iterable[RunStep]) -> list[RunSt
 
 def _losses(failure: FailureSite) -> list[RunStep]:
     """Return the steps that sent a subject value in a lost message, to a named node if there are any."""
-    losses = [step for step in failure.steps if step.lost and failure.moves.carried_by(step.lost)]
+    losses = [step for step in failure.steps if step.lost and failure.moves.subjects_in(step.lost)]
 
     def loses_message_to_named_node(step: RunStep) -> bool:
         return any(drop.node in failure.subjects.nodes for drop in step.lost)

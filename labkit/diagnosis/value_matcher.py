@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Any
 
-from labkit.nodes.counterexample_summary import naming
+from labkit.nodes.counterexample_summary import whole_word_pattern
 from labkit.nodes.history import Operation
 from labkit.nodes.message import is_message
 
@@ -36,7 +36,9 @@ class ValueMatcher:
         self.ignored_fields = ignored_fields
         self._value_set = frozenset(self.values)
         strings = [value for value in self.values if isinstance(value, str)]
-        self._word_patterns = {word: naming([word]) for word in strings if len(word) >= SUBSTRING_MIN}
+        self._word_patterns = {
+            word: whole_word_pattern([word]) for word in strings if len(word) >= SUBSTRING_MIN
+        }
         self._cache: SearchCache = {}
 
     def within(self, value: Any) -> frozenset[Any]:

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple, Protocol
 
 from labkit.figures.axis import TICK_GAP
-from labkit.figures.places import Places
+from labkit.figures.places import HistoryAxis
 from labkit.figures.svg import circle, heading, line, picture, rect, tag, text_at
 from labkit.figures.theme import (
     BAND,
@@ -21,9 +21,9 @@ from labkit.figures.theme import (
     INK,
     NODE_COLOURS,
     VIOLATION,
+    assign_label_rows,
     clean,
     clip,
-    stacked,
 )
 from labkit.nodes.formatting import cut
 from labkit.nodes.history import Annotation, Operation
@@ -52,7 +52,7 @@ class _BarSource(Protocol):
     title: str
     operations: list[Operation]
     faults: list[Annotation]
-    places: Places  # the axis
+    places: HistoryAxis  # the axis
     rows: list[str]  # the rows' names
     kinds: list[str]  # the operation types
     core: set[int]  # the ids of the operations in the violation
@@ -70,7 +70,7 @@ class _BarSource(Protocol):
     def label(self, operation: Operation) -> str:
         """Return the full label, such as "get x → 1"."""
 
-    def gist(self, operation: Operation) -> str:
+    def short_label(self, operation: Operation) -> str:
         """Return the short label, such as "1"."""
 
     def caption(self, operation: Operation) -> str:
@@ -99,7 +99,9 @@ class Bars:
 
         bands = [_FaultBand(*figure.band(fault), clip(fault.text, 60)) for fault in figure.faults]
         self.bands = [band for band in bands if band.start <= self.last and band.end >= self.first]
-        self._band_label_rows = stacked((self._band_label_x(band), band.text) for band in self.bands)
+        self._band_label_rows = assign_label_rows(
+            (self._band_label_x(band), band.text) for band in self.bands
+        )
 
         # The bars begin below the heading and the bands' labels.
         self.top = 52 + LINE_HEIGHT * len(set(self._band_label_rows))
@@ -208,7 +210,7 @@ class Bars:
         If the axis is to scale, a short label may be drawn beside a narrow bar instead.
         """
         full_label = self.figure.label(op)
-        short_label = self.figure.gist(op)
+        short_label = self.figure.short_label(op)
         max_characters = int((width - 4) / CHARACTER_INSIDE)
 
         if self.figure.places.to_scale and max_characters < len(short_label) <= BESIDE_MAX:

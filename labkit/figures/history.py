@@ -190,7 +190,7 @@ class HistoryFigure(Figure):
             interval_of(op),
             self.role(op),
             self.points.get(op.id),
-            self.gist(op),
+            self.short_label(op),
             self.notes.get(op.id, ""),
             self.caption(op),
         ]
@@ -211,7 +211,7 @@ class HistoryFigure(Figure):
         """Return the bar's label: the call and its result, or a marker for a failed or unknown outcome."""
         return full_label(operation, to_scale=self.places.to_scale)
 
-    def gist(self, operation: Operation) -> str:
+    def short_label(self, operation: Operation) -> str:
         """Return a short label for a narrow bar: only the value written or read."""
         return value_label(operation, to_scale=self.places.to_scale)
 

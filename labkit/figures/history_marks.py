@@ -12,14 +12,14 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from labkit.figures.places import Places
+from labkit.figures.places import HistoryAxis
 from labkit.nodes.history import Operation
 
 
 class HistoryMarks:
     """The marks of a judgement, which may be None. `axis` is the figure's horizontal axis."""
 
-    def __init__(self, judgement: Any, axis: Places) -> None:
+    def __init__(self, judgement: Any, axis: HistoryAxis) -> None:
         # The checkers' results differ in type, so each of their attributes is optional.
         violation = getattr(judgement, "violation", None)
         contradicting = getattr(violation, "core", ())
@@ -50,7 +50,7 @@ class HistoryMarks:
         return set(id_by_row.values())
 
 
-def _linearization_points(order: Sequence[Operation], axis: Places) -> dict[int, tuple[int, float]]:
+def _linearization_points(order: Sequence[Operation], axis: HistoryAxis) -> dict[int, tuple[int, float]]:
     """Map each operation's id to its 1-based rank in `order`, and the position where it takes effect."""
     points = {}
     event_index = 0.0  # fractional: 3.4 lies between the history's events 3 and 4

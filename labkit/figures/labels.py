@@ -50,7 +50,7 @@ def candidates_around(lines: Sequence[str], x: float, y: float, first_side: int)
             yield [label_beside(line, x, top + LINE_HEIGHT * row, side) for row, line in enumerate(lines)]
 
 
-def clear_of(step_xs: Sequence[float], labels: Iterable[Label]) -> list[Label]:
+def without_labels_spanning(step_xs: Sequence[float], labels: Iterable[Label]) -> list[Label]:
     """Leave out the labels that span the x coordinate of another step, and would seem to belong to it."""
 
     def spans_a_step(label: Label) -> bool:

@@ -12,7 +12,7 @@ from typing import Any
 from labkit.figures.replicas import Element, elements
 from labkit.state.conflicts import Conflict, ConflictEvidence
 from labkit.state.declaration import VALUE
-from labkit.state.replicas import Replica, comparison
+from labkit.state.replicas import Replica, titled_comparison
 from labkit.state.tables import Table
 from labkit.state.text import brief
 from labkit.state.values import Text
@@ -27,7 +27,7 @@ def state_tables(
     """Return tables that compare the replicas, or None. The cells in `marked` are highlighted as wrong."""
     readable = {node_id: _with_node_ids_joined(replica, members) for node_id, replica in replicas.items()}
     conflicts = [_conflict_with_node_ids_joined(cell, members) for cell in marked]
-    compared = comparison(heading, readable, evidence=ConflictEvidence(conflicts))
+    compared = titled_comparison(heading, readable, evidence=ConflictEvidence(conflicts))
     if compared is None:
         return None
     if not any(table.is_essential for table in compared.tables):

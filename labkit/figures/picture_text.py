@@ -25,11 +25,11 @@ from labkit.figures.labels import (
     NoteLayout,
     candidates_along_arrow,
     candidates_around,
-    clear_of,
     label_beside,
     message_labels,
     notes_of,
     outward_direction,
+    without_labels_spanning,
 )
 from labkit.figures.picture_geometry import WIDTH, DiagramGeometry
 from labkit.figures.step_labels import step_labels
@@ -113,7 +113,7 @@ def _place_step_labels(layout: LabelLayout, geometry: DiagramGeometry) -> None:
         candidates = []
         for lines in label.versions:
             for block in candidates_around(lines, x, y, label.preferred_side):
-                candidates.append(clear_of(other_step_xs, block))
+                candidates.append(without_labels_spanning(other_step_xs, block))
         layout.add_best(candidates)
 
 

@@ -30,7 +30,7 @@ class _AxisEvent(NamedTuple):
     time_us: int | None
 
 
-def axis_for(operations: Sequence[Operation], *, to_scale: bool = False) -> Places:
+def axis_for(operations: Sequence[Operation], *, to_scale: bool = False) -> HistoryAxis:
     """Choose an axis. A history is drawn by time if it has timestamps, and is long or wanted `to_scale`."""
     has_timestamps = bool(operations) and all(op.invoked_us is not None for op in operations)
     if has_timestamps and (to_scale or len(operations) > EVENLY_SPACED_MAX):
@@ -38,7 +38,7 @@ def axis_for(operations: Sequence[Operation], *, to_scale: bool = False) -> Plac
     return _EventOrderAxis(operations, has_timestamps=has_timestamps)
 
 
-class Places(ABC):
+class HistoryAxis(ABC):
     """Maps a history's events to horizontal positions between `first` and `last`, which include a margin."""
 
     first: float
@@ -77,7 +77,7 @@ class Places(ABC):
         return min(starts), max(starts + ends)
 
 
-class _EventOrderAxis(Places):
+class _EventOrderAxis(HistoryAxis):
     """An axis on which an event's position is its number. Timestamps only label the ticks."""
 
     is_evenly_spaced = True
@@ -124,7 +124,7 @@ class _EventOrderAxis(Places):
         return [(round(position(time), 2), label) for time, label in ticks]
 
 
-class _TimestampAxis(Places):
+class _TimestampAxis(HistoryAxis):
     """An axis on which an event's position is its time in milliseconds."""
 
     is_evenly_spaced = False

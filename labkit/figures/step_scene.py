@@ -24,7 +24,7 @@ from labkit.figures.step_event import event_of_step, shown_sender
 from labkit.nodes.counterexample import Counterexample, FormattedStep
 from labkit.nodes.effect_lines import EffectLine
 from labkit.nodes.facts import STORM
-from labkit.nodes.legacy_text import released_text
+from labkit.nodes.legacy_text import legacy_message_text
 from labkit.state.text import brief, readable
 
 
@@ -127,4 +127,4 @@ def _is_delivered(line: EffectLine, delivery: FormattedStep) -> bool:
         return delivery.message_id in line.ids
     # Tests of one node, and counterexamples saved by earlier releases, have no message ids. Compare the text.
     step = delivery.step
-    return step.node in line.peers and line.message in (brief(step.data), released_text(step.data))
+    return step.node in line.peers and line.message in (brief(step.data), legacy_message_text(step.data))

@@ -132,7 +132,7 @@ def _hash(name: str, salt: int) -> int:
     return hashlib.sha256(f"{salt}{name}".encode(errors="replace")).digest()[0]
 
 
-def stacked(labels: Iterable[tuple[float, str]]) -> list[int]:
+def assign_label_rows(labels: Iterable[tuple[float, str]]) -> list[int]:
     """Assign a row to each (x in pixels, text) label so that no labels overlap."""
     row_ends: dict[int, float] = {}  # the x coordinate from which each row is free
     rows = []

@@ -17,7 +17,7 @@ from typing import Any
 from labkit.figures.chart_parts import instead, operations_of, rows_of
 from labkit.figures.display import nothing_yet
 from labkit.figures.fault_intervals import faults_of
-from labkit.figures.theme import BAND, INK, stacked
+from labkit.figures.theme import BAND, INK, assign_label_rows
 from labkit.figures.vega import LINES, WIDTH, Record, chart_of, enable, finished, tooltip
 from labkit.nodes.history import Operation
 
@@ -155,7 +155,7 @@ def _fault_layers(source: Any, last_ms: float) -> tuple[list[Any], int]:
 
     # Labels that would overlap move up. "up" is a vertical offset in pixels, so it is zero or negative.
     ms_per_pixel = max(last_ms, *(span["to"] for span in spans)) / WIDTH
-    label_rows = stacked((span["from"] / ms_per_pixel, span["fault"]) for span in spans)
+    label_rows = assign_label_rows((span["from"] / ms_per_pixel, span["fault"]) for span in spans)
     line_height = 12
     for span, row in zip(spans, label_rows, strict=True):
         span["up"] = -line_height * row

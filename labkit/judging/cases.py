@@ -18,7 +18,7 @@ from labkit.nodes.counterexample import FormattedStep, ScheduleStep
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
 from labkit.state.declaration import Snapshot
-from labkit.state.replicas import Replica, comparison
+from labkit.state.replicas import Replica, titled_comparison
 from labkit.state.tables import Comparison
 
 STEPS_MAX = 2_000
@@ -65,7 +65,7 @@ class HarnessIdentity(Protocol):
     storage: dict[str, Any]
 
 
-class Taken(NamedTuple):
+class RecordedCall(NamedTuple):
     """An entry in a check's log of handler calls."""
 
     node: HarnessIdentity
@@ -74,7 +74,7 @@ class Taken(NamedTuple):
     record: HarnessStep
 
 
-def last_case(taken: Sequence[Taken]) -> list[FormattedStep]:
+def last_case(taken: Sequence[RecordedCall]) -> list[FormattedStep]:
     """Describe the steps of the last case. Omit a node's first boot if its storage was empty."""
     case = taken[_case_start(taken) :]
     formatted_steps = [call.describe() for call in case[-STEPS_MAX:]]
@@ -85,12 +85,12 @@ def _is_boot_with_empty_storage(step: ScheduleStep) -> bool:
     return step.kind == "start" and step.data == ()
 
 
-def last_case_steps(taken: Sequence[Taken]) -> list[HarnessStep]:
+def last_case_steps(taken: Sequence[RecordedCall]) -> list[HarnessStep]:
     """Return the record of every step in the last test case."""
     return [call.record for call in taken[_case_start(taken) :]]
 
 
-def last_case_state(taken: Sequence[Taken], about: str = "") -> Comparison | None:
+def last_case_state(taken: Sequence[RecordedCall], about: str = "") -> Comparison | None:
     """Return the state of the nodes in the last test case, with the changes of its last step.
 
     If not everything fits, the nodes, keys and indexes that the text `about` mentions are preferred.
@@ -105,10 +105,10 @@ def last_case_state(taken: Sequence[Taken], about: str = "") -> Comparison | Non
     if len(records_of_last_node) > 1:
         previous, last = records_of_last_node[-2:]
         replicas[last.step.node] = Replica.of(last.state, last.storage_after, before=previous.state)
-    return comparison("State after the last step", replicas, about)
+    return titled_comparison("State after the last step", replicas, about)
 
 
-def _case_start(taken: Sequence[Taken]) -> int:
+def _case_start(taken: Sequence[RecordedCall]) -> int:
     """Return the index of the first step of the last test case."""
     start = 0
     ids_in_case: set[NodeId] = set()

@@ -10,7 +10,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from labkit.judging.cases import HarnessStep, Taken
+from labkit.judging.cases import HarnessStep, RecordedCall
 from labkit.judging.trials import trial
 from labkit.nodes.counterexample import FormattedStep
 from labkit.nodes.effect_lines import Describer, effect_lines
@@ -37,7 +37,7 @@ class HarnessTranscript:
         describe = partial(self._describe, record, self._previous_step)
         self._previous_step = record
         creates_node = record.step.kind == "start" and not record.is_restart
-        trial().taken.append(Taken(self, creates_node, describe, record))
+        trial().taken.append(RecordedCall(self, creates_node, describe, record))
 
     def continues_earlier_node(self) -> bool:
         """Return whether to report this node's first boot as a restart.

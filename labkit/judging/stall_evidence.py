@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from itertools import chain
 
-from labkit.diagnosis.conditions import Traced
+from labkit.diagnosis.conditions import ConditionTracingProgram
 from labkit.diagnosis.excerpt import Excerpt
-from labkit.diagnosis.ignored import Evaluated
+from labkit.diagnosis.ignored import ConditionsByStep
 from labkit.diagnosis.stall import Stall
 from labkit.judging.omission_policy import FinishedRun
 from labkit.judging.timed_scenario import TimedScenario
@@ -24,7 +24,7 @@ def explain_stall(
 ) -> tuple[tuple[str, str], ...]:
     """Return the report's rows of (label, text), and add the steps that they mention to `excerpt`."""
     stall = Stall(outcome.run, excerpt, _nodes_with_lab_code(scenario, outcome.run))
-    excerpt.add_key_steps(stall.origins)
+    excerpt.add_key_steps(stall.oldest_leftover_steps)
     return tuple(stall.rows(_trace_ignored_inputs(scenario, outcome, stall)))
 
 
@@ -36,7 +36,7 @@ def _nodes_with_lab_code(scenario: TimedScenario, run: ScriptedSimulation) -> li
     return [node_id for node_id, role in run.system.members if is_given_class(program.role(role))]
 
 
-def _trace_ignored_inputs(scenario: TimedScenario, outcome: FinishedRun, stall: Stall) -> Evaluated:
+def _trace_ignored_inputs(scenario: TimedScenario, outcome: FinishedRun, stall: Stall) -> ConditionsByStep:
     """Find out why the servers of a stalled run ignored some inputs, such as a client's retries.
 
     This repeats the run under a tracer, which works only for nodes in this process. It returns the conditions
@@ -46,7 +46,7 @@ def _trace_ignored_inputs(scenario: TimedScenario, outcome: FinishedRun, stall: 
     if not (stall.ignored and isinstance(program, LocalProgram)):
         return {}
     step_numbers = chain.from_iterable(ignored.numbers for ignored in stall.ignored)
-    traced = Traced(program, step_numbers)
+    traced = ConditionTracingProgram(program, step_numbers)
     repeated = scenario.attempt(outcome.omitted, traced)
     if repeated.run.events != outcome.run.events:  # the program is nondeterministic
         return {}

@@ -22,7 +22,7 @@ from labkit.judging.timed_scenario import Play as Play
 from labkit.judging.timed_scenario import TimedScenario
 from labkit.judging.verdict import NotExercised, Trial, failure_of
 from labkit.nodes.counterexample import Counterexample
-from labkit.nodes.garbage_collection import without_collection
+from labkit.nodes.garbage_collection import gc_disabled
 from labkit.nodes.program import Unwritten
 from labkit.runs.explorer import Experiment
 from labkit.runs.injections import FAULTS, OmittedPeriod, group_of
@@ -37,7 +37,7 @@ class Played(NamedTuple):
     faults: Counter[str]
 
 
-@without_collection()  # skip garbage collection: the trace is freed on return anyway
+@gc_disabled()  # skip garbage collection: the trace is freed on return anyway
 def play_one(
     current: Trial, experiment: Experiment, play: Play, link: Link | None, *, reducible: bool = False
 ) -> Played:
@@ -51,7 +51,7 @@ def play_one(
         experiment.program, experiment.system, seed=experiment.seed, link=link, derive=experiment.derive
     )
     with closing(run):
-        violation, signature = scenario.judge(run)
+        violation, signature = scenario.run_and_check(run)
 
     if saved := current.replaying:  # the check is repeating a saved counterexample
         scenario.store_for_debugger(run, violation)

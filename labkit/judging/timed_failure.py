@@ -17,7 +17,7 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import replace
 
-from labkit.diagnosis.step_recorder import Watched
+from labkit.diagnosis.step_recorder import RecordingProgram
 from labkit.diagnosis.storm import storm_in
 from labkit.judging.assertions import failure_of
 from labkit.judging.check_types import CheckViolation
@@ -129,11 +129,11 @@ def _is_local(scenario: TimedScenario) -> bool:
     return isinstance(scenario.current.program or scenario.experiment.program, LocalProgram)
 
 
-def _recording_program(scenario: TimedScenario, events: int) -> Watched:
+def _recording_program(scenario: TimedScenario, events: int) -> RecordingProgram:
     """Wrap the program to record a run of `events` events."""
     has_default_budget = scenario.current.budget == "public"
     limit = RECORDED_EVENTS_MAX if has_default_budget and _is_local(scenario) else STEPS_MAX
-    return Watched(scenario.experiment.program, with_states=events <= limit)  # type: ignore[arg-type]
+    return RecordingProgram(scenario.experiment.program, with_states=events <= limit)  # type: ignore[arg-type]
 
 
 def _described_storm(

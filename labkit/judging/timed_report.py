@@ -17,7 +17,7 @@ from typing import Any
 
 from labkit.diagnosis.excerpt import Excerpt
 from labkit.diagnosis.excerpt_steps import format_with_notes
-from labkit.diagnosis.step_recorder import Watched, steps_of
+from labkit.diagnosis.step_recorder import RecordingProgram, steps_of
 from labkit.diagnosis.subjects import Subjects
 from labkit.judging.omission_policy import FinishedRun
 from labkit.judging.stall_evidence import explain_stall
@@ -40,7 +40,7 @@ def with_report(
     example: Counterexample,
     outcome: FinishedRun,
     violation: Violation,
-    recorder: Watched,
+    recorder: RecordingProgram,
     storm_cycle: Sequence[int] = (),
 ) -> Counterexample:
     """Return `example` with the report of ``outcome.run``, a run of `scenario` that ended in `violation`.
@@ -76,11 +76,11 @@ def _replica_table(
     run: ScriptedSimulation,
     violation: Violation,
     excerpt: Excerpt,
-    recorder: Watched,
+    recorder: RecordingProgram,
     shown_steps: Sequence[FormattedStep],
 ) -> Comparison | None:
     """Compare the replicas' final states. If the last step violated an invariant, mark its changes."""
-    all_steps = excerpt.all  # including those that the report does not show
+    all_steps = excerpt.run_steps  # including those that the report does not show
     failing_step = None
     if all_steps[-1] is excerpt.invariant_violation:
         failing_step = FailingStep(shown_steps[-1].step, all_steps[-1].state_before)
@@ -92,7 +92,7 @@ def _replica_table(
 
 
 def _updated_setup(
-    example: Counterexample, outcome: FinishedRun, excerpt: Excerpt, recorder: Watched
+    example: Counterexample, outcome: FinishedRun, excerpt: Excerpt, recorder: RecordingProgram
 ) -> dict[str, Any]:
     """Return a copy of ``example.setup``, the JSON data that is saved with the steps, for this run.
 

@@ -88,7 +88,7 @@ class TimedScenario:
         token = printing.sample.set(None)  # only the first run's printed output is reported
         try:
             with closing(run), stops.ignored():
-                violation, signature = self.judge(run)
+                violation, signature = self.run_and_check(run)
         except Exception as error:
             violation = Violation(self.current.check.title, str(error))
             signature = None
@@ -96,7 +96,7 @@ class TimedScenario:
             printing.sample.reset(token)
         return FinishedRun(run, violation, signature, tuple(omitted))
 
-    def judge(self, run: Simulation) -> ScenarioResult:
+    def run_and_check(self, run: Simulation) -> ScenarioResult:
         """Run the scenario, and then check the run."""
         try:
             self.play(run)

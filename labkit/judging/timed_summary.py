@@ -10,7 +10,7 @@ from typing import Any
 
 from labkit.diagnosis.excerpt import Excerpt
 from labkit.diagnosis.fault_list import fault_lines
-from labkit.diagnosis.summary import storm_state_lines, whereabouts
+from labkit.diagnosis.summary import describe_value_holders, storm_state_lines
 from labkit.nodes.counterexample import AT_THE_END, STATE_THEN
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain import counted
@@ -33,7 +33,9 @@ def summary_of(
     summary = {
         "minimized": _describe_minimization(original_counts, run),
         "faults": fault_lines(run, excerpt),
-        AT_THE_END: "" if is_storm else whereabouts(run, excerpt, final_states),  # who holds the values
+        AT_THE_END: ""
+        if is_storm
+        else describe_value_holders(run, excerpt, final_states),  # who holds the values
         "key steps": [step.number for step in excerpt.key_steps],  # shown at the top of the report
         "focus": excerpt.headline_step.number,  # the step to look at first
         "ranking": [step.number for step in excerpt.ranked],  # most relevant first, in case not all fit

@@ -17,7 +17,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 
-from labkit.judging.cases import Taken
+from labkit.judging.cases import RecordedCall
 from labkit.judging.check_types import Check
 from labkit.judging.replayed import Replayed
 from labkit.nodes.counterexample import Counterexample
@@ -41,7 +41,9 @@ class Trial:
     base_seed: str = "public"  # the seeds of all runs are derived from it
     budget: str = "public"  # a key of BUDGETS
     replaying: Counterexample | None = None  # a saved failure to repeat, instead of searching for one
-    taken: list[Taken] = field(default_factory=list)  # the steps (handler calls) of ``node_harness`` tests
+    taken: list[RecordedCall] = field(
+        default_factory=list
+    )  # the steps (handler calls) of ``node_harness`` tests
     evidence: list[str] = field(default_factory=list)  # the tests that have passed, such as "50 runs"
     goals: Counter[tuple[str, bool]] = field(default_factory=Counter)
     """Counts the states that scenarios have waited for, by (description, whether it was reached)."""

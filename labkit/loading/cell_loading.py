@@ -86,8 +86,8 @@ class _CellLoader:
 
     def follow_choice(self, top_level: TopLevelStatement, choice: Choice) -> SkippedStatement | None:
         """Run or skip a statement, as `choice` says."""
-        if choice.run:
-            reason = _run_or_undo(self._compile(choice.run), choice, self._namespace)
+        if choice.statement_to_run:
+            reason = _run_or_undo(self._compile(choice.statement_to_run), choice, self._namespace)
         else:
             reason = choice.reason
         reason = reason or _failed_import(top_level, self._needed, self._namespace)
@@ -117,7 +117,7 @@ class _CellLoader:
         return _compiled((*self._future_imports, statement), self._name)
 
     def _warning(self, top_level: TopLevelStatement, reason: str) -> Omission:
-        return left_out(label_of(self._name), self._source, first_line(top_level.statement), reason)
+        return omission_warning(label_of(self._name), self._source, first_line(top_level.statement), reason)
 
 
 def _run_or_undo(code: types.CodeType, choice: Choice, namespace: dict[str, Any]) -> str:
@@ -188,7 +188,7 @@ def _failed_import(top_level: TopLevelStatement, needed: Set[str], namespace: Ma
     return ""
 
 
-def left_out(cell: str, source: str, line: int, reason: str) -> Omission:
+def omission_warning(cell: str, source: str, line: int, reason: str) -> Omission:
     """Format the message for a skipped statement that an answer needs."""
     return Omission(f"{quote_line(cell, source, line)} is left out of the program: {reason}.")
 

@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from types import FrameType
 from typing import Any
 
-from labkit.nodes.namespaces import LEARNERS, is_learners
+from labkit.nodes.namespaces import LEARNER_MODULE_PREFIX, is_learners
 from labkit.nodes.source_files import label_of
 
 DEPRECATED = "__deprecated_feature__"
@@ -46,6 +46,6 @@ def recording_deprecations() -> Iterator[None]:
         )
 
     with warnings.catch_warnings():
-        warnings.filterwarnings("default", category=DeprecationWarning, module=LEARNERS)
+        warnings.filterwarnings("default", category=DeprecationWarning, module=LEARNER_MODULE_PREFIX)
         warnings.showwarning = record_or_show  # type: ignore[assignment]
         yield

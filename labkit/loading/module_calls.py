@@ -12,7 +12,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterator, Sequence
 
-from labkit.loading.cell_loading import Omission, left_out
+from labkit.loading.cell_loading import Omission, omission_warning
 from labkit.loading.load_safety import EXPERIMENT_API
 from labkit.loading.module_changes import ImportScope, changes_module, is_registered_by_module
 from labkit.loading.sections import Section
@@ -43,7 +43,7 @@ def left_out_calls(cells: Sequence[Section], modules: Sequence[Section]) -> Iter
             if starts_experiment:
                 continue
             if changes_module(top_level.statement, scope):
-                yield left_out(section.name, section.source, first_line(top_level.statement), REASON)
+                yield omission_warning(section.name, section.source, first_line(top_level.statement), REASON)
 
 
 def changes_on_import(module: Section, others: Sequence[Section]) -> bool:

@@ -79,4 +79,4 @@ def _top_level_breakpoints(source: str) -> Iterator[tuple[int, Choice]]:
     for index, top_level in enumerate(parsed(source).statements):
         match top_level.statement:
             case ast.Expr(ast.Call(ast.Name("breakpoint" | "set_trace") | ast.Attribute(attr="set_trace"))):
-                yield index, Choice(run=top_level.statement)
+                yield index, Choice(statement_to_run=top_level.statement)

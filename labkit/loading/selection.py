@@ -40,17 +40,17 @@ from labkit.loading.sweeps import is_dispensable, is_sweep
 class Choice(NamedTuple):
     """A decision to run or skip one statement. It overrides the default for that type of statement."""
 
-    run: ast.stmt | None
+    statement_to_run: ast.stmt | None
     """The statement to run, with calls such as ``print`` removed, or None if it is skipped."""
     changed: frozenset[str] = frozenset()
-    """The names that `run` defines or mutates. They are restored if it fails."""
+    """The names that `statement_to_run` defines or mutates. They are restored if it fails."""
     reason: str = ""
     """Why the statement is skipped although an answer needs it, and how to fix that."""
     is_sweep: bool = False
-    """Whether `run` is a parameter sweep: a loop that only tries several values of a variable."""
+    """Whether `statement_to_run` is a parameter sweep: a loop that only tries out values of a variable."""
 
 
-SKIP_SILENTLY = Choice(run=None)
+SKIP_SILENTLY = Choice(statement_to_run=None)
 
 
 class Selection(NamedTuple):
@@ -121,7 +121,7 @@ class _Selector:
         output_functions = OUTPUT_FUNCTIONS - self._learner_names
         loop = without_calls(sweep.statement, output_functions, must_evaluate=lambda _call: True)
         if not self._safety.reason_to_skip(loop):
-            return Choice(run=loop, changed=self._outputs[sweep], is_sweep=True)
+            return Choice(statement_to_run=loop, changed=self._outputs[sweep], is_sweep=True)
         if is_dispensable(sweep, self._needed_outputs(sweep), self._safety):
             return SKIP_SILENTLY
         return self._run_if_safe(sweep)
@@ -131,10 +131,10 @@ class _Selector:
         statement = self._silenced(top_level)
         reason = self._safety.reason_to_skip(statement)
         if not reason:
-            return Choice(run=statement, changed=self._outputs[top_level])
+            return Choice(statement_to_run=statement, changed=self._outputs[top_level])
         if self._is_overwritten(top_level):
             return SKIP_SILENTLY
-        return Choice(run=None, reason=reason)
+        return Choice(statement_to_run=None, reason=reason)
 
     def _silenced(self, top_level: TopLevelStatement) -> ast.stmt:
         """Return a statement without its output and, unless it is a loop, without calls such as ``check``."""

@@ -30,7 +30,7 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.trace import Event
 from labkit.state.values import Instance, Path, lookup
 
-ATTRIBUTE = "__background__"
+BACKGROUND_ATTRIBUTE = "__background__"
 """The attribute of the log's message classes that holds its ``Background``."""
 
 
@@ -72,7 +72,7 @@ class Background:
     def declare(self) -> None:
         """Attach this declaration to the log's messages, so that it can be found in a trace."""
         for cls in (*self.messages, self.report):
-            setattr(cls, ATTRIBUTE, self)
+            setattr(cls, BACKGROUND_ATTRIBUTE, self)
 
     def foreground(self, event: Event, effects: Sequence[Event], kept: Sequence[str] = ()) -> Foreground:
         """Return the step with this `event` and these `effects`, as the student's code sees it.
@@ -130,7 +130,7 @@ class Background:
         return effect.kind == "save" and list(effect.data) == [self.entries]
 
 
-def own_effects(input: Event, effects: Sequence[Event]) -> Sequence[Event]:
+def without_repeated_input(input: Event, effects: Sequence[Event]) -> Sequence[Event]:
     """Return a step's effects, without a first "apply" that would only repeat its `input`."""
     return effects[1:] if effects and effects[0] == input else effects
 
@@ -159,7 +159,7 @@ def background_of(events: Iterable[Event]) -> Background | None:
     """Return the declaration of the log that takes part in these events, if one does."""
     for event in events:
         value = _fact_value(event) if event.kind == "fact" else event.data
-        declaration = getattr(type(value), ATTRIBUTE, None)
+        declaration = getattr(type(value), BACKGROUND_ATTRIBUTE, None)
         if isinstance(declaration, Background):
             return declaration
     return None

@@ -57,12 +57,12 @@ def set_name(cls: type, name: str) -> None:
     _encoded_names[cls] = name
 
 
-def is_found(cls: type) -> bool:
+def has_encoded_name(cls: type) -> bool:
     """Whether `cls` is registered."""
     return cls in _encoded_names
 
 
-def is_missed(cls: type) -> bool:
+def is_unregistered_program_class(cls: type) -> bool:
     """Whether `cls` is from a loaded program but was not found in it, as when a handler defines the class."""
     return cls not in _encoded_names and cls.__module__ in _searched_modules
 

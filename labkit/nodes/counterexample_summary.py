@@ -45,17 +45,17 @@ _NAMES = re.compile(
 _MATCHES_NOTHING = "(?!)"
 
 
-def names_in(what: str) -> tuple[str, ...]:
+def values_mentioned_in(what: str) -> tuple[str, ...]:
     """Extract the quoted strings, ids such as c2.7, and tuples from a failure message.
 
-    >>> names_in("request c2.7 read 'x' at version (1, 2)")
+    >>> values_mentioned_in("request c2.7 read 'x' at version (1, 2)")
     ('c2.7', 'x', '(1, 2)')
     """
     names = ["".join(groups) for groups in _NAMES.findall(what)]  # all groups but one are empty
     return tuple(dict.fromkeys(names))
 
 
-def naming(names: Iterable[str]) -> re.Pattern[str]:
+def whole_word_pattern(names: Iterable[str]) -> re.Pattern[str]:
     """Compile a pattern that matches any of these names as a whole word.
 
     The pattern for "x" matches in "reads x.", but not in "max", "self.x" or "x-1".
@@ -80,7 +80,7 @@ def condensed(steps: Sequence[FormattedStep], what: str) -> tuple[FormattedStep,
     if len(steps) <= SHOWN:
         return tuple(steps)
 
-    names = naming(names_in(what))
+    names = whole_word_pattern(values_mentioned_in(what))
     relevant = [index for index, formatted in enumerate(steps) if _mentions(formatted, names)]
     if relevant:
         steps = _with_short_tail(steps, relevant[-1])

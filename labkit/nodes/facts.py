@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from labkit.nodes.exception_text import read_exception
-from labkit.nodes.legacy_text import read_stub
+from labkit.nodes.legacy_text import exercise_id_in_stub_error
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain import words
 from labkit.state.conflicts import Mark
@@ -69,7 +69,7 @@ class Violation:
     @property
     def exercise(self) -> str:
         """The unwritten exercise at which the run stopped, such as "5.1"; "" if there is none."""
-        return read_stub(self.what) if self.is_unwritten else ""
+        return exercise_id_in_stub_error(self.what) if self.is_unwritten else ""
 
     @property
     def reads_clock(self) -> bool:

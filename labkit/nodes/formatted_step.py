@@ -39,7 +39,7 @@ class Results:
     """The number of state changes that are not listed, or None if the state was not recorded."""
     message_id: int = 0
     """For a delivery in a run, the id under which the message was sent."""
-    application: str = ""
+    applied_entries_text: str = ""
     """If a given log applies entries in this step, the words for that. They replace the log's own input."""
     background: int = 0
     """The number of a given log's own effects, which are not among `effects`."""
@@ -52,14 +52,14 @@ class Results:
             return wording.NO_EFFECTS_OR_STATE
         if has_changes or self.hidden_changes or crashes:
             return ""
-        if self.application:
+        if self.applied_entries_text:
             return wording.NO_EFFECT
         return wording.ONLY_BACKGROUND if self.background else wording.NOTHING
 
     def encoded(self) -> list[Any]:
         """Serialize the results to JSON values."""
         lines = [line.encoded() for line in self.effects]
-        return [lines, self.hidden_changes, self.message_id, self.application, self.background]
+        return [lines, self.hidden_changes, self.message_id, self.applied_entries_text, self.background]
 
     @classmethod
     def from_encoded(cls, raw: Any) -> Results:
@@ -70,7 +70,7 @@ class Results:
             effects,
             hidden_changes=None if hidden is None else int(hidden),
             message_id=int(message_id),
-            application=str(application),
+            applied_entries_text=str(application),
             background=int(background),
         )
 
@@ -149,7 +149,7 @@ class FormattedStep:
     @property
     def application(self) -> str:
         """The words for the entries that a given log applies in this step, or ""."""
-        return self.results.application if self.results else ""
+        return self.results.applied_entries_text if self.results else ""
 
     @property
     def message_id(self) -> int:

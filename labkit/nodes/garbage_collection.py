@@ -8,7 +8,7 @@ from contextlib import contextmanager
 
 
 @contextmanager
-def without_collection() -> Iterator[None]:
+def gc_disabled() -> Iterator[None]:
     """Disable the collector for the block.
 
     A trace or a parsed history consists of up to millions of small objects without cycles. Scanning them

@@ -30,10 +30,10 @@ OMISSION = (
 """Matches the message about a skipped statement in a saved grade. Kept only for code that imports it."""
 
 
-def read_stub(message: str) -> str:
+def exercise_id_in_stub_error(message: str) -> str:
     """Return the exercise id in the NotImplementedError of a notebook's stub, or "" if there is none.
 
-    >>> read_stub("Exercise 5.10: write it here"), read_stub("abstract method")
+    >>> exercise_id_in_stub_error("Exercise 5.10: write it here"), exercise_id_in_stub_error("abstract method")
     ('5.10', '')
     """
     match = re.search(r"\bexercise (\d{1,2}\.\d{1,2})\b", message, re.IGNORECASE)
@@ -54,10 +54,10 @@ def read_result(text: str) -> Sending | str:
     return Sending(text, tuple(peers.split(", ")), message)
 
 
-def released_text(value: Any) -> str:
+def legacy_message_text(value: Any) -> str:
     """Format a short message without field names, as in the "sends" of an older saved counterexample."""
     if type(value) is tuple:
-        items = ", ".join(map(released_text, value))
+        items = ", ".join(map(legacy_message_text, value))
         return f"({items},)" if len(value) == 1 else f"({items})"
     if not is_message(value) or short_form_of(value):
         return readable(value)
@@ -66,7 +66,7 @@ def released_text(value: Any) -> str:
     shown_fields = list(fields(value))
     while shown_fields and getattr(value, shown_fields[-1].name) == shown_fields[-1].default:
         shown_fields.pop()
-    arguments = ", ".join(released_text(getattr(value, field.name)) for field in shown_fields)
+    arguments = ", ".join(legacy_message_text(getattr(value, field.name)) for field in shown_fields)
     return f"{type(value).__name__}({arguments})"
 
 

@@ -7,7 +7,7 @@ from typing import Any
 
 FILES = "__program_files__"
 """In a program of several files, this global of every file maps each file's name to its namespace."""
-LEARNERS = "labkit_program_"
+LEARNER_MODULE_PREFIX = "labkit_program_"
 """The prefix of the names of the modules that a learner's code is loaded into."""
 
 
@@ -29,4 +29,4 @@ def file_of(namespace: Mapping[str, Any]) -> str:
 
 def is_learners(namespace: Mapping[str, Any]) -> bool:
     """Whether these are the globals of a learner's loaded code, and not of the code that a lab provides."""
-    return str(namespace.get("__name__")).startswith(LEARNERS)
+    return str(namespace.get("__name__")).startswith(LEARNER_MODULE_PREFIX)

@@ -16,7 +16,7 @@ from typing import Any, Literal
 
 from labkit.nodes.message import NodeId
 
-Ends = tuple[NodeId, NodeId]
+LinkEnds = tuple[NodeId, NodeId]
 """The source and the destination of a link."""
 
 Action = Literal[
@@ -41,7 +41,7 @@ class NetworkChange(str):
     """A change in network conditions. It is the text that figures show, with fields for code to read."""
 
     action: Action
-    links: frozenset[Ends]
+    links: frozenset[LinkEnds]
     """The directed links that are cut or healed."""
     nodes: frozenset[NodeId]
     """The nodes whose links are all slowed or healed. A heal without links or nodes repairs everything."""
@@ -52,7 +52,7 @@ class NetworkChange(str):
         cls,
         text: str,
         action: Action = "other",
-        links: Iterable[Ends] = (),
+        links: Iterable[LinkEnds] = (),
         nodes: Iterable[NodeId] = (),
         rule: str = "",
     ) -> NetworkChange:

@@ -15,7 +15,7 @@ from typing import Any, Protocol, TypeGuard
 
 from labkit.nodes.classes import program_classes
 from labkit.nodes.handle import Handle, LocalHandle, view
-from labkit.nodes.legacy_text import read_stub
+from labkit.nodes.legacy_text import exercise_id_in_stub_error
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
 from labkit.nodes.tracebacks import explain, is_given
@@ -31,7 +31,7 @@ class Unwritten(ProgramError):
     @property
     def exercise(self) -> str:
         """The id of the exercise, such as "5.1", or "" if the stub does not name one."""
-        return read_stub(str(self))
+        return exercise_id_in_stub_error(str(self))
 
 
 class MissingFunction(ProgramError):

@@ -23,7 +23,7 @@ from typing import Any
 
 from labkit.nodes import running
 from labkit.nodes.class_search import is_value_class
-from labkit.nodes.classes import CLASSES_MAX, FIELDS_MAX, is_found, is_missed
+from labkit.nodes.classes import CLASSES_MAX, FIELDS_MAX, has_encoded_name, is_unregistered_program_class
 
 SENDABLE: set[type] = set()
 """The message and Enum classes that are already known to be able to cross a process boundary."""
@@ -48,18 +48,18 @@ def is_viewable(kind: type) -> bool:
     """
     if kind in SENDABLE:
         return True
-    return is_sendable(kind) and (is_found(kind) or not _is_from_stdlib(kind))
+    return is_sendable(kind) and (has_encoded_name(kind) or not _is_from_stdlib(kind))
 
 
 def why_not_sendable(cls: Any) -> str:
     """Return why another process could not rebuild a message or Enum class, with the remedy, or else ""."""
-    if is_missed(cls):
+    if is_unregistered_program_class(cls):
         return (
             "but other processes cannot find that class. Define it at the top level of your program, "
             f"not in a handler. The limits are {CLASSES_MAX} classes, and {FIELDS_MAX} fields in each."
         )
     is_handler_running = running.node is not None
-    if is_handler_running and _is_from_stdlib(cls) and not is_found(cls):
+    if is_handler_running and _is_from_stdlib(cls) and not has_encoded_name(cls):
         return (
             "but other processes cannot find that class. "
             f"Add `from {cls.__module__} import {cls.__name__}` at the top level of your program."
@@ -69,7 +69,7 @@ def why_not_sendable(cls: Any) -> str:
 
 def _stays_sendable(cls: type) -> bool:
     """Whether a sendable class will still be so when the program has loaded and a handler runs."""
-    return is_found(cls) or not (_is_from_stdlib(cls) or _is_from_program(cls))
+    return has_encoded_name(cls) or not (_is_from_stdlib(cls) or _is_from_program(cls))
 
 
 def _is_from_program(cls: type) -> bool:

@@ -8,14 +8,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from labkit.nodes.legacy_text import read_stub
+from labkit.nodes.legacy_text import exercise_id_in_stub_error
 
 _exercises: dict[str, None] = {}  # an ordered set
 
 
 def report(message: str) -> None:
     """Record that a run stopped at a stub. `message` is the text of the stub's NotImplementedError."""
-    if exercise := read_stub(message):
+    if exercise := exercise_id_in_stub_error(message):
         _exercises[exercise] = None
 
 

@@ -56,7 +56,7 @@ def start_cluster(
     recording_path = Path("recorded") / f"{recorded}.json"
     if not has_processes():
         return _load_recorded_cluster(recording_path)
-    cluster = only_cluster(
+    cluster = replace_cluster(
         _program(node),
         system,
         seed=seed,
@@ -79,7 +79,7 @@ _closers: list[Callable[[], None]] = []
 """The functions to call before the next cluster starts."""
 
 
-def only_cluster(program: Bundle | type[Node], system: System, **options: Any) -> Any:
+def replace_cluster(program: Bundle | type[Node], system: System, **options: Any) -> Any:
     """Close the previous cluster, and start a new one. A notebook runs only one, to save resources."""
     from labkit.cluster import Cluster
 

@@ -26,7 +26,7 @@ from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.facts import Violation
 from labkit.nodes.message import NodeId
 from labkit.runs.bit_table import BitSet
-from labkit.runs.states import Edge, Global, Local, Space
+from labkit.runs.states import Edge, GlobalState, LocalState, Space
 
 StatePredicate = Callable[[Mapping[NodeId, Mapping[str, Any]]], bool]
 """A predicate on a global state. It receives each node's and client's observable state, by id."""
@@ -45,13 +45,13 @@ class Search:
     ``grading.schedules`` subclasses it, and overrides ``_add_successor`` and ``_register_unless_subsumed``.
     """
 
-    def __init__(self, space: Space, start: Global, path: tuple[ScheduleStep, ...] = ()) -> None:
+    def __init__(self, space: Space, start: GlobalState, path: tuple[ScheduleStep, ...] = ()) -> None:
         self.space = space
         self._path = path  # the steps that led to `start`
-        self.states: list[Global] = [start]
+        self.states: list[GlobalState] = [start]
         self._parents: list[tuple[int, Edge | None]] = [(-1, None)]  # each state's (parent index, edge)
 
-        self._seen_by_locals: dict[tuple[Local, ...], SeenSets] = defaultdict(dict)
+        self._seen_by_locals: dict[tuple[LocalState, ...], SeenSets] = defaultdict(dict)
         self._subsumed: set[int] = set()  # the indexes of the states that need not be expanded
 
         # The results of ``run``
@@ -101,7 +101,7 @@ class Search:
         return self._path + tuple(reversed(steps))
 
     def _expand(
-        self, index: int, state: Global, active_members: list[int], goal: StatePredicate | None
+        self, index: int, state: GlobalState, active_members: list[int], goal: StatePredicate | None
     ) -> bool:
         """Explore the successors of a state. Return whether the search should stop.
 
@@ -114,7 +114,7 @@ class Search:
         # emits anything new, its successor subsumes this state, so only that successor is explored.
         enabled: list[tuple[int, list[Edge]]] = []
         for member_index in active_members:
-            edges, loops = self.space.options(member_index, local_states[member_index], emitted)
+            edges, loops = self.space.enabled_edges(member_index, local_states[member_index], emitted)
             for edge in loops:
                 emitted_after = emitted | edge.emitted
                 if emitted_after != emitted:
@@ -126,7 +126,7 @@ class Search:
                 enabled.append((member_index, edges))
 
         # The low bits count the remaining restarts in unary, so with one fewer, 0b111 becomes 0b011.
-        restarts = emitted & self.space.restarts
+        restarts = emitted & self.space.restart_mask
         after_restart = (emitted ^ restarts) | (restarts >> 1)
 
         # Follow each edge.
@@ -151,7 +151,7 @@ class Search:
                     return True
         return False
 
-    def _add_successor(self, index: int, edge: Edge, state: Global, goal: StatePredicate | None) -> bool:
+    def _add_successor(self, index: int, edge: Edge, state: GlobalState, goal: StatePredicate | None) -> bool:
         """Add a successor of the state at `index`. Return whether the successor is a violation or a goal."""
         self.end = len(self.states)
         self.states.append(state)

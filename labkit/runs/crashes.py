@@ -9,7 +9,7 @@ A handler returns its actions as *effects*, and a node can crash between any two
 from __future__ import annotations
 
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import Ends
+from labkit.nodes.network_change import LinkEnds
 from labkit.nodes.node import Effect
 
 
@@ -24,7 +24,7 @@ def count_effects(effects: list[Effect]) -> int:
     return sum(effect[0] != "print" for effect in effects)
 
 
-def is_disconnected(ends: Ends, crashed: NodeId, *, keeps_outgoing: bool) -> bool:
+def is_disconnected(ends: LinkEnds, crashed: NodeId, *, keeps_outgoing: bool) -> bool:
     """Return whether the messages on the FIFO link `ends` are lost in a crash of the node `crashed`.
 
     Pass `keeps_outgoing` for a crash inside a handler. Otherwise, no test could catch a node that

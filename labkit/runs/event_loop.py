@@ -19,9 +19,9 @@ from heapq import heappop, heappush
 from typing import Any, Final, Self
 
 from labkit.nodes.events import Row
-from labkit.nodes.garbage_collection import without_collection
+from labkit.nodes.garbage_collection import gc_disabled
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import Ends
+from labkit.nodes.network_change import LinkEnds
 from labkit.nodes.node import Node
 from labkit.nodes.program import Program
 from labkit.nodes.system import System
@@ -88,7 +88,7 @@ class TimedRuntime(Interception):
         """Process events until `until_ms` of virtual time or the first violation. Return the simulation."""
         heap = self._heap
         until_us = round(until_ms * 1000)
-        with without_collection():
+        with gc_disabled():
             while heap and heap[0][TIME] <= until_us and self.violation is None:
                 self._play(heappop(heap))
         if self.violation is None:
@@ -238,7 +238,7 @@ class TimedRuntime(Interception):
         channel.count += 1
         self._push(self.now_us, DELIVER, source, destination, channel.count, send_row)
 
-    def _lose_messages(self, is_lost: Callable[[Ends], bool]) -> None:
+    def _lose_messages(self, is_lost: Callable[[LinkEnds], bool]) -> None:
         pending = sorted(self._heap)
         self._heap.clear()  # in place, because ``run`` holds a reference to the list
         for event in pending:

@@ -1,7 +1,7 @@
 """Model checking for a system with FIFO links, where each link is a queue.
 
-``Space`` computes the *edges* (handler calls) of each node's ``Local`` states, and ``Search`` combines them
-into ``Global`` states. Both treat the network as a set. Their subclasses here keep messages in order instead:
+``Space`` computes the *edges* (handler calls) of each node's local states, and ``Search`` combines them
+into global states. Both treat the network as a set. Their subclasses here keep messages in order instead:
 
     Space:      ((n1's state, n2's state),         bit set of restarts, facts and messages)
     FifoSpace:  ((n1's state, n2's state, queues), bit set of restarts and facts)
@@ -21,7 +21,7 @@ from labkit.nodes.node import Effect
 from labkit.runs.breadth_first import Search, StatePredicate
 from labkit.runs.link_queues import Queues, enqueue, queues_after
 from labkit.runs.member_graph import SentMessages
-from labkit.runs.states import Edge, Global, Local, Space
+from labkit.runs.states import Edge, GlobalState, LocalState, Space
 
 
 class FifoSpace(Space):
@@ -29,17 +29,19 @@ class FifoSpace(Space):
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
-        self._edges_without_message: dict[Local, list[Edge]] = {}
-        self._delivery_edges: dict[tuple[Local, NodeId, Any], list[Edge]] = {}  # by (state, source, message)
+        self._edges_without_message: dict[LocalState, list[Edge]] = {}
+        self._delivery_edges: dict[
+            tuple[LocalState, NodeId, Any], list[Edge]
+        ] = {}  # by (state, source, message)
 
-    def _state_after(self, boots: list[Edge]) -> Global:
+    def _state_after(self, boots: list[Edge]) -> GlobalState:
         """Return the initial state, with the nodes' first messages queued."""
         local_states, emitted = super()._state_after(boots)
         first_messages = [sent for edge in boots for sent in edge.queued]
         queues: Any = enqueue({}, first_messages)
         return (*local_states, queues), emitted
 
-    def edges_with_queues(self, member_index: int, local: Local, queues: Queues) -> Iterator[Edge]:
+    def edges_with_queues(self, member_index: int, local: LocalState, queues: Queues) -> Iterator[Edge]:
         """Yield the possible transitions of a node or client whose state is `local`.
 
         A transition fires a timer, invokes an operation, restarts the node, or delivers the head of a queue.
@@ -83,18 +85,18 @@ class FifoSearch(Search):
     space: FifoSpace
 
     def __init__(
-        self, space: FifoSpace, start: Global, path: tuple[ScheduleStep, ...] = (), *, queue_max: int
+        self, space: FifoSpace, start: GlobalState, path: tuple[ScheduleStep, ...] = (), *, queue_max: int
     ) -> None:
         super().__init__(space, start, path)
         self._queue_max = queue_max
 
     def _expand(
-        self, index: int, state: Global, active_members: list[int], goal: StatePredicate | None
+        self, index: int, state: GlobalState, active_members: list[int], goal: StatePredicate | None
     ) -> bool:
         """Add the successors of a state. Return whether the search should stop."""
         local_states, emitted = state
         queues: Any = local_states[-1]
-        restarts = emitted & self.space.restarts
+        restarts = emitted & self.space.restart_mask
         after_restart = (emitted ^ restarts) | (restarts >> 1)  # one bit fewer: 0b111 becomes 0b011
 
         for member_index in active_members:

@@ -17,11 +17,11 @@ from __future__ import annotations
 from typing import Any
 
 from labkit.nodes.counterexample import ScheduleStep
-from labkit.nodes.network_change import Ends
+from labkit.nodes.network_change import LinkEnds
 from labkit.runs.crashes import is_disconnected
 from labkit.runs.member_graph import SentMessages
 
-Queues = tuple[tuple[Ends, tuple[Any, ...]], ...]
+Queues = tuple[tuple[LinkEnds, tuple[Any, ...]], ...]
 """The messages in flight on each non-empty link, sorted by link: ``((("n1", "n2"), (oldest, newest)),)``."""
 
 
@@ -43,7 +43,7 @@ def queues_after(queues: Queues, step: ScheduleStep, sent: SentMessages) -> Queu
     return enqueue(links, sent)
 
 
-def enqueue(links: dict[Ends, tuple[Any, ...]], sent: SentMessages) -> Queues:
+def enqueue(links: dict[LinkEnds, tuple[Any, ...]], sent: SentMessages) -> Queues:
     """Append `sent` to the queues in `links`, and return those in their hashable form."""
     for ends, message in sent:
         links[ends] = (*links.get(ends, ()), message)

@@ -1,6 +1,6 @@
 """The state graph of one *member* (a node or a client), as far as the model checker has discovered it.
 
-A ``Local`` is one state of the member, and an ``Edge`` is one handler call, for example::
+A ``LocalState`` is one state of the member, and an ``Edge`` is one handler call, for example::
 
     follower that has not voted  --(requires RequestVote, emits Vote)-->  follower that voted for n1
 
@@ -16,11 +16,11 @@ from typing import Any
 
 from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.facts import Violation
-from labkit.nodes.network_change import Ends
+from labkit.nodes.network_change import LinkEnds
 from labkit.runs.actor import ActorState
 from labkit.runs.bit_table import BitSet
 
-SentMessages = Sequence[tuple[Ends, Any]]
+SentMessages = Sequence[tuple[LinkEnds, Any]]
 """A ((source, destination), message) pair for each send of a step, in order."""
 
 
@@ -30,7 +30,7 @@ class Edge:
 
     required: BitSet
     """The bits that enable it: that of the message it receives, and RESTART_BIT if it uses a restart."""
-    after: Local
+    after: LocalState
     """The member's new local state."""
     emitted: BitSet
     """The bits of the messages that it sends and the facts that it states."""
@@ -51,7 +51,7 @@ class Edge:
 EdgesAndLoops = tuple[list[Edge], list[Edge]]
 
 
-class Local:
+class LocalState:
     """One local state of one member, with the transitions that have been computed for it."""
 
     __slots__ = (

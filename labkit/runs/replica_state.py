@@ -19,7 +19,7 @@ from labkit.runs.judge_view import protocol_tables as protocol_tables
 from labkit.runs.runtime import Runtime
 from labkit.state.conflicts import Moment, evidence_for
 from labkit.state.declaration import Snapshot
-from labkit.state.replicas import Replica, comparison
+from labkit.state.replicas import Replica, titled_comparison
 from labkit.state.tables import Comparison
 
 
@@ -62,7 +62,7 @@ def final_comparison(
 
     description = violation.what if violation else ""
     conflicting_values = violation.marks if violation else ()
-    return comparison(
+    return titled_comparison(
         title,
         replicas,
         about=f"{description} {last_node}",  # the tables prefer the nodes and keys that this mentions

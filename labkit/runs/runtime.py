@@ -23,12 +23,12 @@ from typing import Any
 from labkit.nodes import stops
 from labkit.nodes.events import Kind, row_of
 from labkit.nodes.facts import RAISED, STORM, UNWRITTEN, FactBook, Violation
-from labkit.nodes.garbage_collection import without_collection as without_collection  # a public re-export
+from labkit.nodes.garbage_collection import gc_disabled as gc_disabled  # a public re-export
 from labkit.nodes.handle import Handle
 from labkit.nodes.history import History
 from labkit.nodes.loading_guard import refuse_while_loading
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import Ends as Ends
+from labkit.nodes.network_change import LinkEnds as LinkEnds
 from labkit.nodes.node import Effect, Node
 from labkit.nodes.program import LocalProgram, Program
 from labkit.nodes.system import Members, System
@@ -156,7 +156,7 @@ class Runtime:
         """Schedule an idle client's next operation. `first` is false if its previous one has just ended."""
         raise NotImplementedError
 
-    def _lose_messages(self, is_lost: Callable[[Ends], bool]) -> None:
+    def _lose_messages(self, is_lost: Callable[[LinkEnds], bool]) -> None:
         """Drop all messages in flight on the links for which `is_lost` is true."""
         raise NotImplementedError
 

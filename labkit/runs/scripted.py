@@ -31,9 +31,9 @@ from heapq import heappop
 from typing import Any, Self
 
 from labkit.nodes.facts import Violation
-from labkit.nodes.garbage_collection import without_collection
+from labkit.nodes.garbage_collection import gc_disabled
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import Ends
+from labkit.nodes.network_change import LinkEnds
 from labkit.nodes.node import Effect, Node
 from labkit.nodes.program import Program
 from labkit.nodes.system import System, sides_of
@@ -102,7 +102,7 @@ class ScriptedSimulation(Simulation):
         self.injected = self._injections.injected
         self.direct_cuts: dict[int, Injected] = {}
         """By time, the partitions that were made through ``network``. They are never omitted."""
-        self.cuts_at: dict[int, frozenset[Ends]] = {}
+        self.cuts_at: dict[int, frozenset[LinkEnds]] = {}
         """By time, the links that were cut after the scenario's last call at that time."""
         self.rules_at: dict[int, Rule] = {}
         """The message rules, by the row that announces them."""
@@ -163,7 +163,7 @@ class ScriptedSimulation(Simulation):
         self._is_intercepting = bool(self._decisions.fates)
         self._inspects_effects = True
 
-        with without_collection():
+        with gc_disabled():
             for call in calls_of(script, classes):
                 self._run_to_position(call.time_us, call.event_count)
                 if call.method in self._methods:

@@ -25,14 +25,14 @@ from dataclasses import dataclass
 
 from labkit.nodes.counterexample import ScheduleStep
 from labkit.nodes.facts import Violation
-from labkit.nodes.garbage_collection import without_collection
+from labkit.nodes.garbage_collection import gc_disabled
 from labkit.nodes.message import NodeId
 from labkit.runs.breadth_first import Search as Search
 from labkit.runs.breadth_first import StatePredicate
 from labkit.runs.explorer import Experiment
 from labkit.runs.fifo import FifoSearch as FifoSearch
 from labkit.runs.fifo import FifoSpace
-from labkit.runs.states import Global, Local, Space, Within
+from labkit.runs.states import GlobalState, LocalState, Space, Within
 
 Goal = StatePredicate
 """A predicate on a global state. It receives each node's and client's observable state, by id."""
@@ -102,14 +102,16 @@ def _space(experiment: Experiment, bounds: Bounds) -> Space:
     return space_class(experiment, restarts=bounds.restarts, cuts=bounds.cuts, within=bounds.within)
 
 
-def _search_from(space: Space, start: Global, bounds: Bounds, path: tuple[ScheduleStep, ...] = ()) -> Search:
+def _search_from(
+    space: Space, start: GlobalState, bounds: Bounds, path: tuple[ScheduleStep, ...] = ()
+) -> Search:
     """Prepare a search from the global state `start`, to which the steps in `path` have led."""
     if not isinstance(space, FifoSpace):
         return Search(space, start, path)
     return FifoSearch(space, start, path, queue_max=bounds.queue_max)
 
 
-@without_collection()
+@gc_disabled()
 def search(experiment: Experiment, bounds: Bounds | None = None, stages: Sequence[Stage] = ()) -> Found:
     """Explore every state within `bounds`, after reaching the goal of each stage in turn.
 
@@ -196,7 +198,7 @@ def _schedule_to_dead_state(
     reachable.run(bounds.states_max)
     _require_complete(reachable, bounds)
 
-    checked: set[tuple[Local, ...]] = set()
+    checked: set[tuple[LocalState, ...]] = set()
     for index, (local_states, emitted) in enumerate(reachable.states):
         if local_states in checked:
             continue

@@ -24,7 +24,7 @@ from typing import Any
 
 from labkit.nodes.counterexample import Counterexample, FormattedStep, ScheduleStep
 from labkit.nodes.facts import Violation
-from labkit.nodes.garbage_collection import without_collection
+from labkit.nodes.garbage_collection import gc_disabled
 from labkit.nodes.handle import origin
 from labkit.runs.annotated_replay import AnnotatedReplay, annotated_replay
 from labkit.runs.causal_order import in_causal_order
@@ -79,7 +79,7 @@ def shrink(
     return easier_to_read if reproduce(easier_to_read) == easier_to_read else shortest
 
 
-@without_collection()  # garbage collection is wasted here: the replay's objects are freed on return
+@gc_disabled()  # garbage collection is wasted here: the replay's objects are freed on return
 def _reproduce(
     experiment: Experiment, invariant: str, exception: str | None, schedule: Sequence[ScheduleStep]
 ) -> list[ScheduleStep] | None:

@@ -32,7 +32,7 @@ from labkit.runs.explorer import Experiment
 from labkit.runs.frozen import NotComparable
 from labkit.runs.member_graph import Edge as Edge
 from labkit.runs.member_graph import EdgesAndLoops, SentMessages
-from labkit.runs.member_graph import Local as Local
+from labkit.runs.member_graph import LocalState as LocalState
 from labkit.runs.repeatability import REPEATABLE as REPEATABLE
 from labkit.runs.repeatability import RepeatabilityCheck
 from labkit.runs.step_encoder import StepEncoder
@@ -45,7 +45,7 @@ Within = Callable[[NodeId, Mapping[str, Any]], bool]
 """A state constraint on (id, observable state), used to bound terms, ballots or log lengths."""
 
 
-Global = tuple[tuple[Local, ...], BitSet]
+GlobalState = tuple[tuple[LocalState, ...], BitSet]
 """The local states, and a bit set of all sent messages, all stated facts and the remaining restarts."""
 
 
@@ -71,18 +71,18 @@ class Space:
             Actor(self._program, self.system, member_id, role, experiment.seed)
             for member_id, role in self.system.members
         ]
-        self._locals: dict[tuple[int, ActorState], Local] = {}  # by index in ``members`` and snapshot
+        self._locals: dict[tuple[int, ActorState], LocalState] = {}  # by index in ``members`` and snapshot
         self._repeatability = RepeatabilityCheck()
 
         self.bits = BitTable([member.id for member in self.members], restarts)
         self._encoder = StepEncoder(self.bits, experiment.derive)
-        self.restarts = self.bits.restart_mask  # the mask of the bits that count the remaining restarts
+        self.restart_mask = self.bits.restart_mask  # the mask of the bits that count the remaining restarts
 
         # The search reports the first of these counts, and limits the second.
         self.handlers = 0  # the number of handler calls
         self.work = 0  # the number of handler calls and their effects
 
-    def start(self) -> tuple[Global, Violation | None]:
+    def start(self) -> tuple[GlobalState, Violation | None]:
         """Boot all members. Return the initial global state, and any violation in it."""
         boots = [
             self._compute_edge(member_index, before=None, step=ScheduleStep("start", member.id))
@@ -96,13 +96,13 @@ class Space:
         _, emitted = state
         return state, self.bits.contradiction(emitted & self.bits.fact_mask, emitted)
 
-    def _state_after(self, boots: list[Edge]) -> Global:
-        emitted = self.restarts
+    def _state_after(self, boots: list[Edge]) -> GlobalState:
+        emitted = self.restart_mask
         for edge in boots:
             emitted |= edge.emitted
         return tuple(edge.after for edge in boots), emitted
 
-    def options(self, member_index: int, local: Local, emitted: BitSet) -> EdgesAndLoops:
+    def enabled_edges(self, member_index: int, local: LocalState, emitted: BitSet) -> EdgesAndLoops:
         """Return the (edges, self-loops) of a member's state `local` that `emitted` enables.
 
         This runs the handlers for the events that are new to `local`, and caches their edges there.
@@ -120,7 +120,7 @@ class Space:
         for local in self._locals.values():
             local.clear()
 
-    def _try_inputs(self, member_index: int, local: Local, untried: BitSet) -> None:
+    def _try_inputs(self, member_index: int, local: LocalState, untried: BitSet) -> None:
         """Compute the transitions of `local` for `untried`, the messages not yet tried in this state."""
         if not local.is_expanded:
             local.add(self._spontaneous_edges(member_index, local))
@@ -131,7 +131,7 @@ class Space:
 
     # -- one local state ------------------------------------------------------------------------
 
-    def _spontaneous_edges(self, member_index: int, local: Local) -> list[Edge]:
+    def _spontaneous_edges(self, member_index: int, local: LocalState) -> list[Edge]:
         """Compute the edges that need no message: timeouts, a client's next operation, and a restart."""
         member = self.members[member_index]
         edges = []
@@ -140,21 +140,21 @@ class Space:
         if local.key.can_invoke:
             call = member.calls[local.key.next_call]
             edges += self._edges_for(member_index, local, ScheduleStep("invoke", member.id, data=call))
-        if self.restarts and member.may_crash:
+        if self.restart_mask and member.may_crash:
             edges.append(
                 self._compute_edge(member_index, local, ScheduleStep("start", member.id), restarts_used=1)
             )
         return edges
 
     def _edges_for(
-        self, member_index: int, local: Local, step: ScheduleStep, message_bit: BitSet = NO_MESSAGE
+        self, member_index: int, local: LocalState, step: ScheduleStep, message_bit: BitSet = NO_MESSAGE
     ) -> list[Edge]:
         """Compute the edge for `step`, and one for each possible crash between two of its effects."""
         completed = self._compute_edge(member_index, local, step, message_bit)
         edges = [completed]
 
         may_crash_inside = (
-            self._crashes_in_handlers and self.restarts and self.members[member_index].may_crash
+            self._crashes_in_handlers and self.restart_mask and self.members[member_index].may_crash
         )
         if may_crash_inside and completed.violation is None:
             for effects_before_crash in range(1, completed.effect_count):
@@ -169,7 +169,7 @@ class Space:
     def _compute_edge(
         self,
         member_index: int,
-        before: Local | None,
+        before: LocalState | None,
         step: ScheduleStep,
         message_bit: BitSet = NO_MESSAGE,
         restarts_used: int = 0,
@@ -201,14 +201,14 @@ class Space:
         """Return a step's ``Edge.emitted`` and ``Edge.queued``. ``FifoSpace`` overrides this."""
         return self._encoder.encode(member_id, step, effects), ()
 
-    def _intern(self, member_index: int, key: ActorState) -> Local:
-        """Return the unique ``Local`` for `key`, the state in which the member's last step has left it."""
+    def _intern(self, member_index: int, key: ActorState) -> LocalState:
+        """Return the unique ``LocalState`` for `key`, the member's state after its last step."""
         local = self._locals.get((member_index, key))
         if local is None:
             member = self.members[member_index]
             view = member.handle.observe()  # the node of that step still exists
             is_in_bounds = self._within is None or bool(self._within(member.id, view))
-            local = Local(key, view, is_in_bounds)
+            local = LocalState(key, view, is_in_bounds)
             self._locals[member_index, key] = local
         return local
 

@@ -19,7 +19,7 @@ from typing import Any, Final
 
 from labkit.nodes.events import HandlerKind, Row
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import Ends
+from labkit.nodes.network_change import LinkEnds
 from labkit.runs.duplicates import DuplicateBudget
 
 Option = tuple[HandlerKind, NodeId, NodeId | None, Any]
@@ -49,10 +49,10 @@ class UntimedNetwork:
         self._is_fifo = fifo
         self._delivers_only_oldest = fifo and not gaps
         self._sent = 0  # the number of messages sent, which is also the id of the latest one
-        self._sent_by_link: dict[Ends, int] = {}
+        self._sent_by_link: dict[LinkEnds, int] = {}
         self._in_flight: list[Envelope] = []  # sorted, so each link's messages are adjacent, oldest first
         self.deliveries: list[Option] = []  # the delivery of each message in flight, at the same index
-        self.delivered: dict[Ends, list[Envelope]] = defaultdict(list)  # by (source, destination)
+        self.delivered: dict[LinkEnds, list[Envelope]] = defaultdict(list)  # by (source, destination)
 
     def send(self, source: NodeId, destination: NodeId, message: Any) -> None:
         """Put a message in flight."""
@@ -109,7 +109,7 @@ class UntimedNetwork:
                 return envelope
         return None
 
-    def lose(self, is_lost: Callable[[Ends], bool]) -> None:
+    def lose(self, is_lost: Callable[[LinkEnds], bool]) -> None:
         """Drop all messages in flight on the links for which `is_lost` is true."""
         self._drop(
             [envelope for envelope in self._in_flight if is_lost((envelope[_SOURCE], envelope[_DESTINATION]))]

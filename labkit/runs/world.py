@@ -32,7 +32,7 @@ from labkit.nodes.node import Node
 from labkit.nodes.program import Program
 from labkit.nodes.system import System
 from labkit.runs.duplicates import DuplicateBudget, Duplicates
-from labkit.runs.runtime import Derive, Ends, Member, Runtime
+from labkit.runs.runtime import Derive, LinkEnds, Member, Runtime
 from labkit.runs.untimed_network import Option as Option
 from labkit.runs.untimed_network import UntimedNetwork
 
@@ -202,7 +202,7 @@ class World(Runtime):
 
     # -- called by ``Runtime`` ------------------------------------------------------------------
 
-    def _lose_messages(self, is_lost: Callable[[Ends], bool]) -> None:
+    def _lose_messages(self, is_lost: Callable[[LinkEnds], bool]) -> None:
         self._network.lose(is_lost)
 
     def _set_timer(self, member: Member, name: Any, least_us: int, most_us: int) -> None:

@@ -35,7 +35,7 @@ ENTRY_PADDING = 2
 """The space between two columns."""
 
 
-def strip(field: Field, rows: Sequence[ReplicaRow], mentioned: Collection[str], around: Any) -> Table:
+def table_by_key(field: Field, rows: Sequence[ReplicaRow], mentioned: Collection[str], around: Any) -> Table:
     """Return a table with a column for each of the most important keys of a log or a dict.
 
     These are the keys near the index `around`. If that is None, ``important_keys`` chooses them, with the

@@ -29,7 +29,7 @@ from typing import Any
 from labkit.state.cells import FieldRows
 from labkit.state.conflicts import Conflict, ConflictEvidence
 from labkit.state.declaration import LOG, TABLE, VALUE, Field
-from labkit.state.keyed_table import strip
+from labkit.state.keyed_table import table_by_key
 from labkit.state.node_table import Table
 from labkit.state.replica_fields import declared_fields, undeclared_fields
 from labkit.state.replica_fields import is_saved as is_saved
@@ -85,7 +85,7 @@ def compare(
     return tables
 
 
-def comparison(
+def titled_comparison(
     title: str,
     replicas: Mapping[str, Replica],
     about: str = "",
@@ -125,7 +125,7 @@ def _tables_by_key(
     for field, rows in fields:
         if field.kind == kind:
             with suppress(Exception):  # a key's __eq__ may raise, which must not hide the other fields
-                yield strip(field, rows, mentioned, around)
+                yield table_by_key(field, rows, mentioned, around)
 
 
 def _is_selected(field: Field, names: Sequence[str]) -> bool:

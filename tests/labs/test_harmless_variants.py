@@ -61,7 +61,10 @@ def test_a_harmless_variant_passes_every_check_but_the_cost_limits_that_it_excee
     verdicts = [runner.run(check.name, budget=budget).verdict for check in variants.checks(variant)]
     failed = {verdict.check.name: verdict for verdict in verdicts if not verdict.passed}
     assert list(failed) == OVER_LIMIT.get(name, []), {name: one.what for name, one in failed.items()}
-    assert all(verdict.rejects and check in variants.tolerated(variant) for check, verdict in failed.items())
+    assert all(
+        verdict.rejects and check in variants.checks_allowed_to_fail(variant)
+        for check, verdict in failed.items()
+    )
     assert runner.warnings == []
 
 
@@ -80,7 +83,7 @@ def test_the_sample_contains_every_change_and_the_declared_names_exist(lab):
 @pytest.mark.parametrize("lab", ["24", "25", "26"])
 def test_every_change_applies_to_its_designs_alone_and_in_combinations(lab):
     variants = variants_of(lab)
-    drawn = [variants.drawn("reference", f"soak {number}") for number in range(1, 11)]
+    drawn = [variants.random_variant("reference", f"soak {number}") for number in range(1, 11)]
     for variant in [*variants.singles(), *drawn]:
         assert variants.source(variant) != variants.source(Variant(variant.design))
 

@@ -113,7 +113,7 @@ class Incarnation:
 
     def locate(self, peer: NodeId, address: tuple[str, int]) -> None:
         """Record that `peer` now listens at `address`."""
-        self._sender.connections[peer].locate(address)
+        self._sender.connections[peer].set_address(address)
 
     def arrived(self, source: NodeId, frames: list[Frame]) -> None:
         """Deliver messages from `source` in order, or buffer them if the node is not running.

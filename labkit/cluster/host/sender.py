@@ -73,7 +73,7 @@ class MessageSender:
         connections = self.unflushed
         self.unflushed = {}
         for connection in connections:
-            connection.push()
+            connection.flush()
 
     def send(self, peer: NodeId, message: Any) -> None:
         """Log a message, and transmit it subject to the link's faults and latency."""

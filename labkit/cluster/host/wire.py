@@ -97,9 +97,9 @@ class Incoming(asyncio.Protocol):
 
 
 class Outgoing(asyncio.Protocol):
-    """A connection to one peer. ``send(frame)`` queues a frame, and ``push`` writes the queue to the socket.
+    """A connection to one peer. ``send(frame)`` queues a frame, and ``flush`` writes the queue to the socket.
 
-    The effect of ``push`` depends on the connection's state:
+    The effect of ``flush`` depends on the connection's state:
 
     - Disconnected: it starts connecting. Within ``RETRY_DELAY_S`` of a failed attempt, it drops the frames.
     - Connecting (``_connecting`` is set): the frames wait, and are dropped if the attempt fails.
@@ -128,7 +128,7 @@ class Outgoing(asyncio.Protocol):
         self._handshake: ConnectingHandshake
         self._authenticated: asyncio.Future[bool]
 
-    def locate(self, address: tuple[str, int]) -> None:
+    def set_address(self, address: tuple[str, int]) -> None:
         """Reconnect if the peer's address has changed. Messages in flight to the old address are lost."""
         if address != self._address:
             self.close()
@@ -146,7 +146,7 @@ class Outgoing(asyncio.Protocol):
         self._connecting = None
         self._ready = False
 
-    def push(self) -> None:
+    def flush(self) -> None:
         """Write the queued frames, or start connecting. Drop the frames if the send buffer is full."""
         if not self._ready:
             self._connect()
@@ -185,7 +185,7 @@ class Outgoing(asyncio.Protocol):
 
         self._connecting = None
         if self._ready:
-            self.push()
+            self.flush()
         else:
             self._back_off()
 

@@ -28,7 +28,7 @@ from labkit.command.update.notebook_plan import ReleasedNotebook
 from labkit.command.update.notebooks import write_changes
 from labkit.command.update.notices import Notice
 from labkit.command.update.record import read_record
-from labkit.command.update.unreleased import lab_of, repairs
+from labkit.command.update.unreleased import files_to_restore, lab_of
 from labkit.notebook.course.folder import RECORD
 from labkit.notebook.course.lab import CourseError, installed_course
 from labkit.notebook.course.minimum_kit import kit_problem
@@ -133,9 +133,11 @@ def _files_to_copy(course: Path, folder: Path) -> dict[str, Path]:
     """
     if must_keep_handout(course, folder):
         delivered_labs = {lab_of(name) for name in read_record(folder).delivered}
-        return repairs(learners_files(course), folder, apart_from=delivered_labs)
+        return files_to_restore(learners_files(course), folder, apart_from=delivered_labs)
     sources = learners_files(course)
     if is_handout(course):
-        repaired = repairs(learners_files(installed_course()), folder, apart_from=set(map(lab_of, sources)))
+        repaired = files_to_restore(
+            learners_files(installed_course()), folder, apart_from=set(map(lab_of, sources))
+        )
         sources |= {name: path for name, path in repaired.items() if name not in sources}
     return sources

@@ -19,7 +19,7 @@ from pathlib import Path
 
 from labkit.command.update import files
 from labkit.command.update.cells import cells_of, digest_of
-from labkit.command.update.moves import hidden_files, moved_files
+from labkit.command.update.moves import moved_files, shadowed_file_notices
 from labkit.command.update.notebook_plan import ReleasedNotebook
 from labkit.command.update.notebooks import update_notebook
 from labkit.command.update.notices import Notice
@@ -86,7 +86,7 @@ class FolderUpdate:
         for cause, names in self._failed_by_cause.items():
             yield _failure_notice(names, cause)
         if not self._failed_by_cause:
-            yield from hidden_files(self.folder, self.moves.keys() & obsolete)
+            yield from shadowed_file_notices(self.folder, self.moves.keys() & obsolete)
         self.record.save(self.folder)
 
     @contextmanager

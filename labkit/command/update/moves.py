@@ -37,7 +37,7 @@ def is_loaded_as_checks(name: str) -> bool:
     return name.endswith(".py") and PurePosixPath(name).parts[2:3] == (CHECKS,)
 
 
-def hidden_files(folder: Path, moved: Iterable[str]) -> Iterator[Notice]:
+def shadowed_file_notices(folder: Path, moved: Iterable[str]) -> Iterator[Notice]:
     """Report the learner's own files that the new packages hide, in the labs of the `moved` files."""
     for lab in sorted({PurePosixPath(name).parent for name in moved}):
         for path in ignored_checks(folder / lab):

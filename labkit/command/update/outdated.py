@@ -17,7 +17,7 @@ from pathlib import Path
 
 from labkit.command.update.cells import DigestedCell, source_of
 from labkit.command.update.merge import Merged
-from labkit.command.update.revisions import Revision, change_since, read_revisions, written_for
+from labkit.command.update.revisions import Revision, answered_stub_digest, change_since, read_revisions
 from labkit.command.update.stamp import Stamp
 from labkit.notebook.course.cells import exercise_of, kind_of
 from labkit.notebook.course.changes import CHANGED, Change
@@ -91,7 +91,7 @@ def _compare_with_stub(
     answer: str, stub: DigestedCell, revisions: Sequence[Revision], stamp: Stamp
 ) -> _StubComparison | None:
     """Compare `answer` with the current `stub`, given all its `revisions`. None means it is up to date."""
-    answered_stub = written_for(revisions, answer, received=stamp.stub_digest(stub.id))
+    answered_stub = answered_stub_digest(revisions, answer, received=stamp.stub_digest(stub.id))
     total_change = change_since(revisions, answered_stub, answer, stub.source)
     if total_change is None:
         return None

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from labkit.command.update.cells import cell_digest, digest_of
-from labkit.notebook.course.changes import CHANGED, KINDS, Change, has_requirements, requirements_in
+from labkit.notebook.course.changes import CHANGED, KINDS, Change, matches_stub, requirements_in
 from labkit.notebook.course.lab import CourseError
 
 REVISIONS_FILE = ".revisions.json"
@@ -59,7 +59,7 @@ def read_revisions(lab_folder: Path) -> dict[str, list[Revision]]:
         raise CourseError(f"{path} is damaged. Restore it from version control.") from error
 
 
-def written_for(revisions: Sequence[Revision], answer: str, received: str) -> str:
+def answered_stub_digest(revisions: Sequence[Revision], answer: str, received: str) -> str:
     """The digest of the stub that `answer` was written for.
 
     Prefer a revision whose signatures and docstrings appear in the answer. Otherwise use `received`, the
@@ -88,7 +88,7 @@ def change_since(revisions: Sequence[Revision], digest: str, answer: str, stub: 
     digests = [revision.cell for revision in revisions]
     are_both_recorded = digest in digests and digests[-1] == cell_digest(stub)
     if not are_both_recorded:
-        return None if has_requirements(answer, stub) else Change(CHANGED)
+        return None if matches_stub(answer, stub) else Change(CHANGED)
 
     # A stub may have returned to an earlier text, so a digest can occur more than once.
     last_occurrence = max(index for index, recorded in enumerate(digests) if recorded == digest)
@@ -105,7 +105,7 @@ def requirements_changed(
 ) -> bool:
     """Whether an answer to `old_stub` may be wrong for `new_stub`. Pass "" for an unknown stub and digest."""
     # Only an answer's signatures and docstrings are compared, so the old stub can stand for its answers.
-    digest = written_for(revisions, answer=old_stub, received=old_digest)
+    digest = answered_stub_digest(revisions, answer=old_stub, received=old_digest)
     change = change_since(revisions, digest, answer=old_stub, stub=new_stub)
     return change is not None and change.kind == CHANGED
 

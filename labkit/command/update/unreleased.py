@@ -26,7 +26,9 @@ def lab_of(name: str) -> str:
     return match[1] if match else ""
 
 
-def repairs(installed: Mapping[str, Path], folder: Path, *, apart_from: Collection[str]) -> dict[str, Path]:
+def files_to_restore(
+    installed: Mapping[str, Path], folder: Path, *, apart_from: Collection[str]
+) -> dict[str, Path]:
     """Return the entries of `installed` that belong to labs with missing files in `folder`.
 
     `installed` maps names such as "labs/09_raft/given.py" to their paths in the installed course.

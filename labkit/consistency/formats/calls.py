@@ -115,7 +115,7 @@ CALLS: dict[str, tuple[type[Model] | None, dict[str, Signature]]] = {
     ),
 }
 # For the models that restrict their initial state: a validator, and a description for error messages.
-INITIAL: dict[str, tuple[Callable[[Any], bool], str]] = {
+INITIAL_STATE_VALIDATORS: dict[str, tuple[Callable[[Any], bool], str]] = {
     "counter": (is_number, "a number"),
     "set": (_is_list, "a list"),
     "queue": (

@@ -12,7 +12,7 @@ import re
 
 from labkit.consistency.formats.event_fields import BadInput, Entry
 from labkit.consistency.formats.jepsen_event import contains_event, parse_event
-from labkit.consistency.formats.lines import CLIENT_EVENT, JEPSEN, read_jepsen
+from labkit.consistency.formats.lines import CLIENT_EVENT, ETCD_LOG_EVENT, read_jepsen
 
 LOGGER = re.compile(r"\bjepsen\.(?:util|print)\b[\s:-]*?(?=:nemesis|\w)")
 """Matches the name of a logger that prints events, up to the start of its message."""
@@ -22,7 +22,7 @@ EVENT_START = re.compile(r"\d+(\s+:|$)")
 
 def parse_log_line(line: str) -> Entry | None:
     """Parse a line of a log. Return None if it holds no event."""
-    etcd_event = JEPSEN.fullmatch(line)  # the older syntax of Jepsen's etcd logs
+    etcd_event = ETCD_LOG_EVENT.fullmatch(line)  # the older syntax of Jepsen's etcd logs
     if etcd_event and not etcd_event["keyword"]:  # a value such as :timed-out is handled below
         return read_jepsen(line)
 

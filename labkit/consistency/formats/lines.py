@@ -27,7 +27,7 @@ PORCUPINE = re.compile(
 )
 # For example: INFO  jepsen.util - 1 :ok :cas [2 3]
 # The value is nil, a number, the pair of a compare-and-set (cas), or a keyword such as :timed-out.
-JEPSEN = re.compile(
+ETCD_LOG_EVENT = re.compile(
     r"INFO\s+jepsen\.util\s+-\s+(?P<process>\d+)\s+:(?P<type>\w+)\s+:(?P<f>\w+)\s+"
     r"(?:nil|(?P<number>-?\d+)|\[(?P<old>-?\d+) +(?P<new>-?\d+)\]|(?P<keyword>:[\w-]+))(?:\s+:hint\s+\d+)?"
 )
@@ -94,7 +94,7 @@ def read_porcupine(line: str) -> Entry:
 
 def read_jepsen(line: str) -> Entry | None:
     """Parse an event from Jepsen's etcd logs. Return None for a line that is not a client event."""
-    match = JEPSEN.fullmatch(line)
+    match = ETCD_LOG_EVENT.fullmatch(line)
     if match is None:
         _require_unrelated_line(line)
         return None

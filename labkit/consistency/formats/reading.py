@@ -12,7 +12,7 @@ from itertools import chain, islice
 from pathlib import Path
 from typing import Any
 
-from labkit.consistency.formats.calls import CALLS, INITIAL
+from labkit.consistency.formats.calls import CALLS, INITIAL_STATE_VALIDATORS
 from labkit.consistency.formats.edn import edn_events
 from labkit.consistency.formats.event_fields import BadInput, Entry, short_json
 from labkit.consistency.formats.independent import SAMPLE_SIZE, has_independent_keys
@@ -24,7 +24,7 @@ from labkit.consistency.formats.recording import HistoryBuilder
 from labkit.consistency.formats.spreadsheet import csv_events, find_header
 from labkit.consistency.formats.text import read_text
 from labkit.consistency.models import Model
-from labkit.nodes.garbage_collection import without_collection
+from labkit.nodes.garbage_collection import gc_disabled
 from labkit.nodes.history import History
 
 ABSENT: Any = object()
@@ -37,7 +37,7 @@ EDN_START = re.compile(r"(?>(?:[\s\[(]+|;.*|#[a-zA-Z][\w./-]*)*)\{\s*:")
 JSON_START = re.compile(r"[\s\[]*+(?:[{\]]|\Z)|\s*\[?-?\d+[,\]\n]")
 
 
-@without_collection()
+@gc_disabled()
 def read_history(path: Path, model: str, initial: Any = ABSENT) -> tuple[History, Model | None]:
     """Read a history file, and return the history and an instance of the model named `model`.
 
@@ -54,7 +54,7 @@ def read_history(path: Path, model: str, initial: Any = ABSENT) -> tuple[History
     return recording.build(event_order), specification
 
 
-@without_collection()
+@gc_disabled()
 def read_events(
     path: Path, model: str, initial: Any = ABSENT, *, independent_keys: bool = False
 ) -> tuple[HistoryBuilder, Model | None]:
@@ -105,8 +105,8 @@ def _model(name: str, initial: Any) -> Model | None:
         return None
     if initial is ABSENT:
         return model_class()
-    if name in INITIAL:
-        is_valid, expected = INITIAL[name]
+    if name in INITIAL_STATE_VALIDATORS:
+        is_valid, expected = INITIAL_STATE_VALIDATORS[name]
         if not is_valid(initial):
             raise BadInput(
                 f"the initial state is {short_json(initial)}, but for a {name} it must be {expected}"

@@ -12,7 +12,7 @@ from typing import Any
 
 from labkit.consistency.linearizability.search import OrderSearch, SearchOutcome
 from labkit.consistency.linearizability.steps import TransitionTable
-from labkit.consistency.linearizability.window import Window
+from labkit.consistency.linearizability.window import OpenOperations
 from labkit.consistency.models import Model
 from labkit.nodes.history import Operation
 
@@ -33,7 +33,7 @@ def find_order(operations: Sequence[Operation], model: Model, initial: Any, budg
       invalid history, so only its failure is conclusive.
     """
     steps = TransitionTable(model, initial)
-    window = Window(operations, steps)
+    window = OpenOperations(operations, steps)
     if not window.indeterminate:  # the restricted search is then exact
         return OrderSearch(steps, window, visit_once=True).run(budget)
 

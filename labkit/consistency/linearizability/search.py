@@ -34,7 +34,7 @@ from typing import Any
 
 from labkit.consistency.linearizability.steps import INITIAL_STATE, TransitionTable
 from labkit.consistency.linearizability.trail import Trail, trail_to_list
-from labkit.consistency.linearizability.window import Window
+from labkit.consistency.linearizability.window import OpenOperations
 from labkit.consistency.linearizability.write_candidates import WriteCandidates
 from labkit.nodes.history import Operation
 
@@ -93,7 +93,7 @@ class OrderSearch:
     def __init__(
         self,
         transitions: TransitionTable,
-        window: Window,
+        window: OpenOperations,
         *,
         visit_once: bool = False,
         reuse_writes: bool = False,

@@ -27,7 +27,7 @@ from labkit.consistency.models import Model
 from labkit.nodes.history import Operation
 
 
-class Window:
+class OpenOperations:
     """One object's operations, indexed for the search.
 
     - `completed` lists the completed operations in order of return. For each of them, `bits` holds its mask

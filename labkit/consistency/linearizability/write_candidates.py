@@ -16,13 +16,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from labkit.consistency.linearizability.steps import NOT_LEGAL, TransitionTable
-from labkit.consistency.linearizability.window import Window
+from labkit.consistency.linearizability.window import OpenOperations
 
 
 class WriteCandidates:
     """Proposes the writes to try, for one object's operations."""
 
-    def __init__(self, transitions: TransitionTable, window: Window) -> None:
+    def __init__(self, transitions: TransitionTable, window: OpenOperations) -> None:
         self.transitions = transitions
         self.window = window
         self.observable_by_state: dict[int, list[int]] = {}  # a cache for `indeterminate`

@@ -39,7 +39,7 @@ from labkit.notebook.program import answers, check_history, progress_file
 from labkit.notebook.program.current import CurrentProgram, current_program
 from labkit.notebook.program.not_run import mark_not_run
 from labkit.notebook.study.help import hint
-from labkit.notebook.study.home_page import note_check
+from labkit.notebook.study.home_page import update_after_check
 
 STUCK_AFTER_ATTEMPTS = 3
 """From this attempt on, a failing report suggests where to get help."""
@@ -71,7 +71,9 @@ def check(
     strict = is_strict()
 
     program = current_program(lab)
-    unusable_report = program.cannot_run(exercise)  # None, unless a project's program is missing or unusable
+    unusable_report = program.problem_report(
+        exercise
+    )  # None, unless a project's program is missing or unusable
     if unusable_report and exercise in lab.questions():  # for an unknown id, the runner raises below
         return _reject(lab, unusable_report, strict=strict)
 
@@ -104,7 +106,7 @@ def _validate_options(on: str, should: str) -> None:
 def _reject(lab: Lab, report: Report, *, strict: bool) -> Report:
     """Finish a check whose program cannot run. It still counts as an attempt."""
     _record_attempt(lab, report.exercise)
-    note_check(lab, report.exercise)
+    update_after_check(lab, report.exercise)
     if strict:
         _fail(report)
     return report
@@ -137,7 +139,7 @@ def _save_progress(job: Job, report: Report, *, as_expected: bool) -> Path | Non
         check_history.record_pass(job.lab, job.bundle, job.exercise)
     elif report.has_failed:
         check_history.record_failure(job.lab, job.exercise)
-    note_check(job.lab, job.exercise)
+    update_after_check(job.lab, job.exercise)
     return failures.note_latest(job.lab, job.exercise, report.verdicts)
 
 

@@ -34,7 +34,7 @@ def annotate_check(timeline: Timeline, verdict: Verdict | None, example: Counter
     lacks_assertions = is_hidden or failures.is_timed(example.setup)
     seems_to_pass = timeline.failed_at is None
     if timeline.setup and seems_to_pass and lacks_assertions:
-        timeline.setup = replace(timeline.setup, unchecked=UNCHECKED_WARNING, is_hidden=is_hidden)
+        timeline.setup = replace(timeline.setup, unchecked_warning=UNCHECKED_WARNING, is_hidden=is_hidden)
 
     if verdict is None:
         timeline.note += (
@@ -49,7 +49,7 @@ def annotate_own_test(timeline: Timeline, example: Counterexample) -> None:
     seems_to_pass = timeline.failed_at is None
     if seems_to_pass:
         if timeline.setup:
-            timeline.setup = replace(timeline.setup, unchecked=UNCHECKED_WARNING, is_hidden=True)
+            timeline.setup = replace(timeline.setup, unchecked_warning=UNCHECKED_WARNING, is_hidden=True)
         timeline.note += (
             f" {OWN_TEST_NOTE} The original failure: {cut_message(example.what, DESCRIPTION_CHARS_MAX)}"
         )

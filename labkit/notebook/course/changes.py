@@ -98,11 +98,11 @@ def changed_requirements(lab_folder: Path, exercise: str) -> str:
     return ""
 
 
-def has_requirements(answer: str, stub: str) -> bool:
+def matches_stub(answer: str, stub: str) -> bool:
     """Whether `answer` already has the names, parameters and docstrings of the functions in `stub`.
 
     >>> stub = 'def f(x):\\n    "Double x."\\n    ...'
-    >>> has_requirements(stub.replace("...", "return 2 * x"), stub), has_requirements("def f(x): 1", stub)
+    >>> matches_stub(stub.replace("...", "return 2 * x"), stub), matches_stub("def f(x): 1", stub)
     (True, False)
     """
     wanted = requirements_in(stub)

@@ -19,7 +19,7 @@ def first_marker(text: str) -> int:
     return 0
 
 
-def versions(text: str) -> tuple[str, str]:
+def conflict_sides(text: str) -> tuple[str, str]:
     """Return the text with the first version of every conflict, and with the second.
 
     Either may be the user's own, since ``git rebase`` and ``git stash pop`` put theirs second.

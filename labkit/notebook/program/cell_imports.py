@@ -16,7 +16,7 @@ import re
 from collections.abc import Iterator, Sequence
 
 from labkit.loading.bundle import Section
-from labkit.loading.cell_loading import Omission, left_out
+from labkit.loading.cell_loading import Omission, omission_warning
 from labkit.loading.cell_text import lines_of
 from labkit.loading.module_calls import changes_on_import, left_out_calls
 from labkit.loading.selection import select
@@ -28,7 +28,7 @@ from labkit.loading.statements import (
 from labkit.notebook.program.import_relevance import ImportRelevance, executed_imports, relevance_of
 from labkit.notebook.program.import_statements import Import, imports_in_cell
 from labkit.notebook.program.imports import find_modules, why_unsafe
-from labkit.notebook.program.module_origin import ReadModule, is_students
+from labkit.notebook.program.module_origin import ReadModule, is_student_module
 from labkit.notebook.program.module_search import ImportedModules
 
 RUN_MAGIC = re.compile(r"\s*%run\s+(?:-i\s+)?(\w+)")
@@ -59,7 +59,7 @@ def modules_of_cells(cells: Sequence[Section], read: ReadModule) -> tuple[Import
             accepted.append(import_)
             program = with_candidate
         elif relevance is ImportRelevance.MAY_CHANGE_PROGRAM:
-            omissions.append(left_out(cell.name, cell.source, first_line(use.statement), objection))
+            omissions.append(omission_warning(cell.name, cell.source, first_line(use.statement), objection))
 
     omissions += left_out_calls(cells, program.modules)
     omissions += _left_out_magics(cells, read, program)
@@ -77,7 +77,7 @@ def needed_imports(sections: Sequence[Section], read: ReadModule) -> Iterator[Im
         )
         for import_ in imports_in_cell(cell, needed_statements):
             # A setup cell imports the lab's own modules, but students add their imports to it too.
-            if not cell.name.startswith("setup") or is_students(import_.name, read):
+            if not cell.name.startswith("setup") or is_student_module(import_.name, read):
                 yield import_
 
 
@@ -91,8 +91,8 @@ def _left_out_magics(
             if magic is None:
                 continue
             name = magic[1]
-            if not is_students(name, read):
+            if not is_student_module(name, read):
                 continue
             if changes_on_import(Section(name, read(name) or ""), program.modules):
                 reason = f"IPython magics do not run in a node. Write: import {name}"
-                yield left_out(cell.name, cell.source, number, reason)
+                yield omission_warning(cell.name, cell.source, number, reason)

@@ -14,7 +14,7 @@ from pathlib import Path
 from labkit.loading.bundle import Section
 from labkit.notebook.course.cells import OWN, Cell, answered_in, kind_of, program_cells, read_notebook
 from labkit.notebook.display.shell import notebook_file, notebook_shell
-from labkit.notebook.program.executed_cells import Ran
+from labkit.notebook.program.executed_cells import ExecutedCell
 from labkit.notebook.program.warnings import program_warnings
 
 
@@ -22,7 +22,7 @@ class Recorder:
     """Records the latest execution of each cell in this kernel."""
 
     def __init__(self) -> None:
-        self._cells: dict[str, Ran] = {}
+        self._cells: dict[str, ExecutedCell] = {}
         self._released: dict[str, str] = {}  # maps the source of a cell to its original id
 
     def note(self, source: str, id: str | None, *, is_in_notebook: bool = True) -> str:
@@ -38,7 +38,7 @@ class Recorder:
         key = id or original_id or f"executed {source}"
         self._cells.pop(key, None)  # a cell that runs again moves to the end
         ran_at = time.time() if id and is_in_notebook else None
-        self._cells[key] = Ran(Cell(original_id, source), when=ran_at)
+        self._cells[key] = ExecutedCell(Cell(original_id, source), when=ran_at)
         return original_id
 
     def sections(self) -> tuple[Section, ...]:
@@ -50,7 +50,7 @@ class Recorder:
         cells = [execution.cell for execution in self._cells.values()]
         return sorted(cells, key=lambda cell: kind_of(cell.id) not in ("setup", "given"))
 
-    def executed(self) -> list[Ran]:
+    def executed(self) -> list[ExecutedCell]:
         """Return all executed cells, ordered by their most recent execution."""
         return list(self._cells.values())
 

@@ -37,7 +37,7 @@ class CurrentProgram:
     project: Project | None
     code: ProjectCode | None
 
-    def cannot_run(self, milestone: str) -> Report | None:
+    def problem_report(self, milestone: str) -> Report | None:
         """Return a report that explains why a project's program is missing or unusable, if it is."""
         return self.code.report(milestone) if self.code else None
 

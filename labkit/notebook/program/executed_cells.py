@@ -31,7 +31,7 @@ CLOCK_SKEW_S = 10
 """The tolerance for clock skew: a file on a network disk gets its timestamp from another machine."""
 
 
-class Ran(NamedTuple):
+class ExecutedCell(NamedTuple):
     """An executed cell. `when` is the Unix time of execution, or None if it has no id in this notebook."""
 
     cell: Cell
@@ -42,7 +42,7 @@ class Ran(NamedTuple):
         return self.when is not None
 
 
-def unsaved(executed: Sequence[Ran], files: Sequence[Path]) -> str:
+def unsaved(executed: Sequence[ExecutedCell], files: Sequence[Path]) -> str:
     """Detect unsaved work: code that ran after the last save and is missing from `files`.
 
     Return the name of the first affected exercise or variable, or "" if there is none. A variable counts only
@@ -66,7 +66,7 @@ def unsaved(executed: Sequence[Ran], files: Sequence[Path]) -> str:
     return ""
 
 
-def changed_since_run(program: Iterable[Ran], file: Path | None) -> Iterator[Cell]:
+def changed_since_run(program: Iterable[ExecutedCell], file: Path | None) -> Iterator[Cell]:
     """Yield the cells that were deleted or edited after they ran, according to the saved notebook."""
     if file is None:
         return

@@ -64,7 +64,7 @@ def _critical_in(section: Section, choices: Mapping[int, Choice], needed_names: 
     if section.name.startswith("setup"):  # the grader also loads the lab's original setup cell
         return needed
 
-    chosen = [cell.statements[index] for index, choice in choices.items() if choice.run]
+    chosen = [cell.statements[index] for index, choice in choices.items() if choice.statement_to_run]
     if not needed and not chosen:
         return []
     # An error skips the rest of its cell, so every statement that runs matters.

@@ -25,7 +25,7 @@ from labkit.notebook.program.import_statements import (
     attributes_used,
 )
 from labkit.notebook.program.import_statements import imports_in as imports_in
-from labkit.notebook.program.module_origin import ReadModule, is_students, is_third_party
+from labkit.notebook.program.module_origin import ReadModule, is_student_module, is_third_party
 from labkit.notebook.program.module_search import MODULES_MAX as MODULES_MAX
 from labkit.notebook.program.module_search import PROGRAM_BYTES_MAX as PROGRAM_BYTES_MAX
 from labkit.notebook.program.module_search import ImportedModules, follow_imports
@@ -46,7 +46,9 @@ def find_modules(
     program, not_followed = follow_imports(accepted, read, main, cells)
 
     optional = {
-        import_.name: import_.unconditional() for import_ in not_followed if is_students(import_.name, read)
+        import_.name: import_.unconditional()
+        for import_ in not_followed
+        if is_student_module(import_.name, read)
     }
     for import_ in optional.values():
         extended, _ = follow_imports([*accepted, import_], read, main, cells)

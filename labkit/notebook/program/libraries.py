@@ -15,10 +15,10 @@ from functools import cache
 from importlib.util import find_spec
 from pathlib import Path
 
-from labkit.notebook.program.newer_syntax import OLDEST, RUNNING
+from labkit.notebook.program.newer_syntax import OLDEST, PYTHON_MINOR
 
 _NEWEST_KNOWN = 15
-SUPPORTED = frozenset(range(OLDEST, max(_NEWEST_KNOWN, RUNNING) + 1))
+SUPPORTED = frozenset(range(OLDEST, max(_NEWEST_KNOWN, PYTHON_MINOR) + 1))
 """The minor numbers of the supported Python versions: 12 stands for Python 3.12."""
 ADDED = {
     13: "dbm.sqlite3",

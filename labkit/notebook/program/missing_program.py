@@ -27,7 +27,7 @@ def explain_missing_program(
 ) -> ProjectCode:
     """Search `folders`, and add advice to `starter`, the result for an unstarted project at `main`."""
     candidate = next((path for folder in folders for path in programs_in(project, folder)), None)
-    main_lacks_class = main.exists() and not project.is_named_in(read_file(main))
+    main_lacks_class = main.exists() and not project.has_class_header(read_file(main))
     no_class_message = f"{main.name} neither defines nor imports class {project.classes[0]}."
     if main_lacks_class and candidate and candidate.parent == main.parent and candidate.stem.isidentifier():
         return ProjectCode(
@@ -48,7 +48,7 @@ def programs_in(project: Project, folder: Path) -> Iterator[Path]:
     for path in sorted(islice(python_files, CANDIDATES_MAX)):
         with suppress(ValueError):
             text = read_file(path) if may_be_program(path.name) and not path.is_symlink() else ""
-            if project.is_named_in(text) and project.is_started(text):
+            if project.has_class_header(text) and project.is_started(text):
                 yield path
 
 

@@ -52,7 +52,7 @@ def student_source(import_: Import, read: ReadModule) -> str | None:
     return None
 
 
-def is_students(name: str, read: ReadModule) -> bool:
+def is_student_module(name: str, read: ReadModule) -> bool:
     """Whether `name` is a module of the student's that can be part of a program."""
     try:
         return name.isidentifier() and read(name) is not None

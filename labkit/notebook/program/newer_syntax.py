@@ -22,7 +22,7 @@ from labkit.loading.cell_text import as_python, lines_of
 
 OLDEST = 11
 """The oldest supported Python. Here, a version is the minor number: 11 stands for Python 3.11."""
-RUNNING = sys.version_info.minor
+PYTHON_MINOR = sys.version_info.minor
 LINE_CHARS_MAX = 500
 """The patterns backtrack, so they see only the start of a longer line."""
 
@@ -99,7 +99,7 @@ def newer_syntax(source: str) -> Iterator[Feature]:
     except (ValueError, RecursionError, MemoryError):  # loading the program reports these
         return
 
-    if RUNNING > OLDEST:
+    if PYTHON_MINOR > OLDEST:
         if feature := _first_rejected_by_oldest(text):
             yield feature
         yield from _newer_f_strings(text)
@@ -114,7 +114,7 @@ def _feature_behind_error(source: str, error: SyntaxError) -> Feature | None:
     if error.msg.startswith("f-string expression part cannot include"):  # only Python 3.11 says this
         candidates.append(F_STRING)
     for syntax in candidates:
-        if syntax.since > RUNNING:
+        if syntax.since > PYTHON_MINOR:
             return syntax.used_at(number)
     return None
 
@@ -133,8 +133,8 @@ def _first_rejected_by_oldest(text: str) -> Feature | None:
             if syntax.appears_in(line):
                 return syntax.used_at(number)
 
-    accepting_versions = (version for version in range(OLDEST, RUNNING) if not _error_in(text, version))
-    return Feature(error_line, "this syntax", since=next(accepting_versions, RUNNING))
+    accepting_versions = (version for version in range(OLDEST, PYTHON_MINOR) if not _error_in(text, version))
+    return Feature(error_line, "this syntax", since=next(accepting_versions, PYTHON_MINOR))
 
 
 def _error_in(text: str, version: int) -> SyntaxError | None:

@@ -105,7 +105,7 @@ class Project:
             cell
             for cell in filter(is_in_program, cells)
             if self.required.implementations(cell)
-            or (self.is_named_in(cell.source) and syntax_error(cell.source))
+            or (self.has_class_header(cell.source) and syntax_error(cell.source))
         ]
 
     def redefined(self, cells: Iterable[Cell]) -> list[str]:
@@ -115,7 +115,7 @@ class Project:
             versions[definition.name].add(ast.dump(definition))
         return [name for name in self.classes if len(versions[name]) > 1]
 
-    def is_named_in(self, source: str) -> bool:
+    def has_class_header(self, source: str) -> bool:
         """Whether a line of `source` begins the definition of a required class."""
         return self.required.has_header_in(source)
 

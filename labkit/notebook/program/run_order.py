@@ -105,7 +105,7 @@ class RunOrder:
             self._changes[question] = list(self._changes_below(self._cutoff(question)))
         return self._changes[question]
 
-    def relies_on_later_change(self, question: str) -> str:
+    def later_change_warning(self, question: str) -> str:
         """Return the warning for an answer that depends on code below its check cell."""
         changes = self.later_changes(question)
         listed = ", ".join(self._quote(change) for change in changes[:QUOTES_MAX])
@@ -132,7 +132,7 @@ class RunOrder:
                     yield f"{name} is defined twice, and only the last one counts ({location}). Rename one."
                 helpers[name] = use.statement
 
-    def misplaced(self) -> Iterator[str]:
+    def ungraded_definition_warnings(self) -> Iterator[str]:
         """Yield a warning if an answer needs a name defined only by an IPython magic or an ungraded cell."""
         defined = names_defined_by(statement.use for statement in self._statements)
         predefined = {ANSWER, "*", *self._given_names, *vars(builtins)}  # "*" marks a wildcard import

@@ -99,7 +99,7 @@ def _scratch_actions(source: str, choices: Mapping[int, Choice]) -> Iterator[ast
     The loader runs those only if they change a needed name. `choices` has its decisions, by statement index.
     """
     for index, choice in choices.items():
-        is_run = choice.run is not None
+        is_run = choice.statement_to_run is not None
         if is_run and not _defines_answer(choice.changed):
             yield parsed(source).statements[index].statement
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
-from labkit.loading.cell_loading import left_out
+from labkit.loading.cell_loading import omission_warning
 from labkit.loading.cell_text import lines_of
 from labkit.loading.statements import (
     LOADED_BY_DEFAULT,
@@ -40,7 +40,7 @@ def _ungraded_cell_warning(name: str, cells: Sequence[Cell]) -> str | None:
             if name in use.defined_names:
                 kind = UNGRADED_CELL_WORDS.get(kind_of(cell.id), "demonstration")
                 reason = f"a {kind} cell is not graded. Define {name} in a new cell above your answer"
-                return left_out(f"a {kind} cell", cell.source, first_line(use.statement), reason)
+                return omission_warning(f"a {kind} cell", cell.source, first_line(use.statement), reason)
     return None
 
 
@@ -50,7 +50,7 @@ def _magic_warning(name: str, cells: Sequence[Cell]) -> str | None:
         for number, line in enumerate(lines_of(cell.source), 1):
             if re.match(DEFINING_MAGIC.format(name=name), line):
                 reason = f"IPython magics do not run in a node. Define {name} in plain Python"
-                return left_out(f"cell {cell_number}", cell.source, number, reason)
+                return omission_warning(f"cell {cell_number}", cell.source, number, reason)
     return None
 
 
@@ -63,5 +63,5 @@ def _exec_warning(name: str, cells: Sequence[Cell]) -> str | None:
             runs_by_default = isinstance(use.statement, LOADED_BY_DEFAULT)
             if use.read_immediately & {"exec", "globals"} and not runs_by_default:
                 reason = f"names that it creates cannot be traced. Define {name} with a plain assignment"
-                return left_out(f"cell {cell_number}", cell.source, use.statement.lineno, reason)
+                return omission_warning(f"cell {cell_number}", cell.source, use.statement.lineno, reason)
     return None

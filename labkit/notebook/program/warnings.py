@@ -31,7 +31,7 @@ from labkit.notebook.course.cells import (
     answered_in,
     program_cells,
 )
-from labkit.notebook.program.executed_cells import Ran as Ran
+from labkit.notebook.program.executed_cells import ExecutedCell as ExecutedCell
 from labkit.notebook.program.executed_cells import changed_since_run
 from labkit.notebook.program.executed_cells import unsaved as unsaved
 from labkit.notebook.program.local_files import LOCAL_MODULE as LOCAL_MODULE
@@ -40,7 +40,7 @@ from labkit.notebook.program.run_order import RunOrder
 
 
 def program_warnings(
-    executed: Iterable[Ran], file: Path | None, classes: Iterable[str] = ()
+    executed: Iterable[ExecutedCell], file: Path | None, classes: Iterable[str] = ()
 ) -> Iterator[str]:
     """Yield a warning for each name or answer that the grader would see differently from this kernel.
 
@@ -54,7 +54,7 @@ def program_warnings(
     used = _used_names(cells).union(classes)
 
     # Warn of names that only an IPython magic or an ungraded cell defines.
-    yield from RunOrder([ran.cell for ran in executed], _given_names()).misplaced()
+    yield from RunOrder([ran.cell for ran in executed], _given_names()).ungraded_definition_warnings()
 
     # Ignore cells that ran without an id, because two versions of such a cell look like separate cells.
     identified = [ran for ran in program if ran.has_id]
@@ -96,7 +96,7 @@ def _changed_cell_warnings(changed_cells: Iterable[Cell], used: set[str]) -> Ite
             yield f"the cell that defines {lost[0]} was deleted or edited after it ran. Restore or run it."
 
 
-def _defined_twice(program: Iterable[Ran]) -> set[str]:
+def _defined_twice(program: Iterable[ExecutedCell]) -> set[str]:
     """Return the names that two cells define with different code."""
     versions: dict[str, set[str]] = {}
     for ran in program:

@@ -40,7 +40,7 @@ def write_home_page(root: Path) -> None:
             _hide_from_git(root / HOME_IGNORE)
 
 
-def note_check(lab: Lab, question: str) -> None:
+def update_after_check(lab: Lab, question: str) -> None:
     """Remember where the learner is, and update the page. Do nothing during grading, and never raise."""
     if is_strict() or is_under_nbgrader():
         return

@@ -27,7 +27,7 @@ from labkit.figures.tour import Transcript
 from labkit.loading.bundle import Bundle
 from labkit.nodes import stops
 from labkit.notebook.display.shell import notebook_shell
-from labkit.notebook.start_cluster import only_cluster
+from labkit.notebook.start_cluster import replace_cluster
 from labkit.notebook.tour.diagram import before_violation, start_of_step
 from labkit.notebook.tour.panel import TourPanel
 from labkit.notebook.tour.recording import RecordedTour
@@ -300,7 +300,7 @@ class LiveTour(TourPanel):
 
 def _start_cluster(script: Script, bundle: Bundle) -> Cluster:
     """Close the notebook's previous cluster, and start one on either Ray or plain processes."""
-    cluster: Cluster = only_cluster(
+    cluster: Cluster = replace_cluster(
         bundle,
         script.system,
         launcher="either",

@@ -30,7 +30,7 @@ def apply_script(replicas: dict[str, Replica], script: Script, cluster: Cluster)
         }
     if script.display:
         replicas = {
-            node_id: displayed(node_id, replica, script.display) for node_id, replica in replicas.items()
+            node_id: with_display(node_id, replica, script.display) for node_id, replica in replicas.items()
         }
     return replicas
 
@@ -47,7 +47,9 @@ def _with_monitor_state(replica: Replica, derived: State) -> Replica:
     )
 
 
-def displayed(id: NodeId, replica: Replica, choose_fields: Callable[[NodeId, State, Show], None]) -> Replica:
+def with_display(
+    id: NodeId, replica: Replica, choose_fields: Callable[[NodeId, State, Show], None]
+) -> Replica:
     """Return the replica with the fields to show that a script's function chooses."""
     show = Show()
     # A node that is down or still starting lacks attributes, and a wrong program may have any value in them.

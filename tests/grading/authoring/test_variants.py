@@ -49,7 +49,8 @@ def test_a_drawn_variant_depends_on_the_seed_and_has_one_change_of_a_group(proje
     grouped = [f"'{name}': Change(ShuffleSends(), group='order')" for name in "ab"]
     declare(project, SAVES, RENAMED, *grouped)
     first, second = (
-        [Variants(project.open()).drawn("log", str(seed)).changes for seed in range(40)] for _ in range(2)
+        [Variants(project.open()).random_variant("log", str(seed)).changes for seed in range(40)]
+        for _ in range(2)
     )
     assert first == second
     assert set(first) == {(), ("a",), ("b",), ("saves",), ("saves", "a"), ("saves", "b")}
@@ -88,7 +89,7 @@ def test_a_costly_variant_may_fail_the_checks_of_cost_limits_and_no_others(proje
 def test_only_a_variant_that_includes_a_costly_one_may_exceed_a_limit(project):
     declare(project, SAVES, RENAMED, "'a': Change(ShuffleSends())", costly=["reference+saves+a"])
     names = ("reference+a+saves", "reference+saves+renamed+a", "reference+saves", "log+saves+a")
-    tolerated = [Variants(project.open()).tolerated(Variant.parse(name)) for name in names]
+    tolerated = [Variants(project.open()).checks_allowed_to_fail(Variant.parse(name)) for name in names]
     assert tolerated == [("one_reply",), ("one_reply",), (), ()]
 
 

@@ -9,7 +9,7 @@ from grading.authoring.build import both_ways, build
 from grading.authoring.mutants import mutants
 from grading.content.course import open_lab
 from grading.content.lint import SourceError
-from labkit.notebook.course.changes import has_requirements
+from labkit.notebook.course.changes import matches_stub
 from tests.grading.classroom.graded_records import grade, points
 from tests.testkit.sample_class import save, with_answers
 
@@ -187,8 +187,8 @@ def test_each_class_is_graded_with_its_own_notebook_only(lab, tmp_path):
 
 def test_an_update_notices_a_changed_class_docstring(lab):
     solved = lab.exercises["90.1"].solved
-    assert has_requirements(solved, STUB)
-    assert not has_requirements(solved, STUB.replace("once", "when"))
+    assert matches_stub(solved, STUB)
+    assert not matches_stub(solved, STUB.replace("once", "when"))
 
 
 def test_methods_are_mutated(lab):

@@ -18,11 +18,11 @@ from grading.untrusted import sandbox
 from labkit.__main__ import main as labkit
 from labkit.command.saved import SavedNotebook
 from labkit.notebook.program.hand_in_file import MANIFEST, ArchivedFile, kit_version, packed
-from labkit.notebook.program.newer_syntax import RUNNING
+from labkit.notebook.program.newer_syntax import PYTHON_MINOR
 from tests.testkit.instructor import FORGETFUL, LAB, SOLVED, instructor, write_files, write_zip  # noqa: F401
 from tests.testkit.tiny import ADD, DOUBLE
 
-NOTEBOOK, OURS, NEWER = f"{LAB}.ipynb", platform.python_version(), f"3.{max(14, RUNNING + 1)}.2"
+NOTEBOOK, OURS, NEWER = f"{LAB}.ipynb", platform.python_version(), f"3.{max(14, PYTHON_MINOR + 1)}.2"
 PASSED = (
     f"passed on the student's machine (Python {NEWER}, labkit 1.2), but not in the grader (Python {OURS})"
 )
@@ -131,7 +131,7 @@ def test_newer_python_earns_its_points_or_is_named(instructor, answer, cause, ha
     else:
         instructor.submit("ada", ex1=ADD, ex2=answer)
     record = graded(instructor)
-    if RUNNING >= 12:
+    if PYTHON_MINOR >= 12:
         assert (record["score"], record["flags"]) == (6, [])
     else:
         (flag,) = (flag for flag in record["flags"] if flag.startswith("90.2"))
@@ -236,6 +236,6 @@ def test_a_ray_task_gets_the_local_results(instructor):
 def test_another_python_regrades_the_class(instructor, monkeypatch):
     instructor.submit("ada", **SOLVED)
     instructor.grade()
-    monkeypatch.setattr(fingerprints, "sys", SimpleNamespace(version_info=(3, RUNNING + 1, 0)))
+    monkeypatch.setattr(fingerprints, "sys", SimpleNamespace(version_info=(3, PYTHON_MINOR + 1, 0)))
     monkeypatch.setattr(fingerprints, "_of_engine", fingerprints._of_engine.__wrapped__)
     assert "1 graded, 0 unchanged" in instructor.grade()

@@ -119,7 +119,7 @@ def test_every_released_title_resolves_and_names_its_column(archive: str, least:
         vars(lab)["checks"] = [replace(check, title=f"new {check.name}") for check in lab.checks]
         current = {check.name: check for check in lab.checks}
         for exercise, title, name in released_checks(root, lab):
-            assert name in lab.checks_called(title)
+            assert name in lab.check_names_matching(title)
             assert lab.column(current[name]) == f"{exercise} {title}"
             count += 1
     assert count >= least

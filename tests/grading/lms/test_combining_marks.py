@@ -45,4 +45,4 @@ def test_a_student_keeps_the_folder_that_an_earlier_release_named(tmp_path):
     legacy = JOINED.replace("\u200c", "_") + "-" + digest([JOINED])[:8]
     (tmp_path / legacy / LAB).mkdir(parents=True)
     folders = StudentFolders(tmp_path)
-    assert folders.of(JOINED, Origin(), LAB) == folders.named(JOINED) == legacy
+    assert folders.choose_folder(JOINED, Origin(), LAB) == folders.named(JOINED) == legacy

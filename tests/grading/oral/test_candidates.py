@@ -56,7 +56,7 @@ def test_a_probe_reports_whenever_its_change_matters_but_not_always():
 @pytest.mark.slow
 def test_a_changed_program_announces_its_change_without_computing_anything_else():
     for candidate in candidates_in(PROGRAM):
-        changed, announced = candidate.applied_to(PROGRAM), candidate.announced_in(PROGRAM)
+        changed, announced = candidate.applied_to(PROGRAM), candidate.applied_with_reporting(PROGRAM)
         assert [decide(announced, one)[0] for one in INPUTS] == [decide(changed, one)[0] for one in INPUTS]
         differs = {one for one in INPUTS if decide(changed, one)[0] != decide(PROGRAM, one)[0]}
         reports = {one for one in INPUTS if TAKES_EFFECT in decide(announced, one)[1]}
@@ -65,7 +65,7 @@ def test_a_changed_program_announces_its_change_without_computing_anything_else(
 
 def test_a_changed_condition_reports_the_operands_that_it_evaluates():
     changed = next(one for one in candidates_in(PROGRAM) if one.mutant.after == "not voted")
-    _, printed = decide(changed.announced_in(PROGRAM), (2, 1, False))
+    _, printed = decide(changed.applied_with_reporting(PROGRAM), (2, 1, False))
     assert {text.removeprefix(READS) for text in printed if text.startswith(READS)} == {"term = 2", "own = 1"}
 
 
@@ -82,7 +82,7 @@ def test_a_changed_condition_reports_the_operands_that_it_evaluates():
 def test_a_switched_change_is_on_only_within_its_limits(monkeypatch, node, now_us, timer, is_on):
     monkeypatch.setattr(running, "node", SimpleNamespace(id=node, _now_us=now_us, _handler_args=(timer,)))
     for candidate in candidates_in(PROGRAM):
-        switched = candidate.switched_in(
+        switched = candidate.applied_until(
             PROGRAM, {"n1": (5, [arguments_text(Event(5, "timer", "n1", None, "b"))])}
         )
         expected = candidate.applied_to(PROGRAM) if is_on else PROGRAM
@@ -101,7 +101,7 @@ def test_every_announced_change_to_a_statement_is_valid_python():
         "    for peer in self.peers:\n        self.send(peer)\n"
     )
     program = Bundle("", (Section("raft.py", source),))
-    texts = [one.announced_in(program).sections[0].source for one in candidates_in(program)]
+    texts = [one.applied_with_reporting(program).sections[0].source for one in candidates_in(program)]
     assert len(texts) == 7
     assert all(TAKES_EFFECT in ast.unparse(ast.parse(text)) for text in texts)
 
@@ -113,7 +113,7 @@ def test_a_moved_save_is_announced_before_the_send_at_which_a_node_may_crash(gra
     program, done = Bundle("", (Section("raft.py", source),)), []
     (moved,) = (one for one in candidates_in(program) if one.mutant.kind == MutationKind.SAVE_DELAYED)
     namespace = {"print": lambda *parts: done.append(" ".join(parts))}
-    exec(moved.announced_in(program).sections[0].source, namespace)
+    exec(moved.applied_with_reporting(program).sections[0].source, namespace)
     namespace["vote"](SimpleNamespace(send=done.append, storage=SimpleNamespace(save=done.append)), granted)
     assert done == [ENTERS, f"{RECEIVES}granted = {granted}", *effects]
 

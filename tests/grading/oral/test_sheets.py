@@ -9,7 +9,7 @@ import pytest
 
 from grading.oral.bank import BankQuestion
 from grading.oral.diff_lines import marked
-from grading.oral.layout import fitted
+from grading.oral.layout import answers_fitted_to_pages
 from grading.oral.sheets import sheet_paths, write_sheets
 
 PAGE_PIXELS = 680
@@ -72,7 +72,9 @@ def test_the_sheets_print_in_ten_points_and_only_long_answers_take_a_third_page(
 
 
 def test_essential_rows_are_kept_however_long_the_sheet_is():
-    answers = fitted([change(40) | {"rows_min": 9}] * 3, [BankQuestion("1", "Why?", "Because. " * 900)])
+    answers = answers_fitted_to_pages(
+        [change(40) | {"rows_min": 9}] * 3, [BankQuestion("1", "Why?", "Because. " * 900)]
+    )
     assert [len(answer.rows) for answer in answers] == [9, 9, 9]
 
 

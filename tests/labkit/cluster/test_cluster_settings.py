@@ -122,10 +122,10 @@ def test_the_idle_timer_waits_for_its_last_user_and_can_be_cancelled() -> None:
 
 IDLE = """
 import gc, time
-from labkit.cluster.session import session, users_of
+from labkit.cluster.session import session, processes_using
 from labkit.cluster.tasks import on_ray
 from tests.testkit.ray_runs import eventually
-is_released = lambda: not list(users_of(session().folder)) and not (session().folder / "r").exists()
+is_released = lambda: not list(processes_using(session().folder)) and not (session().folder / "r").exists()
 
 with Cluster(Beat, System.of(1, "Beat")) as first:
     list(on_ray(lambda: 0, [()], 1, "runs"))

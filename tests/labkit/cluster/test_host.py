@@ -120,7 +120,7 @@ def channel(sender: Member, address: tuple[str, int]) -> Outgoing:
     made = Outgoing(sender, "n2", lambda _peer, frames: sender.lost.put_nowait([n for _, n, _ in frames]))
     for number in (1, 2):
         made.send((0, number, b"x"))
-    made.locate(address)
+    made.set_address(address)
     return made
 
 

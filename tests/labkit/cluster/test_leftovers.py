@@ -14,7 +14,7 @@ import pytest
 
 from labkit.cluster import session
 from labkit.cluster.host import machine
-from labkit.cluster.leftovers import users_of
+from labkit.cluster.leftovers import processes_using
 
 DEAD_OWNER = 4_194_305  # larger than any pid
 RAY = "/home/a user/venv/lib/python3.11/site-packages/ray"
@@ -125,4 +125,4 @@ def test_open_files_are_found_through_a_symlinked_folder(
     """On macOS, /tmp is a link to /private/tmp."""
     (tmp_path / "link").symlink_to(abandoned)
     agent = spawn("ray::RuntimeEnvAgent", abandoned / "log")
-    assert [pid for pid, _ in users_of(tmp_path / "link")] == [agent.pid]
+    assert [pid for pid, _ in processes_using(tmp_path / "link")] == [agent.pid]

@@ -16,7 +16,7 @@ from labkit.cluster import Cluster, load_recording
 from labkit.cluster.host.machine import send_signal, start_time
 from labkit.cluster.launchers import launcher_for
 from labkit.cluster.ray_start import LOCAL_SETTINGS
-from labkit.cluster.session import session, users_of
+from labkit.cluster.session import processes_using, session
 from labkit.cluster.tasks import measure
 from labkit.nodes.system import System
 from tests.labkit.cluster.controllers import (
@@ -227,7 +227,7 @@ def test_an_externally_started_ray_can_be_used(tmp_path: Path) -> None:
         assert works == "True"
         assert refusal.startswith("this kernel is already connected to another Ray")
     finally:
-        for pid, _ in users_of(folder):
+        for pid, _ in processes_using(folder):
             send_signal(pid, "SIGKILL")
         shutil.rmtree(folder, ignore_errors=True)
 

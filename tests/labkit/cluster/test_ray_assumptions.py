@@ -13,7 +13,7 @@ import psutil
 import pytest
 
 from labkit.cluster import Cluster, ray_refusals
-from labkit.cluster.session import SESSION_BYTES_MAX, SOCKET_BYTES, session, users_of
+from labkit.cluster.session import SESSION_BYTES_MAX, SOCKET_BYTES, processes_using, session
 from labkit.nodes.system import System
 from tests.testkit import cluster_programs as p
 from tests.testkit.ray_runs import called, fresh, processes
@@ -63,7 +63,7 @@ def test_the_files_of_ray_are_in_a_private_folder() -> None:
 @pytest.mark.usefixtures("cluster")
 def test_rays_servers_name_our_folder_on_their_command_lines() -> None:
     """Cleanup relies on this to find the servers of a killed kernel."""
-    found = " ".join(called(pid) for pid, _ in users_of(session().folder))
+    found = " ".join(called(pid) for pid, _ in processes_using(session().folder))
     for name in ("gcs_server", "raylet", "agent"):
         assert name in found
     for name in ("dashboard.py", "monitor.py"):

@@ -11,7 +11,7 @@ import pytest
 
 from labkit.cluster.host import machine
 from labkit.cluster.launchers import launcher_for
-from labkit.cluster.session import session, users_of
+from labkit.cluster.session import processes_using, session
 from tests.testkit.ray_runs import FRESH, ROOT, called, fresh, processes
 
 pytestmark = [pytest.mark.ray, pytest.mark.slow]
@@ -111,7 +111,7 @@ def test_the_servers_and_agents_of_a_real_ray_are_found(
         if not (shutil.which("ps") and shutil.which("lsof")):
             pytest.skip("needs ps and lsof")
         monkeypatch.setattr(machine, "PROC", tmp_path / "no proc")
-    found = dict(users_of(session().folder))
+    found = dict(processes_using(session().folder))
     programs = {Path(called(pid).partition("\0")[0]).name: pid for pid in processes()}
     servers = [programs["gcs_server"], programs["raylet"]]
     agents = [pid for pid in processes()[1:] if "agent" in called(pid).lower() and pid not in servers]

@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 
 from labkit.cluster.host.machine import start_time
-from labkit.cluster.session import users_of
+from labkit.cluster.session import processes_using
 from tests.testkit.network_namespace import loopback_only
 from tests.testkit.ray_hosts import can_create_hosts, kernel_on
 from tests.testkit.ray_runs import ROOT, called, eventually, watchdog_of
@@ -160,7 +160,7 @@ def assert_nothing_is_left_after_sigkill(found: dict[str, Any]) -> None:
 
     os.kill(found["pids"][0], 9)
     eventually(lambda: not running(), 45)  # left alone, Ray's agents would exit after 60 s
-    assert (running(), list(users_of(folder)), folder.exists()) == ([], [], False)
+    assert (running(), list(processes_using(folder)), folder.exists()) == ([], [], False)
 
 
 @needs_root

@@ -9,7 +9,7 @@ import textwrap
 
 import pytest
 
-from labkit.diagnosis.conditions import Traced
+from labkit.diagnosis.conditions import ConditionTracingProgram
 from labkit.nodes.program import LocalProgram
 
 TESTS = (
@@ -36,7 +36,7 @@ def conditions_in(source, *arguments, shown_source=None):
     linecache.cache["mine.py"] = len(source), None, (shown_source or source).splitlines(True), "mine.py"
     namespace = {}
     exec(compile(source, "mine.py", "exec"), namespace)
-    traced = Traced(LocalProgram({}), [1])
+    traced = ConditionTracingProgram(LocalProgram({}), [1])
     traced.step(namespace["handler"], *arguments)
     return traced.conditions[1]
 

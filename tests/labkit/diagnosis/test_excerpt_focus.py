@@ -1,7 +1,7 @@
 """What an excerpt takes a failure to be about, and which step it points to first."""
 
 from labkit.diagnosis.excerpt import Excerpt
-from labkit.diagnosis.step_recorder import Watched, steps_of
+from labkit.diagnosis.step_recorder import RecordingProgram, steps_of
 from labkit.diagnosis.subjects import Subjects
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import LocalProgram
@@ -12,7 +12,7 @@ from tests.testkit.debugged import PROGRAM, Voter, store_system
 
 
 def recorded(program, system):
-    return ScriptedSimulation(Watched(program, with_states=True), system, link=Link(delay_ms=(5, 5)))
+    return ScriptedSimulation(RecordingProgram(program, with_states=True), system, link=Link(delay_ms=(5, 5)))
 
 
 def election():

@@ -16,7 +16,7 @@ from grading.classroom.explanation import counterexample_of
 from grading.oral.results import results_of
 from labkit import Node, Simulation, System, checks, debug, expect, message, node_harness, scenarios
 from labkit.debugger.trace_steps import split
-from labkit.diagnosis.step_recorder import Watched, steps_of
+from labkit.diagnosis.step_recorder import RecordingProgram, steps_of
 from labkit.figures.failure import failure_html
 from labkit.figures.reading import scene_of
 from labkit.judging.verdict import run_check
@@ -137,7 +137,7 @@ def test_a_report_shows_what_the_handler_did(source):
 
 def test_the_debugger_a_trace_and_an_oral_sheet_show_what_the_handler_did():
     for script in map(script_for, range(60)):
-        watched = Watched(program_for(script), with_states=True)
+        watched = RecordingProgram(program_for(script), with_states=True)
         trace = Simulation(watched, SYSTEM).run(1.001).trace
         assert_lists_effects(trace.text(), script)
         assert_lists_effects(split(trace, {})[0][-1].full_text, script)

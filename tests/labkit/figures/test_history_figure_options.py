@@ -66,4 +66,4 @@ def test_the_short_label_of_a_write_is_its_value_even_if_that_is_falsy(value):
     history.ok(history.invoke("c1", "write", "x", value).id)
     history.info(history.invoke("c1", "write", "x", value).id)
     history.ok(history.invoke("c2", "read", "x").id, value)
-    assert list(map(history_figure(history).gist, history)) == [str(value)] * 3
+    assert list(map(history_figure(history).short_label, history)) == [str(value)] * 3

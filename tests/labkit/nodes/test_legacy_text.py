@@ -5,7 +5,7 @@ import re
 import pytest
 
 from labkit.loading.bundle import run_text
-from labkit.loading.cell_loading import OMISSION, left_out
+from labkit.loading.cell_loading import OMISSION, omission_warning
 from labkit.mistakes import blocking
 from labkit.nodes.formatting import Sending, sendings
 from labkit.nodes.handle import explain, origin
@@ -35,7 +35,7 @@ def test_a_blocking_call_is_recognized() -> None:
 
 
 def test_a_skipped_statement_is_recognized() -> None:
-    message = left_out("cell 3", "table = {1: input()}", 1, "it uses input")
+    message = omission_warning("cell 3", "table = {1: input()}", 1, "it uses input")
     assert re.findall(OMISSION, f"failed; {message}\nmore") == [message]
 
 

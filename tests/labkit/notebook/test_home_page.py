@@ -19,7 +19,7 @@ from labkit.notebook.course.places import places_of
 from labkit.notebook.course.settings import SETTINGS_FILE
 from labkit.notebook.program import answers
 from labkit.notebook.program.check_history import LATEST_FAILED, PASSED_CODE
-from labkit.notebook.study.home_page import note_check, write_home_page
+from labkit.notebook.study.home_page import update_after_check, write_home_page
 from tests.labkit.notebook.file_modes import file_modes_enforced
 from tests.testkit.course_files import ROOT
 
@@ -58,7 +58,7 @@ def work(steps):
             if step[0] == "+":
                 answers.remember(lab, PASSED_CODE, question, "digest")
             answers.remember(lab, LATEST_FAILED, question, step[0] == "-")
-        note_check(lab, questions[-1])
+        update_after_check(lab, questions[-1])
 
 
 def configure(**settings):

@@ -15,7 +15,7 @@ from labkit.command.saved import SavedNotebook
 from labkit.loading.bundle import Bundle, Section
 from labkit.notebook.course.cells import Cell
 from labkit.notebook.program.libraries import PACKAGES, REMOVED
-from labkit.notebook.program.newer_syntax import RUNNING
+from labkit.notebook.program.newer_syntax import PYTHON_MINOR
 from labkit.notebook.program.portability import WARNINGS_MAX, obstacles_in, portability_warnings
 from tests.labkit.command.hand_in_folder import NOTEBOOK, folder, run, write  # noqa: F401
 from tests.labkit.notebook.tiny_kernel import kernel, tiny  # noqa: F401
@@ -84,7 +84,7 @@ def test_the_running_python_agrees_with_the_finding(source, expected):
         exec(compile(source, "raft.py", "exec", dont_inherit=True), namespace)
         return namespace["f"]([1]) if with_call else namespace
 
-    if expected[1] > RUNNING:
+    if expected[1] > PYTHON_MINOR:
         with pytest.raises((SyntaxError, ImportError, AttributeError, NameError, TypeError)):
             load(with_call="def f(x):" in source)
     else:
@@ -100,7 +100,7 @@ def test_a_removed_module_is_reported():
     (warning,) = portability_warnings(program("import telnetlib"), ROOT)
     assert warning.startswith("raft.py, line 1: telnetlib needs Python 3.12 or older, and the grader may")
     for version, modules in REMOVED.items():
-        assert {name in sys.stdlib_module_names for name in modules.split()} == {version > RUNNING}
+        assert {name in sys.stdlib_module_names for name in modules.split()} == {version > PYTHON_MINOR}
 
 
 @pytest.mark.slow

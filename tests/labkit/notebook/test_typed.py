@@ -16,7 +16,7 @@ from grading.authoring.stored import ProgramAnswer, answers_in
 from grading.content.course import all_labs, open_lab
 from labkit.notebook.course.cells import Cell, exercise_of, read_notebook
 from labkit.notebook.course.lab import CourseError
-from labkit.notebook.program.warnings import Ran, program_warnings
+from labkit.notebook.program.warnings import ExecutedCell, program_warnings
 from tests.labkit.notebook.first_lab import LAB, ROOT, SETUP, course, solutions  # noqa: F401
 from tests.labkit.notebook.shells import shell  # noqa: F401
 
@@ -202,5 +202,5 @@ def test_a_front_end_without_cell_ids_causes_no_false_warning(shell):
 @pytest.mark.slow
 @pytest.mark.parametrize("id", all_labs())
 def test_the_reference_solutions_define_no_name_twice(id):
-    cells = [Ran(Cell(f"ex-{id}-1", cell.solved), 0) for cell in open_lab(id).exercises.values()]
+    cells = [ExecutedCell(Cell(f"ex-{id}-1", cell.solved), 0) for cell in open_lab(id).exercises.values()]
     assert list(program_warnings(cells, None)) == []

@@ -13,7 +13,7 @@ from bugs.raft import Entry
 from labkit.judging.node_harness import node_harness
 from labkit.judging.verdict import Check, Trial, expect, run_trial
 from labkit.nodes.counterexample import ScheduleStep
-from labkit.nodes.garbage_collection import without_collection
+from labkit.nodes.garbage_collection import gc_disabled
 from labkit.nodes.handle import view
 from labkit.nodes.message import canonical, encode
 from labkit.nodes.node import Storage
@@ -22,7 +22,7 @@ from labkit.runs.explorer import DUPLICATE_RATE, RESTART_RATE, Experiment, Walk,
 from labkit.runs.frozen import freeze, thaw
 from labkit.runs.network import Stream
 from labkit.runs.search import Bounds, search
-from labkit.runs.states import Local
+from labkit.runs.states import LocalState
 
 LOG = tuple(Entry(term, "x") for term in range(20))
 
@@ -121,7 +121,7 @@ def test_a_step_check_has_the_same_verdict_without_an_explanation():
 
 def test_a_search_frees_its_states_without_the_garbage_collector():
     experiment = Experiment(RAFT.program(), RAFT.more["small"].system)
-    with without_collection():
+    with gc_disabled():
         gc.collect(0)
         assert search(experiment, Bounds(restarts=1, states_max=500)).states >= 500
-        assert not any(type(thing) is Local for thing in gc.get_objects(0))
+        assert not any(type(thing) is LocalState for thing in gc.get_objects(0))

@@ -30,7 +30,7 @@ def every_state(space, restarts):
     while ahead:
         locals_, emitted, left = ahead.pop()
         for place, local in enumerate(locals_):
-            edges, loops = space.options(place, local, emitted)
+            edges, loops = space.enabled_edges(place, local, emitted)
             for edge in [*edges, *loops]:
                 if edge.restarts_used <= left and edge.after.is_in_bounds:
                     after = (*locals_[:place], edge.after, *locals_[place + 1 :])

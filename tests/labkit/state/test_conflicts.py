@@ -15,7 +15,7 @@ from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.program import LocalProgram
 from labkit.state.conflicts import Mark, Moment, evidence_for
 from labkit.state.declaration import Show, Snapshot
-from labkit.state.replicas import Replica, comparison
+from labkit.state.replicas import Replica, titled_comparison
 
 
 class Usurper(Node):
@@ -111,7 +111,7 @@ def test_an_entry_is_marked_only_while_it_holds_a_conflicting_value(stated, fina
     ]
     marks = [Mark(id, key=1, row=row, claim=id, fact="entry") for id, row in (("n1", 1), ("n2", 9))]
     replicas = {one.node: Replica.of(one.state, {}) for one in moments}
-    found = comparison("", replicas, evidence=evidence_for(marks, moments))
+    found = titled_comparison("", replicas, evidence=evidence_for(marks, moments))
     assert conflicts(found) == marked
     assert [one.step for one in found.origins] == [1, 3]
 

@@ -13,7 +13,7 @@ from labkit.nodes.node_state import snapshot_of
 from labkit.state.cells import ReplicaRow
 from labkit.state.declaration import TABLE, Field, Snapshot
 from labkit.state.diff import differences
-from labkit.state.keyed_table import strip
+from labkit.state.keyed_table import table_by_key
 from labkit.state.mismatch import mismatch
 from labkit.state.text import brief, readable
 from labkit.state.values import snapshot
@@ -42,7 +42,7 @@ class Peer:
 def table_of(entries, mentioned=()):
     field = Field("data", "data", TABLE)
     row = ReplicaRow("n1", "n1", field, entries, entries, entries, entries, {})
-    return "\n".join(strip(field, [row], mentioned, None).lines())
+    return "\n".join(table_by_key(field, [row], mentioned, None).lines())
 
 
 def test_a_change_to_a_class_attribute_belongs_to_the_node_that_made_it():

@@ -11,7 +11,7 @@ from labkit import compare_replicas, message
 from labkit.figures.replicas import html
 from labkit.state.declaration import Show
 from labkit.state.node_table import TEXT_COLUMNS
-from labkit.state.replicas import Replica, compare, comparison
+from labkit.state.replicas import Replica, compare, titled_comparison
 from labkit.state.tables import GAP, Comparison, Table
 from labkit.state.values import snapshot
 
@@ -127,7 +127,7 @@ def test_only_a_field_that_should_agree_is_marked_where_it_differs():
     show.field("captain", "leader", agrees=True)
     show.table("heard")
     states = ({"role": id, "captain": id, "heard": {"x": id}, "count": 1} for id in ("n1", "n2"))
-    found = comparison("", {one["role"]: Replica(one, display=show.display()) for one in states})
+    found = titled_comparison("", {one["role"]: Replica(one, display=show.display()) for one in states})
     assert [one.headings for one in found.essentials().tables] == [["node", "role", "≠ leader"], ["key", "x"]]
     assert found.others().field_names == ["count"]
     assert "lk-conflict" not in html(found)
@@ -169,13 +169,13 @@ def test_a_key_that_the_failure_mentions_gets_a_column():
 
 def test_a_node_cannot_inject_markup_or_terminal_codes():
     attack = '"><script>\x1b[2J'
-    found = comparison(attack, {attack + n: Replica({attack: {attack: n}, "v": attack}) for n in "12"})
+    found = titled_comparison(attack, {attack + n: Replica({attack: {attack: n}, "v": attack}) for n in "12"})
     assert "<script>" not in html(found)
     assert "\x1b" not in found.text()
 
 
 def test_a_comparison_survives_json():
-    found = comparison("Replicas", {"n1": Replica({"log": log(1)}), "n2": Replica({"log": log(2)})})
+    found = titled_comparison("Replicas", {"n1": Replica({"log": log(1)}), "n2": Replica({"log": log(2)})})
     assert html(Comparison.from_encoded(json.loads(json.dumps(found.encoded())))) == html(found)
 
 
