@@ -33,7 +33,7 @@ OMISSION = (
 def exercise_id_in_stub_error(message: str) -> str:
     """Return the exercise id in the NotImplementedError of a notebook's stub, or "" if there is none.
 
-    >>> exercise_id_in_stub_error("Exercise 5.10: write it here"), exercise_id_in_stub_error("abstract method")
+    >>> exercise_id_in_stub_error("Exercise 5.10: write it"), exercise_id_in_stub_error("abstract method")
     ('5.10', '')
     """
     match = re.search(r"\bexercise (\d{1,2}\.\d{1,2})\b", message, re.IGNORECASE)

@@ -14,7 +14,12 @@ def test_methods_are_shown_under_their_own_class(capsys):
     functions = {
         top.name: [one.name for one in top.body if isinstance(one, ast.FunctionDef)] for top in tree.body
     }
-    assert functions == {"Section": [], "Node": ["send", "broadcast"], "Client": ["fail"], "show_source": []}
+    assert functions == {
+        "Section": ["is_reference"],
+        "Node": ["send", "broadcast"],
+        "Client": ["fail"],
+        "show_source": [],
+    }
 
 
 class Declared(Node):
