@@ -37,21 +37,7 @@ class TourStep(NamedTuple):
 class Script:
     """The declaration of a tour. The *guide* is the bar with the narration and the button.
 
-    - `name`: the tour's recording is ``recorded/NAME.json``.
-    - `title`, `introduction`: what the guide says before the first step.
-    - `needs`: the exercises that the system runs, including those of earlier labs. While one of them is not
-      written, or a project is not started, the tour shows its recording. While one has not passed its
-      check, the tour runs with a warning. For a project, that warning covers the `checks` of the steps.
-    - `link`, `time_scale`, `seed`, `derive`: as for ``Cluster``.
-    - `shown`: the nodes and clients to draw. By default, these are all nodes.
-    - `display`: a function of (id, state, show) that replaces the nodes' ``__display__``.
-    - `monitor`: a function from the cluster to a state for each id, derived from the messages. It replaces
-      the nodes' own state in the script and the recording. A project's tour must have one.
-    - `example`: the operation with which the panel's client form is filled in.
-    - `heading`: the title of the members' tables, such as "Shards".
-    - `monitor_reads_disks`: the monitor's state of a crashed node is what the node has on its disk.
-    - `explain`: a function of (run, violation) that returns a ``StepFailed`` that rewords it, or None.
-    - `shows_flaw`: the protocol is wrong on purpose, so the last step is not shown as a success.
+    The public subclass ``Tour`` describes the fields.
     """
 
     name: str

@@ -31,7 +31,23 @@ NO_PROCESSES = "Real processes are disabled or unavailable here."
 class Tour(Script):
     """A guided tour of a `system` on real processes. Add three to six steps with ``@tour.step(title)``.
 
-    The base class ``Script`` describes the arguments. For example::
+    - `name`: the tour's recording is ``recorded/NAME.json``.
+    - `title`, `introduction`: what the guide says before the first step.
+    - `needs`: the exercises that the system runs, including those of earlier labs. While one of them is not
+      written, or a project is not started, the tour shows its recording. While one has not passed its
+      check, the tour runs with a warning. For a project, that warning covers the `checks` of the steps.
+    - `link`, `time_scale`, `seed`, `derive`: as for ``Cluster``.
+    - `shown`: the nodes and clients to draw. By default, these are all nodes.
+    - `display`: a function of (id, state, show) that replaces the nodes' ``__display__``.
+    - `monitor`: a function from the cluster to a state for each id, derived from the messages. It replaces
+      the nodes' own state in the script and the recording. A project's tour must have one.
+    - `example`: the operation with which the panel's client form is filled in.
+    - `heading`: the title of the members' tables, such as "Shards".
+    - `monitor_reads_disks`: the monitor's state of a crashed node is what the node has on its disk.
+    - `explain`: a function of (run, violation) that returns a ``StepFailed`` that rewords it, or None.
+    - `shows_flaw`: the protocol is wrong on purpose, so the last step is not shown as a success.
+
+    For example::
 
         failover = Tour("failover", "Failover", "You will kill the leader.", System.of(3, "Raft"))
 
