@@ -168,7 +168,7 @@ _HOME = {
     "verify": "notebook.checking.verify",
     "walks": "judging.randomized_testing",
 }
-"""The module that defines each public name, relative to ``labkit``. ``__getattr__`` imports it lazily."""
+"""The module that exports each public name, relative to ``labkit``. ``__getattr__`` imports it lazily."""
 
 _NEED_CELL_HISTORY = ("exercise", "check", "use_answers", "check_project", "load_project")
 """These functions use the cells that a notebook has run, so importing one of them starts to record cells."""

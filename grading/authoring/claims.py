@@ -1,5 +1,7 @@
 """Evaluate a claim: a block of assertions that verify a notebook's description of a cell's output.
 
+A lab's author writes it in the lab's source, as a ``# %% claim`` cell below the cell that it tests.
+
 ``evaluate`` runs inside the notebook's kernel as a silent execution, so that the kit never mistakes a claim
 for one of the learner's cells.
 """

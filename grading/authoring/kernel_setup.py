@@ -80,6 +80,9 @@ def hide_installed_solutions(folder: Path) -> None:
 def environment(*, strict: bool, cluster: str, record: bool = False, budget: str = "small") -> Iterator[None]:
     """Temporarily configure new kernels: set the LABKIT_* variables and add labkit to PYTHONPATH.
 
+    With `strict`, a check raises unless it passes. `cluster` is "ray", "subprocess" or "recorded". With
+    `record`, cells save their runs as recordings. `budget` scales the number of runs per check.
+
     LABKIT_ROOT is unset, so that a kernel uses the course in its working directory.
     """
     variables = {

@@ -6,7 +6,8 @@
 - Without any answers, every exercise must report that it is not written yet, and no cell may crash or show
   misleading output.
 
-Both runs evaluate the *claims*, which are the author's assertions about cell outputs.
+Both runs evaluate the *claims*, which are the author's assertions about cell outputs. Each executed
+notebook is saved in ``build/executed/``, in the subfolder that `keep` names.
 """
 
 from __future__ import annotations

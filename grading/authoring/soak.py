@@ -100,7 +100,7 @@ class _SoakProgress:
         self._file.write_text(json.dumps({"digest": self._digest, "done": seed}), encoding="utf-8")
 
 
-# Released names.
+# The names of these functions in earlier releases.
 kills = find_kills
 late = late_kill_warnings
 matrix = format_matrix

@@ -1,5 +1,7 @@
 """Read a lab's sample answers as ``Answer`` objects, whichever way the lab stores them.
 
+They test the checks: a right answer must pass, and a wrong one must fail the check named in `rejected_by`.
+
 A lab with exercises stores functions (see ``answers``). A *project*, whose answer is one whole program,
 stores correct programs (see ``programs``), and wrong answers as edits of them (see ``bugs``).
 """

@@ -93,6 +93,7 @@ def _restore_cell_types(cells: Sequence[Cell]) -> tuple[list[Cell], list[str]]:
     flags = []
     written = written_keys(cells)
     for number, cell in enumerate(cells):
+        # Skip the lab's own prose (the kind "text"), and raw cells that embed a project's file.
         is_student_text = cell.cell_type != "code" and kind_of(cell.id) != "text" and not is_embedded(cell)
         if not is_student_text or "exercise" not in cell.source:
             continue

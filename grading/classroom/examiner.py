@@ -106,7 +106,8 @@ class Examiner:
         _, warning = cleaned
 
         def cleaned_program(solved: Collection[str]) -> Bundle:
-            # If the solutions of `solved` leave no scratch code to remove, use the program without them.
+            # `solved` lists later exercises whose reference solutions a check needs. If the program that
+            # includes them has no scratch code, fall back on `cleaned`.
             program, _ = without_scratch_code(work.program(question, solved, whole=True)) or cleaned
             return program
 

@@ -71,7 +71,7 @@ class LeakFilter:
     def _secret_lines(self) -> list[str]:
         """The reference solution lines that are absent from the handout, the checks and the submission."""
         solutions = [self._lab.solution(exercise) for exercise in self._lab.exercises]
-        for _lab_id, earlier_program in self._lab.bases:
+        for _lab_id, earlier_program in self._lab.bases:  # the labs that this one builds on
             solutions += earlier_program.sections
 
         lines = {_without_formatting(line) for solution in solutions for line in solution.source.splitlines()}
@@ -79,6 +79,7 @@ class LeakFilter:
         return [line for line in sorted(lines) if len(line) >= LINE_CHARS_MIN and line not in quotable]
 
     def _quotable_sources(self) -> Iterator[str]:
+        """Yield the code that a failure may quote: the handout, the checks and the student's own."""
         lab = self._lab
         yield from lab.released.values()
         yield lab.lab.given_source

@@ -1,4 +1,7 @@
-"""Fuzzy matching of personal names, allowing for case, accents, punctuation and word order."""
+"""Fuzzy matching of personal names, allowing for case, accents, punctuation and word order.
+
+The grader uses it to recognize the same student in file names, the roster and the course settings.
+"""
 
 from __future__ import annotations
 

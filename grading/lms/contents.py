@@ -177,7 +177,7 @@ class _FileExaminer:
             examined += self.examine(inner, depth + 1)
         if not any(inner.is_notebook for inner in examined):
             return []
-        return [detached(inner) for inner in examined]
+        return [detached(inner) for inner in examined]  # so that the archive's memory can be freed
 
 
 def is_one_students(path: Path) -> bool:

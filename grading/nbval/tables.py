@@ -1,4 +1,4 @@
-"""Add up each student's points, and format the tables for the terminal and as CSV.
+"""Add up each student's points from an nbval run, and format ``scoreboard``'s tables and CSV files.
 
 Only the *public* checks count here: those that students can run themselves. A *flag* is a warning that the
 instructor sees next to a student's points.
@@ -89,8 +89,8 @@ def _points_by_question(
 def _missing_notebooks_flag(work: LabWork, earned: Mapping[str, float]) -> str:
     """Return a flag that names the missing notebooks whose checks earned nothing, or "".
 
-    The submission's own warning (`doubt`) usually names a missing notebook, which is then not repeated. It
-    does not if the student put that notebook's answers in another one.
+    Skip those that the submission's own warning (`doubt`) already names. That warning omits a missing
+    notebook if the student put its answers in another one.
     """
     with_points = [question for question, points in work.lab.public_points.items() if points]
     unchecked = [

@@ -1,4 +1,4 @@
-"""Shorten the answers of an examiner's sheet to fill two printed pages, or three if they need more.
+"""Shorten the answers on the examiner's sheet of an oral check to fit two printed pages, or else three.
 
 An answer explains one change to the student's program. Two of its parts can shrink: the table of events, and
 the unchanged lines around the diff. Heights are in lines of text, on US Letter.
@@ -39,7 +39,7 @@ SIZES = (
 def answers_fitted_to_pages(
     changes: Sequence[ChangeQuestion], questions: Sequence[BankQuestion]
 ) -> list[PrintedAnswer]:
-    """Return the answers. Leave out the least relevant rows and the outer lines of code, as far as needed."""
+    """Return the answer to each of the `changes`, shortened to leave room for the general `questions`."""
     other_lines = FIXED_LINES + sum(question_height(question) for question in questions)
     for pages in 2, 3:
         room = pages * PAGE_LINES - other_lines

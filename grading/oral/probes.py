@@ -1,5 +1,7 @@
 """Instrument a program, so that a run reports which changes could have affected it.
 
+An oral check asks about small *changes* that break a student's program, and has many candidates to try.
+
 A change can only matter in a run that reaches it with the right values. For example, replacing ``<`` by
 ``<=`` matters only if the operands are ever equal. One run of the instrumented program answers this for all
 changes at once, as in weak mutation testing (Howden 1982). A probe reports through ``print``, whose output
@@ -31,7 +33,10 @@ Reports = dict[When, str]
 
 
 def instrumented(source: str, probes: Mapping[Trigger, str]) -> str:
-    """Return a program that behaves like `source`, and prints a probe's name whenever its trigger occurs."""
+    """Return a program that behaves like `source`, and prints a probe's name whenever its trigger occurs.
+
+    `probes` maps each trigger, such as "the operands of this ``a < b`` are equal", to the name to print.
+    """
     return ast.unparse(_Instrumenter(probes).generic_visit(ast.parse(source)))
 
 

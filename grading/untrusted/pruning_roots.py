@@ -1,5 +1,7 @@
 """The *roots* of dead code elimination: statements and names that are kept even if nothing reads them.
 
+``pruning`` removes from a student's program whatever no root needs, such as a slow experiment.
+
 >>> sources = ["class Vote: pass", "Client.timeout = 5", "timeout = 5"]
 >>> [is_root(ast.parse(source).body[0]) for source in sources]
 [True, True, False]

@@ -49,7 +49,7 @@ __all__ = [
 
 LINE_BYTES_MAX = 2 * BYTES_MAX
 """The size limit for a reply. It is twice labkit's limit for one handler, which uses estimated sizes."""
-MEMBERS_MAX = FIELDS_MAX
+MEMBERS_MAX = FIELDS_MAX  # another name for the limit on a message class's fields
 READ_BYTES = 1 << 14
 """The size of a read. No write to a node's socket may be larger, because a read would truncate it."""
 HEADER = struct.Struct("<IIq")

@@ -47,7 +47,7 @@ _KNOWN_FAILURES = (
 
 
 def run_preflight_checks(address: str | None) -> None:
-    """Run the preflight checks. Raises ClusterError if Ray cannot start here, or cannot start safely."""
+    """Raise ClusterError if Ray cannot connect to `address` or, if that is None, start safely here."""
     if windows.IS_WINDOWS:
         raise ClusterError("On Windows, the course can use Ray only inside WSL2.", alternative=WITHOUT)
     if importlib.util.find_spec("ray") is None:

@@ -61,6 +61,7 @@ class Stepper:
         `sends` maps the recording's message numbers to their ``send`` events. Pass ``with_state=False`` to
         save the time of taking a snapshot of the node.
         """
+        # A step lists the cut links only if they have changed since the previous step.
         if recorded.cuts is not None:
             self.runtime.cut_links = recorded.cuts
         event = self._translator.translate(recorded.event, sends)

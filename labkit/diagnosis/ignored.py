@@ -7,6 +7,7 @@
       locks.py, line 18: `request.key not in self.locks` was false
 
 An *input* is a message, a timer or an applied log entry, and a *step* is the handler call for it.
+A step's ``visible_event`` is its input, and its ``trigger`` is the input's type, such as "Request".
 """
 
 from __future__ import annotations

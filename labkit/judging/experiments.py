@@ -40,7 +40,7 @@ class Share(NamedTuple):
 _ALL_RUNS = Share(number=0, total=1, failing_experiments={})
 
 share: ContextVar[Share] = ContextVar("share", default=_ALL_RUNS)
-"""The seed partition that this process runs. By default, it contains all seeds."""
+"""This process's share of the runs. By default, it has them all."""
 
 
 def seeds_to_run(current: Trial, count: int) -> Iterable[str]:
@@ -73,7 +73,8 @@ def seed_of_run(current: Trial, number: int) -> str:
 def begin_experiment(current: Trial, experiment: Experiment, *, is_timed: bool = False) -> bool:
     """Number the next experiment and return whether to run it.
 
-    If this experiment found the untimed schedule that is being replayed, its replay normally ends the check.
+    In a replay, only the experiment that found the counterexample runs. If the counterexample is a schedule
+    (steps without times), it is replayed here, which normally ends the check by raising its result.
     """
     current.experiments += 1
     saved = current.replaying

@@ -33,9 +33,8 @@ def summary_of(
     summary = {
         "minimized": _describe_minimization(original_counts, run),
         "faults": fault_lines(run, excerpt),
-        AT_THE_END: ""
-        if is_storm
-        else describe_value_holders(run, excerpt, final_states),  # who holds the values
+        # Which servers still hold the values that the failure is about, such as a lost write.
+        AT_THE_END: "" if is_storm else describe_value_holders(run, excerpt, final_states),
         "key steps": [step.number for step in excerpt.key_steps],  # shown at the top of the report
         "focus": excerpt.headline_step.number,  # the step to look at first
         "ranking": [step.number for step in excerpt.ranked],  # most relevant first, in case not all fit

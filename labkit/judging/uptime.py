@@ -42,7 +42,7 @@ class Uptime:
         self.inaccurate: set[NodeId] = set()
         """The nodes whose clocks ran at the wrong rate at some point."""
         self.faulty: set[tuple[NodeId, NodeId]] = set()
-        """The links that were cut, or that lost, delayed or duplicated a message, also to a stopped node."""
+        """The links that were cut, or lost, delayed or duplicated a message (even one to a stopped node)."""
         self.used: set[tuple[NodeId, NodeId]] = set()
         """The links that delivered a message."""
         self._end = len(run.trace) if end is None else end

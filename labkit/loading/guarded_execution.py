@@ -1,4 +1,7 @@
-"""Guards for running a learner's top-level code: a CPU time limit, and a way to undo its changes."""
+"""Guards for running a learner's top-level code: a CPU time limit, and a way to undo its changes.
+
+``cell_loading`` uses them to rerun a notebook's statement, and to roll it back if it fails or takes too long.
+"""
 
 from __future__ import annotations
 

@@ -24,9 +24,10 @@ def without_calls(
 ) -> ast.stmt:
     """Copy a statement, with ``pass`` in place of each line that only calls one of `functions`.
 
-    A call is not removed if it has visible side effects, or if `must_evaluate` returns True for it. If it
-    is a call of an output function, only its arguments remain. ``__name__`` becomes ``"__main__"``, its value
-    in the notebook. The bodies of functions and classes are unchanged.
+    A call stays if it has visible side effects, or if `must_evaluate` returns True for it. If such a call
+    prints, as in ``print(queue.pop())``, only its arguments stay.
+
+    ``__name__`` becomes ``"__main__"``, its value in the notebook. Function and class bodies are unchanged.
     """
     result = _CallRemover(functions, must_evaluate).visit(copy.deepcopy(statement))
     assert isinstance(result, ast.stmt)

@@ -45,6 +45,7 @@ def snapshot_of(handle: Any, previous: Snapshot | None = None) -> Snapshot:
 def _local_snapshot(node: Node, previous: Snapshot) -> Snapshot:
     cls = type(node)
     attributes = {str(name): value for name, value in own_attributes(node).items()}
+    # Add this node's changes to a list or dict that its class defines, under a name such as "Server.log".
     attributes |= track_class_containers(cls, previous.attributes, RULES)
     live = Instance(attributes, class_name=cls.__name__, private=RULES.private_names(cls))
     copied = snapshot(live, previous.attributes, RULES)

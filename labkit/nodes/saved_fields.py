@@ -32,6 +32,8 @@ def saved_fields(
 ) -> list[str]:
     """Describe the `fields` of one save. Those that `storage` already holds are only counted.
 
+    `storage` has the stored values before the save, and `attributes` has the node's state in memory.
+
     >>> saved_fields({"term": 2, "log": ()}, {"term": 1, "log": ()}, {})
     ['term = 2', 'and 1 unchanged field']
     """

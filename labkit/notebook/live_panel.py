@@ -21,7 +21,10 @@ def panel(cluster: Any, *, speed: float = 0.1, tick_s: float = 0.2) -> Panel:
 
 @contextmanager
 def _between_cells() -> Iterator[None]:
-    """Keep handlers from blocking the kernel. Between cells, it ignores interrupts and has no prompt."""
+    """Skip breakpoints and stop endless loops in the handlers that the panel runs while no cell is running.
+
+    The kernel then has no debugger prompt and ignores interrupts, so either would block it.
+    """
     with breakpoints.ignored(), watched():
         yield
-        breakpoints.take_warning()  # it would be printed at every tick
+        breakpoints.take_warning()  # discard it, or it would be printed at every tick

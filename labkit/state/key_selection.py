@@ -28,7 +28,11 @@ DIGITS_MAX = 20
 def important_keys(
     rows: Sequence[ReplicaRow], keys: Sequence[Any], differing: Sequence[Any], mentioned: Collection[str]
 ) -> list[Any]:
-    """Return the keys that should get a column, the most important first."""
+    """Return the keys that should get a column, the most important first.
+
+    The replicas disagree at the `differing` keys. `mentioned` has the words of the failure's description.
+    A row's ``conflicts`` are its entries that violate an invariant.
+    """
     conflicts: list[Any] = []
     changed: list[Any] = []
     for row in rows:

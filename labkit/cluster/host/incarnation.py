@@ -247,6 +247,7 @@ def _workload_of(system: System, settings: IncarnationConfig) -> Calls:
     calls = system.calls(settings.id) if is_first_incarnation else ()
     members = [member for member, _ in system.members]  # the nodes, and then the clients
     client_index = members.index(settings.id) - len(system.nodes)
+    # Keep operation ids unique: of two clients, one uses 0, 2, 4, ... and the other 1, 3, 5, ...
     return Calls(settings.id, calls, first=client_index, step=max(1, len(system.clients)))
 
 

@@ -34,7 +34,8 @@ def files_to_restore(
     `installed` maps names such as "labs/09_raft/given.py" to their paths in the installed course.
 
     Missing notebooks do not count, and the lab ids in `apart_from` are skipped. If an incomplete lab builds
-    on an earlier lab that also has missing files, the earlier lab is included too, as are missing notes.
+    on an earlier lab that also has missing files, the earlier lab is included too. So are the missing
+    pages in ``labs/notes/`` that these labs link to.
     """
     unvisited_labs = _files_by_lab(installed, apart_from)
     present = {lab_of(f"labs/{path.name}/") for path in folder.glob("labs/*")}

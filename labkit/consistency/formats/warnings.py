@@ -1,4 +1,8 @@
-"""Hints for violations that may be caused by a recording mistake rather than by the system under test."""
+"""Hints for violations that may be caused by a recording mistake rather than by the system under test.
+
+For example, ``check-history`` points out that 1 was written but "1" was read. `recording` is the builder that
+made `history` from a file, and still has its line numbers and options.
+"""
 
 from __future__ import annotations
 
@@ -46,7 +50,7 @@ def _read_but_never_written(history: History, model: Model) -> set[Any]:
 def _changed_write_hint(recording: HistoryBuilder, unwritten: set[Any]) -> str:
     """Return a hint if one of the `unwritten` values appears in the response to a write, or else ""."""
     for call in recording.calls:
-        response = call.echo
+        response = call.echo  # the "value" in a write's response event
         if response is not None and canonical(response) in unwritten and not same(response, call.value):
             return (
                 f"Hint: the {call.f} on line {recording.lines[call.start]} was invoked with "

@@ -84,6 +84,7 @@ def _parse(data: bytes, path: Path) -> Any:
 
 
 def _cell_ids(raw_cells: list[Any]) -> list[str]:
+    """Return each cell's id. A cell that the course released has an id such as "ex-01-3"."""
     ids = [_text_at(raw, "id") for raw in raw_cells]
     if any(RELEASED_ID.fullmatch(cell_id) for cell_id in ids):
         return ids
@@ -101,6 +102,7 @@ def _parse_cell(raw: Any, cell_id: str, number: int, path: Path) -> Cell:
 
 
 def _attachments(raw: Any) -> Iterator[tuple[str, str]]:
+    """Yield (name, base64 data) for each picture pasted into a cell. Only PNG and JPEG data is kept."""
     if not isinstance(raw, dict):
         return
     for name, formats in raw.items():

@@ -1,10 +1,10 @@
-"""Prepare a notebook's kernel for exercises. ``import labkit`` calls ``record_cells``, which hooks IPython.
+"""Prepare a notebook's kernel for exercises.
 
-From then on:
+Importing ``exercise`` or ``check`` from labkit calls ``record_cells``, which hooks IPython. From then on:
 
 - Each cell that runs is recorded, so that a check can collect the learner's program.
 - A cell whose output depends on an unwritten exercise shows a notice instead.
-- Type annotations are treated as in a check.
+- A type annotation that would raise, such as an undefined name, becomes a string, as it does in a check.
 
 The other names in ``__all__`` are defined elsewhere, and released notebooks import them from here.
 """

@@ -1,4 +1,8 @@
-"""Prepare a project's source text for loading: order its cells, find syntax errors, disable main blocks."""
+"""Prepare a project's source text for loading: order its cells, find syntax errors, disable main blocks.
+
+A *project* is a lab in which the learner writes one whole program, in notebook cells or in a file.
+Each `use` below is a top-level statement, with the global names that it defines and reads.
+"""
 
 from __future__ import annotations
 

@@ -23,7 +23,10 @@ Path = tuple[Any, ...]
 
 @dataclass(frozen=True)
 class Attribute:
-    """In a path, an attribute of an ``Extended`` container, which may have a key of the same name."""
+    """In a path, ``Attribute("offset")`` means ``log.offset`` rather than ``log["offset"]``.
+
+    An ``Extended`` snapshot, such as that of a dict subclass, can have both items and attributes.
+    """
 
     name: str
 
