@@ -31,8 +31,9 @@ KIT_PACKAGES = (
     "runs",
     "state",
 )
+"""The packages of labkit whose code can affect a grade."""
 GRADER_PACKAGES = ("classroom", "content", "untrusted")
-"""The packages of the grader whose code can affect a grade. ``KIT_PACKAGES`` lists those of labkit."""
+"""The packages of the grader whose code can affect a grade."""
 WITHOUT_PROJECTS = re.compile(r"([01]\d|2[0-3])_")
 """Matches the folders of labs 00 to 23, such as "09_raft". None is a project (one whole program).
 

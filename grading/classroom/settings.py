@@ -13,7 +13,7 @@
 
 `read_settings` reads everything. `configured_roster`, `read_hint_policy` and `read_adaptation` serve commands
 that need only one setting, and tolerate an invalid file that does not mention it. In every reader, `root` is
-the folder of the course's sources.
+the course's top folder, which contains ``labs/``.
 """
 
 from __future__ import annotations

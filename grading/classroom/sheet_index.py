@@ -1,4 +1,7 @@
-"""Match the rows of the markers' CSV sheets to students and to *items*, such as the oral check "24-oral"."""
+"""Match the rows of the markers' CSV sheets to students and to *items*, such as the oral check "24-oral".
+
+A *marker* grades items by hand, and enters one student's mark in each row of a sheet.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +30,10 @@ class _SheetProblem(NamedTuple):
 
 
 class SheetIndex:
-    """The rows by item and student. `ids` has every ``student_id``, and `students` all other identifiers."""
+    """The rows by item and student.
+
+    `ids` has every ``student_id``. `students` also finds a student by name or email address.
+    """
 
     def __init__(self, settings: Settings, sheets: Sheets, ids: Iterable[str], students: Directory) -> None:
         self._students = students
@@ -82,7 +88,7 @@ class SheetIndex:
         if row.item in self.items:
             return
         declared = ", ".join(self.items) or "none"
-        if lab_of_folder(row.sheet):
+        if lab_of_folder(row.sheet):  # it is in a marker's folder, such as "lab24-Ann"
             raise ValueError(f"it is not named after an item; course.toml declares {declared}")
         raise ValueError(
             f"it is not in the folder of an item or of a marker; course.toml declares {declared}"

@@ -29,7 +29,10 @@ def select_item(records: list[Record], name: str, details: RunDetails, export: E
 def select_labs(
     records: list[Record], details: RunDetails, export: Export, *, has_one_column: bool
 ) -> list[Record]:
-    """Return the labs' records and, if the output has room for them, those of each item with marks."""
+    """Return the labs' records and, unless `has_one_column`, those of each item with marks.
+
+    The output has only one grade column for Moodle, or with ``--column``.
+    """
     items = _records_by_item(records, only="")
     if items:
         export.problems += _unused_marks(details, item_id=_UNKNOWN_ITEM)

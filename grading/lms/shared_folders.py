@@ -19,6 +19,7 @@ def may_be_shared(
     classifier: FolderClassifier, folder: SubmittedFolder, student: str, is_among_sections: bool
 ) -> bool:
     """Return True if a folder that was taken to be `student`'s may hold other people's work."""
+    # ``x/ada.ipynb`` and ``x/ben/lab.ipynb`` give "ada" and "ben", each with a list of their notebooks.
     students = classifier.possible_students(folder)
     # Check the roster first, because a student group may have a name that looks like a section name.
     if classifier.is_on_roster(student):

@@ -1,4 +1,4 @@
-"""Add a submission's files to the folder in which its notebook's kernel starts.
+"""Add a submission's files to the folder in which the nbval plugin runs its notebook.
 
 A *demonstration* cell only shows something, and is not part of the student's program.
 """
@@ -25,7 +25,7 @@ def prepare_folder(folder: Path, lab: CourseLab, cells: Sequence[Cell]) -> None:
 
 def _extract_project_files(folder: Path, cells: Sequence[Cell], main_file: str) -> None:
     """Write the Python files that are embedded in the notebook to the working folder."""
-    files = embedded_modules(cells)  # reading it has removed any that the program may not import
+    files = embedded_modules(cells)  # ``notebooks.read`` has kept only those that the program imports
     if program := embedded_in(cells):
         files[main_file] = program
     # The byte order mark makes labkit read each file as UTF-8 even if it declares another encoding.

@@ -122,6 +122,7 @@ def _unassign_shared_folders(uploads: Sequence[Upload]) -> list[Upload]:
 
 def _named_by_path(upload: Upload, root: Path, course_folders: Collection[str]) -> Upload:
     """Name a file's unknown author after its path, so that it is never added to another student's points."""
+    # DOWNLOAD_NUMBER matches a repeated file name, such as "lab (1).ipynb".
     folders = [name for name in upload.file.parts[:-1] if name not in course_folders]
     if upload.problem and folders:  # an unclear layout: x/ada/lab.ipynb gives "x/ada"
         name = "/".join(folders)

@@ -1,6 +1,7 @@
 """Find the faults in a run's trace, and describe them for the examiner's sheet of an oral check.
 
 Faults are crashes, restarts, pauses and changes to the network. Simultaneous ones share a row of the sheet.
+``REPAIRED`` is the trace's note "the network is reliable from here on".
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""Search one submission for changes, and describe the result as plain JSON that can be saved and resumed.
+"""Prepare one student's oral check: search the submission for changes, and return them as JSON values.
 
-A *change* is a small edit that makes the student's program fail. An oral check asks the student how.
+A *change* is a small edit that makes the student's program fail. The student must explain how it fails.
 """
 
 from __future__ import annotations

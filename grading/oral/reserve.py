@@ -1,5 +1,8 @@
 """Hold back the failures of changed programs, so that better oral questions get their chance first.
 
+``search`` makes small changes (each a ``Candidate``) to a student's program. If one makes it fail, and the
+failure can be explained (a ``Finding``), it may become a question on the examiner's sheet.
+
 A failure's *weakness* is its penalty as a question: 0 for a lost write after a crash, 20 for a client that
 only waits forever. It grows if a similar question is already on the sheet.
 """
@@ -48,6 +51,7 @@ class FailureReserve:
         self._waiting = [failure for failure in self._waiting if failure.is_usable_beside(chosen)]
         if not self._waiting:
             return None
+        # Among equally weak failures, prefer the run that takes the least effort to explain.
         best = min(
             self._waiting, key=lambda failure: (failure.weakness_beside(chosen), effort(failure.outcome))
         )

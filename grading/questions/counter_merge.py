@@ -170,6 +170,7 @@ COUNTER_MERGE = Kind(
         "a merge adds the entries": _merge_adds_entries,
         "a merge passes on only the sender's own updates": _merge_copies_senders_entry,
     },
+    # A drawn question belongs to a case if each misconception costs a student these points.
     cases=(
         QuestionCase(
             "an update travels through a third replica",

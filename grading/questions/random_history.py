@@ -1,5 +1,6 @@
 """Draw a history of three writes and three reads whose strongest consistency model is a given one.
 
+``histories.py`` turns such histories into exam questions. `draw` makes the seeded random choices.
 An operation is a dict, because it is stored as JSON. Here, the first client writes x = 1 from time 2 to 5::
 
     {"client": 0, "f": "write", "key": "x", "start": 2, "end": 5, "value": 1}
@@ -15,7 +16,7 @@ _LATEST_END = 21
 
 
 def random_history(draw: Draw, model: str) -> tuple[list[Op], list[str]]:
-    """Sample until a history's strongest model is `model`. Return it with its worked answer."""
+    """Sample until a history's strongest model is `model`. Return that history and its worked answer."""
     while True:
         ops = _random_operations(draw)
         if not _is_usable(ops):

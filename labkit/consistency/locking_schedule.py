@@ -2,7 +2,7 @@
 
 Snapshot isolation requires such an order. For example, T1 and T2 both append to x, and the graph says that T2
 starts before T1 commits. If T1 starts first, it locks x. T2 then cannot start, so T1 cannot commit: `run`
-returns False, and `conflict` returns ("x", 1, 2). The caller may try again with T2 before T1.
+returns False, and `conflict` returns ("x", 1, 2). ``version_order`` may retry with T2 before T1.
 """
 
 from __future__ import annotations
@@ -20,7 +20,8 @@ Appends = dict[int, dict[Any, Any]]
 class LockingSchedule:
     """A greedy topological sort of starts and commits. Writers lock their keys from start to commit.
 
-    In `graph`, node 2T is the start of transaction T, and node 2T + 1 is its commit.
+    In `graph`, node 2T is the start of transaction T, and node 2T + 1 is its commit. An edge leads from a
+    node to one that must come later.
     """
 
     def __init__(self, graph: Graph, appends: Appends, budget: StepBudget) -> None:

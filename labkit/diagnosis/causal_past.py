@@ -1,4 +1,4 @@
-"""Find the earlier steps (handler calls) that may have influenced a step.
+"""Find the earlier steps (handler calls) that may have influenced a step, for a failure report.
 
 Influence travels in two ways: from a step's ``cause``, which sent its message or set its timer, and through
 the node's state, from its ``previous`` steps.

@@ -4,6 +4,7 @@
     55 ms: partition n2 | n1 n3, until 90 ms
 
 Each fault is an ``Injected`` record, whose ``row`` is its position in the trace.
+``MESSAGE_FAULTS`` are random faults of single messages, such as a loss.
 An *interception* is a rule that drops or delays selected messages.
 """
 

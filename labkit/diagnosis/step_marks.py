@@ -1,7 +1,10 @@
 """Mark a run's steps (handler calls) with facts that a report shows: late messages, ticks and leaders.
 
-Each function sets its own fields of the steps. Call ``mark_late`` before ``hide_given_log``, which replaces
-the causes of some steps, and ``mark_ticks`` after it, so that the log's own effects do not count.
+Each function sets its own fields of the steps. A step's ``cause`` is the step that sent its message or set
+its timer.
+
+``hide_given_log`` hides the internals of a replicated log that a lab provides. Call ``mark_late`` before it,
+because it replaces some causes. Call ``mark_ticks`` after it, so that the log's own effects do not count.
 """
 
 from __future__ import annotations

@@ -66,7 +66,7 @@ class HarnessIdentity(Protocol):
 
 
 class RecordedCall(NamedTuple):
-    """An entry in a check's log of handler calls."""
+    """An entry in a check's log of handler calls. The functions below get that log as `taken`."""
 
     node: HarnessIdentity
     is_first: bool  # whether this call created the node

@@ -1,11 +1,13 @@
 """Find every variable of a learner's program that outlives a call, and that its nodes could thus share.
 
-SEEN = set()                       # "SEEN"
+``shared.py`` watches these variables for changes during a check. The comments show their descriptions::
 
-class Raft(Node):
-    votes = []                     # "Raft.votes"
+    SEEN = set()                       # "SEEN"
 
-    def count(self, cache={}): ... # "the default argument cache of Raft.count"
+    class Raft(Node):
+        votes = []                     # "Raft.votes"
+
+        def count(self, cache={}): ... # "the default argument cache of Raft.count"
 """
 
 from __future__ import annotations

@@ -49,6 +49,7 @@ def replay_without_check(program: Program, example: Counterexample) -> Replayed:
 def _replay_schedule(experiment: Experiment, example: Counterexample) -> Replayed:
     """Run the saved steps, on a network that may lose and duplicate messages as the original one did."""
     setup = example.setup
+    # "pace" has the timing of the original run. With `gaps`, a FIFO link may skip messages.
     is_lossless = Pace(*setup["pace"]).lossless if setup.get("pace") else True
     experiment = replace(experiment, duplicates=saved_duplicates(setup), gaps=not is_lossless)
     return Replayed.of_schedule(experiment, example.schedule)

@@ -89,6 +89,7 @@ class Bundle:
         if self.given:
             loaded.given = _load_given(self.given, self.bases, of)
         builtin_names = program_builtins({"given": loaded.given} if loaded.given else {})
+        # Intercept the calls that would block a check or make it unrepeatable, such as ``time.sleep``.
         guards = {
             "__import__": Substitutes(builtin_names["__import__"]),
             "input": blocking.guarded_input,

@@ -1,4 +1,4 @@
-"""The versions of ``pdb``, ``ipdb`` and ``IPython`` that a learner's program imports.
+"""The versions of ``pdb``, ``ipdb``, ``code`` and ``IPython`` that a learner's program imports.
 
 They import the real module only when it is needed. An ignored ``set_trace()`` therefore takes no time, and
 works even if the grader does not have that debugger.

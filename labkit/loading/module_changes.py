@@ -1,5 +1,7 @@
 """Estimate whether a statement changes the globals of a module that the learner wrote.
 
+The loader may leave such a statement out of the program, so ``module_calls`` warns about it.
+
 >>> modules = {"handlers": "TABLE = []\\ndef install(): TABLE.append(1)"}
 >>> cell = parsed("import handlers; handlers.install()").statements
 >>> changes_module(cell[1].statement, ImportScope(cell, modules))

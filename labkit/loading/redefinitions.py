@@ -30,7 +30,9 @@ def redefinition_error(
 ) -> str:
     """Return an error message for the first given class that `sections` have replaced in `namespace`, or "".
 
-    If the learner's answers are only functions, only the message and Enum classes that they use count.
+    `sections` are the learner's cells. `namespace` has their globals, and `given` those of the given code.
+    With `has_answer_classes` (an exercise's answer is a whole class), all message, Enum and node classes
+    count. Otherwise, only the message and Enum classes that the answers use do.
     """
     protected = list(classes_of(given))
     locations = _class_locations(sections)

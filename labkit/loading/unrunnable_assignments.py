@@ -20,8 +20,7 @@ from labkit.loading.statements import parsed, rewritten
 def without_unrunnable_assignments(source: str, names: Container[str]) -> tuple[str, dict[str, str]]:
     """Return a cell's text without the assignments that would raise NameError, given the globals `names`.
 
-    Also return a dict that maps the targets of each removed assignment to a missing name that the assignment
-    reads.
+    Also return {variable that stays unassigned: an undefined name that its assignment reads}.
     """
     defined: set[str] = set()
     skipped: list[ast.stmt] = []

@@ -1,4 +1,7 @@
-"""A cheap test of whether anything has been assigned to some objects or collections."""
+"""A cheap test of whether anything has been assigned to some objects or collections.
+
+Checks and the grader use it to notice that a student's program has changed its global state.
+"""
 
 from __future__ import annotations
 

@@ -111,7 +111,10 @@ class FormattedStep:
         at_ms: float | None = None,
         number: int | None = None,
     ) -> FormattedStep:
-        """Annotate a step with all its `effects`. `state` is None if the node's state was not recorded."""
+        """Annotate a step with all its `effects`. `state` is None if the node's state was not recorded.
+
+        `application` becomes ``Results.applied_entries_text``, and `background` ``Results.background``.
+        """
         has_room = len(effects) <= EFFECTS_MAX
         lines = tuple(effects if has_room else shortened(effects, EFFECTS_MAX - 1))
         return cls(

@@ -207,10 +207,10 @@ class Storage:
         """
         for name, value in fields.items():
             # Nodes save long logs again and again, so avoid validating their entries each time.
-            is_checked = type(value) is tuple and (
+            is_validated = type(value) is tuple and (
                 value is self._fields.get(name) or self._validate_log(name, value)
             )
-            if not is_checked and not surely_plain((value,)):
+            if not is_validated and not surely_plain((value,)):
                 plain(value, f"storage.save({name}=...)")
             self._fields[name] = value
         self._effects.append(("save", fields))
@@ -238,7 +238,7 @@ class Storage:
         return is_log
 
 
-@portable
+@portable  # its methods behave the same on every version of Python
 class NodeRandom(random.Random):
     """A counter-based random number generator, so that node states are cheap to compare and restore.
 

@@ -1,4 +1,4 @@
-"""Build a snapshot of a node in a real cluster, from its storage and the result of its ``observe``.
+"""For a figure, build a snapshot of a real cluster's node from its storage and the result of its ``observe``.
 
 A snapshot includes the node's *display*: the fields that its ``__display__`` method declares to be the most
 important. The node is in another process, so that method runs on a stand-in that has the known values.

@@ -41,7 +41,7 @@ class AnnotatedReplay(NamedTuple):
 
 def annotated_replay(experiment: Experiment, schedule: Sequence[ScheduleStep]) -> AnnotatedReplay:
     """Replay `schedule`, and annotate each step with its state changes, messages and output."""
-    world = experiment.world()
+    world = experiment.world()  # a new run, in which the caller chooses each step
     initial_states = {node: _state(world, node, Snapshot()) for node in world.trace.nodes}
     steps = list(_replay(world, schedule, initial_states))
     formatted = [_formatted_step(replayed, world.system) for replayed in steps]

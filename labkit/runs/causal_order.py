@@ -34,7 +34,7 @@ def in_causal_order(experiment: Experiment, schedule: list[ScheduleStep]) -> lis
 
 def _predecessors(experiment: Experiment, schedule: list[ScheduleStep]) -> list[list[int]]:
     """List each step's happens-before predecessors: the node's previous step and the sending step."""
-    world = experiment.world()
+    world = experiment.world()  # a new run, to learn which step sends each message
     latest_step: dict[str, int] = {}
     sending_step: dict[tuple[str, str, object], int] = {}  # by (source, destination, message)
     predecessors: list[list[int]] = []

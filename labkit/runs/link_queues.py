@@ -34,6 +34,7 @@ def queues_after(queues: Queues, step: ScheduleStep, sent: SentMessages) -> Queu
     is_restart = step.kind == "start"
     crashes_in_handler = step.cut is not None
     if is_restart or crashes_in_handler:
+        # A crash inside a handler spares the outgoing messages, to expose a reply sent before its save.
         links = {
             ends: queue
             for ends, queue in links.items()

@@ -136,6 +136,7 @@ class Network:
         if channel.is_cut:
             self.faults["cut"] += 1
             return []
+        # A threshold is a probability, scaled to the range of DRAW_BITS random bits.
         if channel.loss_threshold and channel.bits(DRAW_BITS) < channel.loss_threshold:
             self.faults["loss"] += 1
             return []

@@ -75,7 +75,7 @@ class Found:
     """The result of a search: a violation and its schedule, if any, and statistics.
 
     ``is_complete`` means that every state within the bounds was explored. ``bounded`` counts the transitions
-    that were skipped because they exceeded ``within`` or ``queue_max``.
+    that were skipped because they exceeded ``within`` or ``queue_max``. ``handlers`` counts handler calls.
     """
 
     violation: Violation | None

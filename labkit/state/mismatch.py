@@ -55,9 +55,10 @@ def _narrow_to_fit(pair: ValuePair) -> tuple[str, ValuePair, CaretRows]:
     for _ in range(LEVELS_MAX):
         group = differing_group(pair)
         if group is None:
-            break
+            break  # the values have no differing parts to descend into
+        # `rows` has the three lines to print: the expected value, the actual one and the carets.
         rows = full_rows(pair)
-        has_positions = group.opening in ("[", "(")  # a gap would hide the position of the difference
+        has_positions = group.opening in ("[", "(")  # eliding items would hide the difference's index
         if len(rows.carets) > WIDTH and not has_positions:
             rows = elided_rows(group)
         if len(rows.carets) <= WIDTH:

@@ -45,8 +45,9 @@ class ValueOrigin(NamedTuple):
 
 
 class Comparison(NamedTuple):
-    """The state of several replicas at one moment. The essential tables come first.
+    """The state of several replicas at one moment.
 
+    The *essential* tables come first. They have the fields that a node declares in ``__display__``.
     In the `title`, a colon may introduce the step that led to this state. `origins` tells when the values
     that violate an invariant were set.
     """

@@ -8,6 +8,7 @@
 To detect edits, the folder's *record* stores the digest of every version of a file that an update may have
 written. A file that matches none of them was edited by the learner. These digests, computed by ``digest_of``,
 are in ``record.known``. ``record.delivered`` has only the digest of each file's latest delivered version.
+In ``record.known``, a notebook has digests for each cell, and any other file has the one key ``WHOLE_FILE``.
 """
 
 from __future__ import annotations

@@ -49,7 +49,7 @@ class Suite:
 
     def __init__(self, job: Job) -> None:
         self.job = job
-        with located_in(job.lab.folder):
+        with located_in(job.lab.folder):  # compiles the folder's files under their real paths
             self.loaded = job.bundle.load()
         self.program = LocalProgram(self.loaded.namespace)
         checks = checks_of(job.lab, self.loaded, job.exercise)

@@ -1,5 +1,7 @@
 """Compare Python files, ignoring the changes that a formatter or an import sorter makes.
 
+``given_edits`` uses this to tell whether a learner has edited the code that a lab provides.
+
 >>> is_same_code(b"import sys, os; x=1", b"import os; import sys; x = 1")
 True
 """

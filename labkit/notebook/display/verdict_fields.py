@@ -1,7 +1,9 @@
-"""Describe one *verdict*, the result of one check, for a report. A failure gets labelled fields::
+"""Describe one *verdict*, the result of one check, for a report.
 
-broken rule     at most one leader per term
-what happened   n1 and n2 both lead term 3
+A failure gets labelled fields::
+
+    broken rule     at most one leader per term
+    what happened   n1 and n2 both lead term 3
 """
 
 from __future__ import annotations
@@ -32,10 +34,10 @@ class ReportField(NamedTuple):
 def explanation_of(verdict: Verdict) -> list[ReportField]:
     """Return the fields that explain a failure, without the empty ones."""
     # A main cause is a general problem, such as code that does not load. The report's first line names it.
-    is_in_result = main_cause(verdict) and verdict.what.removesuffix(".") == verdict.check.title
+    repeats_first_line = main_cause(verdict) and verdict.what.removesuffix(".") == verdict.check.title
     fields = [
         ReportField(_label_of_title(verdict), "" if main_cause(verdict) else broken_rule(verdict)),
-        ReportField(WHAT_HAPPENED, "" if is_in_result else verdict.what),
+        ReportField(WHAT_HAPPENED, "" if repeats_first_line else verdict.what),
         ReportField(LOOK_AT, look_at(verdict)),
         ReportField(REFERENCE, reference(verdict)),
     ]

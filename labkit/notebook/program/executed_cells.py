@@ -32,7 +32,10 @@ CLOCK_SKEW_S = 10
 
 
 class ExecutedCell(NamedTuple):
-    """An executed cell. `when` is the Unix time of execution, or None if it has no id in this notebook."""
+    """An executed cell. `when` is the Unix time of execution.
+
+    It is None if the cell's id is unknown, or if the code did not come from this notebook.
+    """
 
     cell: Cell
     when: float | None

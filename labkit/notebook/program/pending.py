@@ -51,7 +51,7 @@ class Pending:
     def _taint_assigned(self, flow: Dataflow, exercises: list[str]) -> None:
         for name, is_computed in flow.assigned.items():
             self._unwritten_by_variable.pop(name, None)
-            if exercises and is_computed:
+            if exercises and is_computed:  # not a constant, a definition or an import
                 self._unwritten_by_variable[name] = exercises
 
     def _taint_stopped_runs(self, flow: Dataflow, exercises: list[str], variables: dict[str, Any]) -> None:

@@ -177,7 +177,7 @@ class RunOrder:
                 names = _overridden_names(statement, defined_above, visible_above)
                 if names and names & self._needed:
                     yield NameChange(statement.cell_index, use, min(names & self._needed))
-            elif not is_method(use.statement):
+            elif not is_method(use.statement):  # a method is an answer with ``into=Class``
                 visible_above |= use.defined_names
                 if not isinstance(use.statement, IMPORTS):
                     defined_above |= use.defined_names

@@ -26,7 +26,10 @@ class _Seen:
 
 
 class QuestionSequence:
-    """A position in a list of questions, which are given by their fingerprints and numbered from 1."""
+    """A position in a list of questions, which are given by their fingerprints and numbered from 1.
+
+    It is the base class of ``Practice`` and ``SchedulePractice``.
+    """
 
     def __init__(self, lab: Lab, fingerprints: list[str]) -> None:
         self.lab = lab
@@ -53,7 +56,7 @@ class QuestionSequence:
         self.show(history.index(chosen) + 1, notice)
 
     def _load_history(self) -> list[_Seen]:
-        """Return each question's history. Automated runs ignore the saved history, to be reproducible."""
+        """Return each question's history. Strict runs, as under nbval, ignore the saved one."""
         saved = {} if is_strict() else progress_file.kept(self.lab).get("practice", {})
         for fingerprint in self._fingerprints:
             match saved.get(fingerprint):
