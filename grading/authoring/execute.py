@@ -107,9 +107,9 @@ def _run_with_claims(
 
 
 def _whole_output(cells: Sequence[Any], cell_id: str) -> str:
-    """Return the output of a cell as the author wrote it.
+    """Return the output of the author's whole cell, even if the build has split it.
 
-    The build may split a cell "ID" into "ID" and "ID_outcome". For the latter, return the output of both.
+    The halves of a cell "ID" are "ID" and "ID_outcome". For the latter, return the output of both.
     """
     halves = [cell for cell in cells if cell_id in (cell.id, cell.id + OUTCOME_SUFFIX)]
     outputs = [_cell_result(cell).text for cell in halves]

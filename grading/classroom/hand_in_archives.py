@@ -54,5 +54,5 @@ def extract_archives(paths: Iterable[Path]) -> Iterator[CandidateNotebook | Inva
             safe_name = re.sub(r"[^\w.-]", "_", f"{path.stem[:60]}-{name[-80:]}", flags=re.ASCII)
             copy = storage.folder / safe_name
             copy.write_bytes(data)
-            save_manifest([manifest], copy)
+            save_manifest([manifest], copy)  # the versions and check results on the student's machine
             yield CandidateNotebook(copy, storage)

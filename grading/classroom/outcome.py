@@ -1,6 +1,7 @@
 """The totals and messages that the ``grade`` command prints at the end of a run.
 
-A record is one student's result for one lab. Its flags ask the instructor to review it.
+A *record* is one student's result for one lab. Its *flags* ask the instructor to review it. The *policy*
+adjusts its score after grading, as with a late penalty. A *mark* is given by hand, as in "design: 18 of 20".
 """
 
 from __future__ import annotations
@@ -43,7 +44,7 @@ class Outcome:
 
         if not is_in_this_run:
             return
-        if is_waived(record) and "outdated" not in record:
+        if is_waived(record) and "outdated" not in record:  # an outdated record must be graded again
             self.waived_labs.add(lab_of(record))
         if record.get("failed"):
             self.failed += 1

@@ -1,6 +1,6 @@
 """Choose which program to grade for a project, a lab in which the student writes one whole program.
 
-``notebooks.read`` calls `with_project_file`, which takes the first of these that the student has worked on:
+``submitted_notebook`` calls `with_project_file`, which takes the first of these that the student worked on:
 
 1. The notebook's code cells.
 2. The *embedded* file: a copy of the program's file that the student's ``hand_in()`` saved in the notebook.

@@ -90,8 +90,8 @@ class Store:
 
     def identifiers(self) -> Iterator[tuple[str, list[str]]]:
         """Yield (student, identifiers) from the latest record of each submission."""
-        last = ((student, entries[-1]) for (student, _), entries in self.history.items())
-        return ((student, entry.identifiers) for student, entry in last)
+        latest_entries = ((student, entries[-1]) for (student, _), entries in self.history.items())
+        return ((student, entry.identifiers) for student, entry in latest_entries)
 
     def _index(self, record: Record, offset: int) -> None:
         # A failure of the grader is never current, so the next run retries it.

@@ -1,6 +1,7 @@
 """Keep apart the students of one download who seem to share a name or an ID.
 
-An ``Upload`` is a submitted file. Its `student` is the submitter's name, and its `origin` has their IDs.
+A *download* holds a class's submissions from a learning management system, such as Moodle or Canvas. An
+``Upload`` is one file in it. Its `student` is the submitter's name, and its `origin` has their IDs.
 """
 
 from __future__ import annotations

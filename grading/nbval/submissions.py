@@ -1,4 +1,4 @@
-"""Read each student's work as ``grade`` does, from a temporary copy of their files for each lab.
+"""Read each student's work for grading with pytest, in the same way as the ``grade`` command does.
 
 ``session.make_plan`` calls ``read_work`` for each student. The grader expects one folder for each lab, so a
 file such as ``ada/final/x.ipynb`` is first copied to a temporary ``09_raft/x.ipynb``.

@@ -24,7 +24,7 @@ STATES_BEFORE = 150
 STATES_AFTER = 700
 """States are also recorded for this many calls from the decisive step on."""
 LOOKAHEAD = 30
-"""How many calls are searched for a visible difference, starting with the one in which the change is off."""
+"""How many calls are searched for a visible difference, from the decisive step on."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +48,11 @@ class DecisiveStep:
 
 
 def find_cause(program: Bundle, candidate: Candidate, observe: Observe) -> DecisiveStep | None:
-    """Return the cause of a failure. Return None if it does not recur, or if no step visibly differs."""
+    """Return the cause of a failure. Return None if it does not recur, or if no step visibly differs.
+
+    `candidate` is the change. ``observe(program, indexes)`` repeats the failed run with that program, and
+    records the state after the calls at those indexes.
+    """
     changed_program = candidate.applied_to(program)
     run = observe(changed_program, NO_STATES)
     if not run.fails:
@@ -78,7 +82,7 @@ def find_cause(program: Bundle, candidate: Candidate, observe: Observe) -> Decis
 def _announced_run(
     program: Bundle, candidate: Candidate, observe: Observe, like: Observation
 ) -> Observation | None:
-    """Run a version that prints when the change takes effect. Return None unless it is `like` that run."""
+    """Run a version that prints when the change takes effect. Return None if it differs from `like`."""
     # Comparing evaluates a condition twice, which alters the run if the condition has side effects.
     for compares in (True, False):
         announced = observe(candidate.applied_with_reporting(program, compares=compares), NO_STATES)

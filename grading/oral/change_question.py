@@ -1,4 +1,4 @@
-"""Describe a finding of the search as a question with its answer, in plain JSON that can be saved.
+"""Turn a change to a student's program into an oral exam question with its answer, as plain JSON.
 
 A *change* is a small edit that makes the student's program fail, such as a removed save. The question shows
 its diff. The answer names the violated invariant, the harm ("a lost write"), and the *decisive* step: the

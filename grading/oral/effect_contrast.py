@@ -116,7 +116,7 @@ class EffectComparison:
         """Describe effects that both versions have.
 
         On a replicated log, an "apply" effect names a log entry, and the effects after it result from that
-        entry. The last entry is worth naming only if the differing effects follow; otherwise all are counted.
+        entry. Name the last entry if the differing effects follow it. Otherwise, only count the effects.
         """
         last_application = [effect for effect in effects if effect.kind == "apply"][-1:]
         limit = 0 if last_application and not leads_to_difference else SHARED_MAX

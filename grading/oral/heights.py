@@ -1,5 +1,9 @@
 """Estimate how many lines of text the parts of an examiner's sheet take when they are printed.
 
+``layout`` uses this to fit an oral exam's answers on the pages. An answer explains one *change* that breaks
+the student's program: the *harm* that a client sees, the violated property, and a table of events. Its
+*contrast* shows one step with and without the change. Other questions come from the lab's question *bank*.
+
 The constants match the print styles in ``examiner.html``, for the width of A4.
 """
 

@@ -1,7 +1,9 @@
 """Run a changed version of a student's program, and name the property that it violates.
 
-A change that makes the program raise an exception violates no property, and makes no oral question.
-`synonyms` always maps an invariant's name to that of the property which it tests.
+``search`` tries small changes, such as a removed save, to find questions for an oral exam. A change that only
+makes the program raise an exception violates no property, and is not used.
+
+Several invariants may test the same property. `synonyms` maps their names to the property's name.
 """
 
 from __future__ import annotations
@@ -22,7 +24,7 @@ FAULT_FREE_RUNS = 2
 """The number of fault-free scenarios that a change must pass to count as needing a fault."""
 
 NOT_PROPERTIES = (RAISED, STORM, UNWRITTEN)
-"""Violations that make no question: an exception, a message storm, and an unwritten exercise."""
+"""Violations that are unsuitable for a question: an exception, a message storm, and an unwritten exercise."""
 SAFETY_ASSERTION = "a safety assertion"
 OTHER_ASSERTION = "another assertion"
 """A scenario's own assertions do not name their property, so they count as only these two properties."""
@@ -46,7 +48,7 @@ def simplest_failure(
 ) -> MutantFailure | None:
     """Return the failure that a student would name: one without faults if there is one, or else `outcome`.
 
-    Return None if that failure makes no question.
+    Return None if that failure is unsuitable for a question.
     """
     violated = violated_property(outcome, synonyms)
     if not violated:
@@ -66,7 +68,7 @@ def _failure_without_fault(
 ) -> ScenarioResult | None:
     """Return a failure of the changed program that needs no fault, if a few runs find one."""
     scenario = failed.scenario
-    if scenario.is_whole_check:
+    if scenario.is_whole_check:  # the check has no separate scenarios to repeat
         return None
     if not failed.faults:
         return failed

@@ -1,6 +1,8 @@
-"""Define the search of each team's program, and write the team's oral sheets from its result.
+"""Prepare the sheets for each team's oral exam on its own program.
 
-The search finds small *changes* that make the program fail. Questions from a *bank* fill the sheet.
+``TeamSheets.tasks`` defines a search for small *changes* that make the program fail. The ``oral`` command
+runs it, and passes the result to ``TeamSheets.write``. Questions from the lab's *bank* fill the rest of the
+sheet. A repeated exam is a new *attempt*, which avoids the lines and questions of earlier ones.
 """
 
 from __future__ import annotations

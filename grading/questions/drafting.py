@@ -42,7 +42,7 @@ class Draw:
         """The seed of the `variant_*` methods, set by `catalog.variants`. If empty, they change nothing."""
 
         self.answer_selector = self.between(0, 3599)
-        """Determines the targets. 3600 has many divisors, so its remainders are uniformly distributed."""
+        """The number behind `target`. Its 3600 values divide evenly among most small numbers of options."""
 
     def target(self, options: Sequence[T]) -> T:
         """Choose the sort of answer beforehand. Unlike `pick`, this gives the same option on every call.

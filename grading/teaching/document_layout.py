@@ -1,4 +1,6 @@
-"""Lay out a student's document for the marker: tables and figures are drawn, and the rest stays as typed.
+"""Lay out a student's design document for the person who marks it.
+
+Tables and figures are drawn, and the rest stays as typed.
 
 The document is in the submission's grading ``Record``: ``prose`` has the text of each Markdown cell, and
 ``figures`` has the images in order, each with the number of its cell and its span in that cell's text.

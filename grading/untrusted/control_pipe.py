@@ -1,4 +1,7 @@
-"""Talk to a *fork server*, a process that forks on request: the template or a zygote (see ``channel``).
+"""Talk to a *fork server*, a process that the grader forks on request because starting Python is slow.
+
+``channel`` uses two kinds. The *template* has loaded labkit and the lab, and forks a *zygote* for each of a
+student's programs. A zygote has compiled its program, and forks a process for each node.
 
 Data travels as JSON lines. A command is one byte, and carries a new socket with it::
 
@@ -25,7 +28,7 @@ _CREDENTIALS_BYTES = 12
 
 
 class ControlPipe:
-    """A socket to the fork server `pid`, or 0 if that is unknown. A command may take `command_timeout_s`."""
+    """A socket to a fork server. `pid` is the server's process id, or 0 if it is unknown."""
 
     def __init__(self, connection: socket.socket, pid: int = 0, command_timeout_s: float = START_S) -> None:
         self._socket = connection

@@ -31,7 +31,7 @@ class Judged(Program, Protocol):
 
 
 def with_load_problems(verdict: Verdict, program: Judged, bundle: Bundle) -> Verdict:
-    """Replace a failure with the load error that caused it, or append the first one as a possible cause."""
+    """Replace a failure with the load error that caused it. If none did, mention the first load problem."""
     if not program.problems or verdict.passed:
         return verdict
 

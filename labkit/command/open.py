@@ -68,7 +68,7 @@ def _prepare_course(source: Path, folder: Path, *, downgrade: bool) -> None:
     require_kit_for(source)
 
     if is_clone(folder):
-        pass  # it is updated with Git
+        pass  # a clone of the course's repository is updated with Git
     elif has_labs and not is_copy_of_source(source, folder):
         print(f"{folder} has labs from another course, so it is opened without an update.", flush=True)
     else:
@@ -131,7 +131,7 @@ def course_source(named: Path | None = None) -> Path:
 
 
 def checked_update(source: Path, folder: Path) -> Iterator[Notice]:
-    """Copy or update the course in `folder`, unless that would mix it with unrelated files."""
+    """Copy or update the course for ``singleuser``, unless that would mix it with unrelated files."""
     require_kit_for(source)
     if not is_copy_of_source(source, folder):
         require_no_conflict(source, folder)

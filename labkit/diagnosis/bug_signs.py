@@ -7,7 +7,7 @@
     a snapshot is incomplete         ``suspect_snapshot_saves``
     a record about a peer is stale   ``changes_about_peer``
 
-The functions are independent. Each follows ``step.previous``, the same node's preceding step, or scans a run.
+The results are candidates for a failure report. ``step.previous`` is the same node's preceding step.
 """
 
 from __future__ import annotations
@@ -44,7 +44,10 @@ def _is_reverted(change: StateChange) -> bool:
 
 
 def origin_of_changed_value(step: RunStep) -> Iterator[RunStep]:
-    """Yield the node's latest step that created a value that `step` changes, as a state transfer does."""
+    """Yield the node's latest earlier step that created one of the values that `step` changes.
+
+    If `step` appends to ``data["x"]``, that may be the state transfer that brought the key "x".
+    """
     paths = [change.path for change in differences(step.state_before, step.state_after)]
     earlier = step.previous
     while earlier and not earlier.is_first_boot:

@@ -40,9 +40,10 @@ def _is_worth_showing(leftover: Leftover, context: StallContext, tested_names: C
     is_flag = entry.value is True and entry.is_attribute
     if is_flag and entry.attribute not in tested_names:
         return False  # a flag such as "ready" is also true in a healthy server
-    if context.blocked_servers:  # some leftovers are of a kind that is usually removed
+    # An *unusual* leftover is of a kind that the program normally removes. A server with one is *blocked*.
+    if context.blocked_servers:
         return leftover.is_unusual
-    # Otherwise, fall back on weaker evidence.
+    # No leftover is unusual, so fall back on weaker evidence.
     has_never_changed = leftover.added_in is leftover.last_changed_in
     return _has_stuck_key(leftover, context) and has_never_changed
 

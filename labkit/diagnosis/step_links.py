@@ -16,7 +16,7 @@ from labkit.state.declaration import Snapshot
 
 
 def linked_steps(trace: Trace, count: int | None = None) -> list[RunStep]:
-    """Return the first `count` handler calls of a simulation with their causes and losses, but no states."""
+    """Return a run's first `count` steps, with their causes and lost messages but without node states."""
     calls = [call for call in steps_in(trace) if call.runs_handler][:count]
     unknown_state = Snapshot()
     links = _Links()
@@ -44,8 +44,8 @@ class _Links:
 
     def __init__(self) -> None:
         self._latest: dict[NodeId, RunStep] = {}
-        self._senders: dict[int, RunStep] = {}
-        self._timer_setters: dict[tuple[NodeId, Any], RunStep] = {}
+        self._senders: dict[int, RunStep] = {}  # by message id
+        self._timer_setters: dict[tuple[NodeId, Any], RunStep] = {}  # by node and timer name
         self._delivered: set[int] = set()
 
     def add(self, step: RunStep) -> None:

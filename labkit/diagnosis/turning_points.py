@@ -1,6 +1,7 @@
 """Rank the steps (handler calls) in the history of a *subject value*, one that a failure is about.
 
-A value *moves* when a node gains or loses it. For a lost write, the turning points rank as follows:
+A value *moves* when a node gains or loses it. Its *turning points* are the steps that best explain what
+happened to it, which ``step_ranking`` offers to the failure report. For a lost write, they rank as follows:
 
     step 5    n1 adds the write to its log     second: it first reached a server
     step 6    n1's message to n2 is dropped    third: the network lost it
@@ -62,7 +63,10 @@ def _crashes_among(failure: FailureSite, steps: Iterable[RunStep]) -> list[RunSt
 
 
 def _losses(failure: FailureSite) -> list[RunStep]:
-    """Return the steps that sent a subject value in a lost message, to a named node if there are any."""
+    """Return the steps that sent a subject value in a lost message.
+
+    If some of them lost a message to a node that the failure names, return only those.
+    """
     losses = [step for step in failure.steps if step.lost and failure.moves.subjects_in(step.lost)]
 
     def loses_message_to_named_node(step: RunStep) -> bool:

@@ -43,7 +43,7 @@ def _with_one_unfolded(tables: Sequence[Table]) -> list[Table]:
 
 def _with_node_ids_joined(replica: Replica, members: Sequence[str]) -> Replica:
     """Rewrite collections of node ids, since a real process reports its sets and dicts as tuples."""
-    # Logs and tables are compared entry by entry, and stored attributes with their saved values.
+    # Joining would break two comparisons: of logs and tables by entry, and of attributes with saved values.
     tabular = {name for name, field in replica.display.fields.items() if field.kind != VALUE}
     compared_as_is = {"log", *tabular, *replica.storage}
     attributes = {

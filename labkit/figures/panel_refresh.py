@@ -1,4 +1,7 @@
-"""The cluster panel's refresh loop. It runs on the notebook's event loop, and only while someone watches."""
+"""The cluster panel's refresh loop. It runs on the notebook's event loop, and only while someone watches.
+
+The *panel* is the widget that shows a running cluster's nodes. It sends *heartbeats* while it is visible.
+"""
 
 from __future__ import annotations
 

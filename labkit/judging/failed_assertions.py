@@ -19,7 +19,10 @@ def assertion_text(error: AssertionError) -> str:
 
 
 def call_stack(error: AssertionError) -> list[tuple[CodeType, int]]:
-    """Return (function, line) for the calls that led to a failed assertion, except those in the simulator."""
+    """Return (function, line) for the calls that led to a failed assertion, except those in the simulator.
+
+    The minimizer treats two runs with the same call stack as failing in the same way.
+    """
     frames = traceback.walk_tb(error.__traceback__)
     return [(frame.f_code, line) for frame, line in frames if not _is_simulator(frame)]
 

@@ -2,8 +2,9 @@
 
 If a run with 12 faults loses a write, a ``Minimizer`` finds, say, the 2 faults that matter.
 Each attempt repeats the check's scenario with one more ``OmittedPeriod``, and keeps it if the run still
-fails in the same way. For example, ("crash", 0, 500_000) omits the crashes in the first half second. An
-omission can also name a client, or a whole *group* such as FAULTS or OPERATIONS.
+fails in the same way, that is, with the same ``signature``. For example, ("crash", 0, 500_000) omits the
+crashes in the first half second. An omission can also name a client, or a whole *group* such as FAULTS or
+OPERATIONS.
 
 This is delta debugging (Zeller and Hildebrandt 2002) over time intervals. The budget counts events, so the
 result does not depend on the machine, unless the program is so slow that the search reaches ``CPU_S_MAX``.
@@ -68,7 +69,11 @@ class Minimizer:
         return self.best
 
     def _run_controls(self) -> list[str]:
-        """Make a control run without each whole group. Return the groups of which parts may be omitted."""
+        """Make a *control run* without each whole group. Return the groups of which parts may be omitted.
+
+        Omitting a leader's crash makes even a correct program fail "a new leader is elected". So unless the
+        policy is ALWAYS, a group is minimized only if its control run passes.
+        """
         omittable = []
         for group in candidate_groups(self.best, self._reducible):
             policy = omission_policy(self.best, group, self._reducible)
@@ -78,7 +83,7 @@ class Minimizer:
             if policy is OmissionPolicy.ALWAYS or (control and control.has_passed):
                 omittable.append(group)
 
-            may_omit_all = policy is OmissionPolicy.ALWAYS or group == LATE_COPY
+            may_omit_all = policy is OmissionPolicy.ALWAYS or group == LATE_COPY  # late duplicates
             if may_omit_all and control and control.signature == self.best.signature:
                 self.best = control
         return omittable

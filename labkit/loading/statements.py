@@ -81,7 +81,7 @@ def names_read_by(code: Iterable[TopLevelStatement]) -> set[str]:
 
 
 def uses(source: str) -> tuple[TopLevelStatement, ...]:
-    """Return ``parsed(source).always_loaded``."""
+    """Return a cell's imports, definitions and assignments that are always loaded."""
     return parsed(source).always_loaded
 
 

@@ -1,4 +1,7 @@
-"""Find the global names that a loaded program uses but does not define."""
+"""Find the global names that a loaded program uses but does not define.
+
+A check can then warn "Not defined in your program", even if no run reaches the line with the NameError.
+"""
 
 from __future__ import annotations
 

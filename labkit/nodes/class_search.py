@@ -1,5 +1,7 @@
 """Search the objects of a learner's program for its message and Enum classes.
 
+``classes.py`` registers them, so that another process can decode their instances by the class's name.
+
 A class need not be a global. It may be nested in another class, stored in a table, or captured by a function.
 The search follows such references in an order that is the same in every process. If it reaches code from
 another loaded module, such as an earlier lab's, it searches that module's globals too.

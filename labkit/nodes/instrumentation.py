@@ -28,7 +28,7 @@ from labkit.nodes.scorecard import scorecard_table as scorecard_table
 from labkit.nodes.scorecard import time_ms as time_ms
 
 report_observer: ContextVar[Callable[[object], None] | None] = ContextVar("report_observer", default=None)
-"""Is called with each report. While a failed run is repeated, it records the state after each log entry."""
+"""A callback for each report. While a failed run is repeated, it records the state after each log entry."""
 
 
 def effect_count(node: Any) -> int:

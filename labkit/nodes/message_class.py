@@ -93,7 +93,10 @@ def _check_decorator_arguments(cls: type, options: Mapping[str, bool]) -> None:
 
 
 def _unmark_original(cls: Any) -> None:
-    """Remove the field names that a subclass of a message got on definition. Only its copy is used."""
+    """Keep the undecorated class from being taken for a message, since only its copy is used.
+
+    If it extends a message class, ``Message.__init_subclass__`` has given it ``__message_fields__``.
+    """
     if "__message_fields__" in vars(cls) and not has_declaration(cls):
         del cls.__message_fields__
 

@@ -1,7 +1,8 @@
 """Decide whether the instances of a message or Enum class can be sent to another process.
 
 A value is encoded with the name of its class, and the receiver looks that name up in its own copy of the
-learner's program. Loading a program ends by *registering* the classes that its globals can reach.
+learner's program. Loading a program ends by *registering* the classes that its globals can reach, which
+``has_encoded_name`` tests. A class is *viewable* if a snapshot of a node can hold its instances unconverted.
 
 =======================================  ====================  ========  ==================
 The class is                             sendable              viewable  cached in SENDABLE

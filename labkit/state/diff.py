@@ -41,7 +41,9 @@ SHORT_PAIR_MAX = 2 * SHORT_MAX + len("(, )")
 
 
 def differences(before: Snapshot, after: Snapshot) -> list[StateChange]:
-    """Return a ``StateChange`` for each innermost value that differs. A declared log is named by its indexes.
+    """Return a ``StateChange`` for each innermost value that differs.
+
+    If a node's ``__display__`` method declares a replicated log, its entries are named by their log indexes.
 
     >>> list(map(str, differences(Snapshot({"v": {"a": 1}}), Snapshot({"v": {"a": 2}, "log": [1]}))))
     ["v['a']: 1 → 2", 'log = [1]']

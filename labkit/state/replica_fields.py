@@ -90,7 +90,10 @@ def _saved_copy_of(field: Field) -> Field:
 
 
 def _guess_layout(source: FieldSource, values: Sequence[Any], replicas: Mapping[str, Replica]) -> Field:
-    """Choose the layout of an undeclared field. Without a first index, its positions count from 0."""
+    """Choose the layout of an undeclared field.
+
+    A field "log" is a LOG only if a replica also has ``log_first_index``. Otherwise, positions count from 0.
+    """
     name = source.field_name
     if any(conventional_first_index(source.name, replica) is not None for replica in replicas.values()):
         return Field(name, name, LOG, agrees=True, first_index=1, term="term")
@@ -114,6 +117,6 @@ def unknown_declarations(replicas: Mapping[str, Replica]) -> list[str]:
 
 
 def _is_known(field: Field, states: Sequence[Mapping[str, Any]]) -> bool:
-    """Whether a state has the field, or has None in place of the object that would hold it."""
+    """Whether any state has the field. "raft.log" also counts as known if ``raft`` is None in all states."""
     has_value = any(lookup(state, field.path) is not MISSING for state in states)
     return has_value or all(lookup(state, field.path[:-1]) is None for state in states)

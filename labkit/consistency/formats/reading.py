@@ -49,20 +49,23 @@ def read_history(path: Path, model: str, initial: Any = ABSENT) -> tuple[History
     `initial` is each object's initial state; for kv, a dict gives one value per key. In Porcupine's logs, a
     key that was never written reads as "".
     """
-    recording, specification = read_events(path, model, initial)
-    event_order = time_order(recording) if is_concatenated(recording) else None
-    return recording.build(event_order), specification
+    builder, specification = read_events(path, model, initial)
+    event_order = time_order(builder) if is_concatenated(builder) else None
+    return builder.build(event_order), specification
 
 
 @gc_disabled()
 def read_events(
     path: Path, model: str, initial: Any = ABSENT, *, independent_keys: bool = False
 ) -> tuple[HistoryBuilder, Model | None]:
-    """Like `read_history`, but return the builder, which also stores each event's line number and time."""
+    """Like `read_history`, but return the builder, which also stores each event's line number and time.
+
+    `independent_keys` says that each value is a ``[key, value]`` pair. By default, this is detected.
+    """
     text = read_text(path)
     events = _events(text)
     sample = list(islice(events, SAMPLE_SIZE))
-    recording = HistoryBuilder(
+    builder = HistoryBuilder(
         model,
         independent_keys=independent_keys or has_independent_keys((event for _, event in sample), model),
         ticks_per_us=1000 if EDN_START.match(text) else 1,  # Jepsen's timestamps are in nanoseconds
@@ -70,13 +73,13 @@ def read_events(
 
     for line, event in chain(sample, events):
         try:
-            recording.add(event, line)
+            builder.add(event, line)
         except BadInput as error:
             raise BadInput(f"line {line}: {error}") from None
 
     if initial is ABSENT and model == "kv" and PORCUPINE.match(text.lstrip()):
         initial = ""
-    return recording, _model(model, initial)
+    return builder, _model(model, initial)
 
 
 def _events(text: str) -> Iterator[tuple[int, Entry]]:

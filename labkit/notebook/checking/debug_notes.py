@@ -28,7 +28,7 @@ UNCHECKED_WARNING = (
 
 
 def annotate_check(timeline: Timeline, verdict: Verdict | None, example: Counterexample) -> None:
-    """Say in the timeline if the check no longer fails, or cannot be applied. A hidden one has no verdict."""
+    """Add a note to the timeline if the check no longer fails, or if it is hidden and cannot be run."""
     is_hidden = verdict is None
     # The debugger cannot evaluate the assertions of a hidden check, or those in a simulation's scenario.
     lacks_assertions = is_hidden or failures.is_timed(example.setup)
@@ -58,7 +58,7 @@ def annotate_own_test(timeline: Timeline, example: Counterexample) -> None:
 def annotate_minimization(
     timeline: Timeline, verdict: Verdict | None, saved: Counterexample, replay_arguments: str
 ) -> None:
-    """Say if the replay that led to `verdict` omits other faults or operations than the saved run."""
+    """Add a note if the replay was minimized differently from the `saved` run, which renumbers its steps."""
     replayed = verdict.counterexample if verdict else None
     if replayed is not None and replayed.setup.get("omitted", []) != saved.setup.get("omitted", []):
         timeline.note += f" {MINIMIZED_NOTE} Its step numbers are those of replay({replay_arguments})."

@@ -66,7 +66,8 @@ def lab_of(exercise: str, root: Path | None = None) -> Lab:
 
 def _load_nearby_lab(lab_id: str | int) -> Lab:
     """Load a lab from the folder around the working directory, or else from the nearest course."""
-    # In strict mode, the working directory may be a submission, whose copy of the checks must not count.
+    # Strict mode is the default under nbgrader and nbval. There, the working directory may be a submission,
+    # whose copy of the checks must not count.
     current = None if is_strict() else lab_around(Path.cwd())
     if current:
         if current.is_standalone:

@@ -1,6 +1,7 @@
 """Find the last cell of a notebook that counts toward a check.
 
-This is the check's own cell, unless the student has rewritten an answer further down:
+``run_order`` uses this so that a student's experiments below a check do not break it in the grader. The last
+cell that counts is the check's own, unless the student has rewritten an answer further down:
 
 >>> answer = Cell("", '@exercise("9.1")\\ndef quorum(): return 2')
 >>> check = Cell("", 'check("9.1")')
@@ -26,7 +27,7 @@ from labkit.notebook.course.cells import (
 
 
 def last_counted_cell(cells: Sequence[Cell], question: str) -> int:
-    """Return that cell's index for ``check(question)``, or ``len(cells)`` if no cell has this call."""
+    """Return the last index that counts for ``check(question)``, or ``len(cells)`` if no cell calls it."""
     check_index = _find_check_cell(cells, question)
     if check_index is None:
         return len(cells)

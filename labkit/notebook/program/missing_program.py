@@ -25,7 +25,11 @@ CANDIDATES_MAX = 100
 def explain_missing_program(
     project: Project, starter: ProjectCode, main: Path, folders: Sequence[Path]
 ) -> ProjectCode:
-    """Search `folders`, and add advice to `starter`, the result for an unstarted project at `main`."""
+    """Search `folders` for the program that should be in the file `main`, and say what to do about it.
+
+    `starter` holds the starter code. The advice is appended to its "not started" message, ``unwritten``.
+    If only an import is missing, the result has a ``problem`` instead.
+    """
     candidate = next((path for folder in folders for path in programs_in(project, folder)), None)
     main_lacks_class = main.exists() and not project.has_class_header(read_file(main))
     no_class_message = f"{main.name} neither defines nor imports class {project.classes[0]}."

@@ -30,7 +30,7 @@ WARNINGS_MAX = 5
 
 
 class Obstacle(NamedTuple):
-    """Something in a program that works only on the Python `versions`, which are minor numbers."""
+    """Something in a program that works only on the Python `versions`, where 12 stands for 3.12."""
 
     section: str
     line: int

@@ -5,8 +5,8 @@
     class Raft(Raft):              # an implementation that extends an earlier one
     from server import Raft        # an import from one of the student's modules
 
-``uses(source)`` lists imports, definitions and assignments, each with the names that it defines. `read`
-returns the source of a student's module by name.
+A *project* is a lab that asks for one whole program. Below, a `use` is one top-level import, definition or
+assignment, with the names that it defines. `read` returns the source of a student's module by name.
 """
 
 from __future__ import annotations
@@ -111,7 +111,10 @@ class RequiredClasses:
 
 
 def _student_module(statement: ast.stmt, main: str) -> str:
-    """Return the module of ``from module import ...`` if it may be a student's, other than `main`, or ""."""
+    """Return "server" for ``from server import ...``, or "" for any other kind of statement.
+
+    The lab's provided modules, the standard library and the `main` file itself also give "".
+    """
     if not isinstance(statement, ast.ImportFrom):
         return ""
     module = statement.module or ""

@@ -3,8 +3,8 @@
     Lab 09: Raft
     You stopped at exercise 9.5, which does not pass yet.        [Continue →]
 
-A *question* is anything that ``check`` takes, such as "9.5". A lab's *entry* is the notebook with its next
-question, or the lab's folder if that notebook is missing.
+A *question* is anything that ``check`` takes, such as "9.5". A lab's ``next_notebook`` has its next
+question, or is the lab's folder if that notebook is missing.
 """
 
 from __future__ import annotations

@@ -1,5 +1,8 @@
 """Run the steps of a tour on one cluster, and narrate their outcomes. ``LiveTour`` says when to run each.
 
+A *tour* is a narrated run of the learner's program on real processes. Between its steps, the learner may
+inject faults, which is called *free play*.
+
 A step is an ``async`` function that acts on the cluster through a ``Run``. It returns its narration, such as
 "n2 is the new leader.", or raises ``StepFailed``. Either text goes to the *guide*, the panel's bar with the
 narration and the button. A step may also *reveal* the outcome of a question that the learner has predicted.

@@ -1,5 +1,7 @@
 """Prepare the state of a tour's nodes and clients for the tables in the cluster panel.
 
+A *tour* is a narrated run of the learner's program, and its ``Script`` holds the lab author's settings.
+
 A ``Replica`` is a snapshot of one node's state, and a ``Show`` collects the fields to display. A tour may
 choose those fields with a `display` function, or derive the state from the messages with a *monitor*.
 """
@@ -21,7 +23,7 @@ from labkit.state.replicas import Replica
 
 
 def apply_script(replicas: dict[str, Replica], script: Script, cluster: Cluster) -> dict[str, Replica]:
-    """Return the replicas after the script's ``monitor``, and then its ``display``."""
+    """Add the state from the script's ``monitor``, and let its ``display`` choose the fields to show."""
     if script.monitor:
         derived = script.monitor(cluster)
         replicas = {
@@ -76,7 +78,7 @@ def labelled_as_disk(replica: Replica) -> Replica:
 
 
 def marked_cells(marks: Iterable[Mark], replicas: Mapping[NodeId, Replica]) -> list[Conflict]:
-    """Return the table cells to highlight as wrong, which `marks` name, with their current values."""
+    """Look up the table cells that `marks` name as wrong, and return them with their current values."""
     # ``evidence_for`` searches a history of states. Give it one that consists of only the current states.
     moments = [
         Moment(
