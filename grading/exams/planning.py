@@ -229,6 +229,7 @@ def choose_cases(
 
     The cases of an `earlier` printing of this exam come first, so that a reprint is the same. The cases that
     other exams have `used` come last, even if they are hard, and the most often used last of all.
+    ``seed(label)`` derives a random seed for this exam.
     """
     draw = Draw(seed("cases"))
     uses_elsewhere = Counter(used)

@@ -72,7 +72,7 @@ def _guess_blackboard_login(prefix: str, all_prefixes: set[str]) -> str:
 
 
 def _receipt_start(file: File) -> str:
-    truncate = True  # not every reader takes keywords
+    truncate = True  # passed by position, since not every ``File.read`` function takes keywords
     try:
         return file.read(RECEIPT_START_BYTES, truncate).decode(errors="replace")
     except ValueError:

@@ -15,7 +15,8 @@ The replacement gets this submission time:
     missing, or a last save   changed           yes          the old one, if there is one
     missing, or a last save   changed           no           its own, if it has one
 
-A submission's ``Origin`` has the student's identifiers, and warnings ("notes") for the instructor.
+A submission's ``Origin`` has the student's identifiers, and warnings for the instructor: `time_notes` about
+its time, `history_notes` from comparing it with an earlier submission, and `notes` about anything else.
 """
 
 from __future__ import annotations
@@ -148,7 +149,7 @@ class Delivery:
             write_origin(self.staged, replace(origin, notes="; ".join(filter(None, [origin.notes, note]))))
 
     def _inherit_metadata(self, old: Submission) -> None:
-        """Give the staged submission the `old` one's identifiers and, where the table says so, its time."""
+        """Give the staged submission the `old` one's identifiers, and perhaps its time (table above)."""
         new = self._read(self.staged)
         has_same_answers = graded_digest(self.lab, old) == graded_digest(self.lab, new)
         if self.is_correction:

@@ -97,6 +97,7 @@ class MoodleWorksheet:
             decimal_mark = "," if "," in THOUSANDS_SEPARATOR.sub("", maximum_text) else "."
             row[self._grade_column] = f"{points:.2f}".replace(".", decimal_mark)
 
+        # If the new grade is not written, as with --keep-existing, its comment is left out too.
         is_grade_withheld = points is None and has_grade(record)
         if self._comment_columns and not is_grade_withheld:
             column = self._comment_columns[-1]

@@ -28,7 +28,7 @@ def notebook_path(upload: Upload) -> Path:
 
 
 def is_in_home(upload: Upload) -> bool:
-    """Return True if the file is in a student's home directory. Only such files have a `changed` time."""
+    """Return True if the file is in a student's home directory, or in an apparent copy of one."""
     return upload.file.is_in_home
 
 

@@ -1,6 +1,7 @@
 """Copy one student's files for a lab into a single folder, which is the layout that the grader reads.
 
-For example, ``ada/x.ipynb`` and ``ada/backup/x.ipynb`` become ``x.ipynb`` and ``backup-x (2).ipynb``.
+``submissions`` does this when a class is graded with ``pytest --nbval-lax class/``. For example,
+``ada/x.ipynb`` and ``ada/backup/x.ipynb`` become ``x.ipynb`` and ``backup-x (2).ipynb``.
 """
 
 from __future__ import annotations
@@ -47,7 +48,7 @@ def _accompanying_files(folder: ClassFolder, student: Student, notebooks: Sequen
         if parent in unshared_paths:
             yield from python_files(parent)
             yield from manifests_in(parent)
-        else:
+        else:  # the folder also holds other students' files
             yield from (
                 path for path in student.uploads if path.parent == parent and may_be_program(path.name)
             )

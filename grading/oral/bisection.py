@@ -23,7 +23,7 @@ NO_STATES = ()
 
 
 class _CallIdentity(NamedTuple):
-    """All that a switched program can use to tell its calls apart."""
+    """Identifies a handler call to the running program, which must choose the changed or submitted code."""
 
     node: str
     clock_us: int
@@ -91,7 +91,7 @@ def _harmless_count(total: int, fails: Callable[[int], bool]) -> int:
     """Return how often the change can take effect without a failure. It fails after `total` times."""
     harmless = 0
     harmful = total
-    middle = 1  # the first time is often enough
+    middle = 1  # try 1 first, since a single call often causes the failure
     while harmful - harmless > 1:
         if fails(middle):
             harmful = middle

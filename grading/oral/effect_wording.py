@@ -1,4 +1,6 @@
-"""Describe a handler's *effects* (sends, saves, ...), ranked so that a full sheet can drop the least useful.
+"""Describe a handler's *effects* (sends, saves, ...) for the sheet of an oral exam.
+
+The lines are ranked, with 0 as the most useful, so that a sheet that lacks room can drop the others:
 
 >>> ack = Event(0, "send", "n1", peer="n2", data="ack")
 >>> reply = Event(0, "send", "n1", peer="c1", data="done")
@@ -40,6 +42,7 @@ def ranked_lines(
         if effect.kind not in ("save", "error"):
             return Wording(message=wording.message, value=wording.value).effect(effect)
         text = describe_briefly(effect)
+        # `wording.written` is the value of the lost or repeated write. Abbreviating must not hide it.
         hides_write = wording.occurrences_in(effect.data) and not wording.occurrences_in_text(text)
         return f"{text} [with {wording.written!r}]" if hides_write else text
 

@@ -18,7 +18,7 @@ from grading.oral.runs import ScenarioResult
 
 
 class Weakness(IntEnum):
-    """Why a failure is a poorer question. The sum is how many candidates are tried before it is used."""
+    """Penalties for a poor question. A failure with a total of 45 waits while 45 changes are tried."""
 
     ONLY_A_STALL = 20  # a client waits forever, but gets no wrong result
     SAME_TOPIC = 25
@@ -43,12 +43,14 @@ class MutantFailure:
     candidate: Candidate
     """The change."""
     outcome: ScenarioResult
+    """The result of the check's scenario that the changed program failed."""
     property: str
     """The name of the violated property."""
     weakness: int = 0
     """The sum of the weaknesses that do not depend on the other questions."""
     harm: Harm | None = None
     sequel: HarmReproduction | None = None
+    """How to reproduce `harm`."""
 
     def weakened(self, weakness: int) -> MutantFailure:
         """Return this failure with an additional weakness."""

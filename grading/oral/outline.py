@@ -1,4 +1,4 @@
-"""Choose the *outline* of a failed run: the few steps (handler calls) that every explanation must show.
+"""Choose the *outline* of a failed run: the few steps (handler calls) that an oral question explains.
 
 It starts with the *decisive* step, in which a change to the student's program causes the failure. The rest
 depends on the *harm* that a client sees::
@@ -21,7 +21,7 @@ UNFINISHED_STEPS = 10
 def outline_of(timeline: FailureTimeline) -> list[RunStep]:
     """Return the outline's steps, with the decisive one first."""
     outline = [timeline.decisive]
-    outline += _replying_step(timeline.witness)
+    outline += _replying_step(timeline.witness)  # the witness is the step in which a client sees the harm
     if timeline.invariant_violation and timeline.invariant_violation.number <= timeline.last.number:
         outline.append(timeline.invariant_violation)
     if timeline.harm:
@@ -56,6 +56,7 @@ def stalled_attempts(timeline: FailureTimeline) -> list[RunStep]:
         return not changed_attributes(step) and not step.lost
 
     reactions = sorted(latest_by_kind.values(), key=is_uneventful)
+    # If a reaction only submits an entry to a replicated log, show the step that applies the entry instead.
     attempts = [applying_step(step) for step in reactions]
     following = [step for step in descendants(attempts[:1]) if step.node in timeline.servers]
     return attempts + following[:2]

@@ -3,8 +3,8 @@
 A stream processor's *watermark* is the event time up to which it assumes that all events have arrived. At
 watermark 12, an event of the window [0, 10) is 2 minutes late. An allowed lateness of 3 still counts it.
 
-The generator returns None to reject a scenario, and is then called again. `draw.variant_*` gives each version
-of an exam its own names and values. A `draw.target` stays the same across those calls.
+`event_time_windows` returns None to reject a scenario, and is then called again. `draw.target` makes the same
+choice in each of those calls. `draw.variant_*` gives each version of an exam its own names and values.
 """
 
 from __future__ import annotations
@@ -206,6 +206,7 @@ EVENT_TIME_WINDOWS = Kind(
         "a published window never changes": _windows_are_final,
         "lateness is measured from the event's time": _lateness_from_event_time,
     },
+    # To fit a case, a question must make each misconception cost exactly the points in `points_lost_by`.
     cases=(
         QuestionCase(
             "a late event changes the published sum",

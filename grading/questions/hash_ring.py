@@ -2,7 +2,7 @@
 
 With A's token at 20 and B's at 70, the key at 50 belongs to B. The key at 90 wraps around to A.
 
-The generator returns None to reject a scenario, and is then called again. `draw.variant_*` gives each version
+`hash_ring` returns None to reject a scenario, and is then called again. `draw.variant_*` gives each version
 of an exam its own names and values.
 """
 
@@ -202,6 +202,7 @@ HASH_RING = Kind(
         "a key belongs to the nearest token": _nearest_token_owns,
         "one server inherits all keys of a server that leaves": _one_server_inherits,
     },
+    # To fit a case, a question must make each misconception cost exactly the points in `points_lost_by`.
     cases=(
         QuestionCase(
             "the keys of a leaving server depend on both of its tokens",

@@ -1,4 +1,4 @@
-"""Simulate a few terms of a Raft cluster, to get logs that a real run could produce.
+"""Simulate a few terms of a Raft cluster, to get realistic logs for the election and commit questions.
 
 See Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (2014).
 A log is the list of its entries' terms. Here, S1's later term beats S2's longer log:
@@ -42,6 +42,7 @@ def simulate_terms(draw: Draw, committed: int) -> tuple[Logs, list[TermRecord]]:
     """
     logs = {server: [1] * committed for server in SERVERS}
     terms: list[TermRecord] = []
+    # `draw` makes random choices. Its `variant_*` methods give each exam version its own names and values.
     servers = draw.variant_order(SERVERS)
     term_numbers = draw.variant_values(draw.sample(range(2, 7), 3), pool=range(2, 10))
     for term in sorted(term_numbers):

@@ -2,6 +2,7 @@
 
 A ``Listing`` maps each existing sheet, such as ``lab24-Ann/24-design-Ann.csv``, to its students. `assigned`
 maps students to their markers in the roster, and `legacy` maps markers to their names in older folders.
+An ``Item`` is the work that they mark, such as lab 24's design document.
 """
 
 from __future__ import annotations

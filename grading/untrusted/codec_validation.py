@@ -1,8 +1,8 @@
 """Check that values from an untrusted process are plain data, and are not nested too deeply.
 
 *Plain data* is immutable: scalars, Enum members, and tuples, frozensets and messages of plain data.
-``codec.Codec`` calls this on what msgpack has decoded. It runs for every event, so it avoids calls. It is a
-breadth-first form of this recursion::
+``codec.Codec`` calls this on what msgpack has decoded. It runs for every event, so it avoids the cost of
+function calls by using a breadth-first form of this recursion::
 
     def depth(value):
         if is_valid_scalar(value):

@@ -1,8 +1,8 @@
 """Stand-ins for a submission's message and Enum classes, because the judge must not load the real ones.
 
 The judge is the trusted process that runs the checks. The student's process describes its classes as JSON
-(``write_classes``). The judge validates the description and builds classes without any of the student's code
-(``read_classes``), whose instances compare, print and measure like the originals:
+(``class_descriptions.write_classes``). ``read_classes`` validates the description, and builds classes without
+any of the student's code. Their instances compare and print like the originals, and have the same size:
 
 >>> description = ["message", ["term"], {"name": "Vote", "bases": [], "uncompared": []}]
 >>> stand_ins = read_classes({"Vote": description}, known={})
@@ -72,7 +72,7 @@ def _message_class(names: list[Any], details: Mapping[str, Any], known: Mapping[
     new_fields = names[len(inherited) :]
     # The codec validates every value that it decodes, so the new fields need no type check of their own.
     body: dict[str, Any] = {"__module__": __name__, "__annotations__": dict.fromkeys(new_fields, Validated)}
-    uncompared = {*details.get("uncompared", ())}
+    uncompared = {*details.get("uncompared", ())}  # the fields that ``==`` ignores
     if inherited or uncompared:  # a field needs a default if an inherited field has one
         body |= {name: field(default=None, compare=name not in uncompared) for name in new_fields}
     return message(type("StandIn", (base,), body))

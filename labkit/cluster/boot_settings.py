@@ -28,7 +28,7 @@ class BootSettings:
     """The key with which the members authenticate each other."""
 
     def request_for(self, member: LiveMember, epoch_us: int, changes: list[Change]) -> PrepareRequest:
-        """Build the argument of the "prepare" command.
+        """Build the "prepare" request for the member's new *incarnation*. Each restart begins one.
 
         `epoch_us` is the cluster's start time on the member's machine. `changes` has the link changes so far.
         """
@@ -41,7 +41,7 @@ class BootSettings:
             epoch_us=epoch_us,
             clock=member.clock,
             time_scale=self.time_scale,
-            sent=sum(row[KIND] == "send" for row in member.rows),
+            sent=sum(row[KIND] == "send" for row in member.rows),  # so that message numbers are not reused
         )
         return PrepareRequest(
             bundle=self.encoded_bundle,

@@ -13,6 +13,7 @@ from labkit.loading.statements import IMPORTS, parsed
 from labkit.notebook.course.cells import Cell, is_in_program, kind_of
 
 VARYING_KINDS = ("setup", "hint", "predict")
+"""A cell's kind is the start of its id, as in ``hint-09-1``."""
 STATEFUL_FUNCTIONS = frozenset(
     {"hint", "predict", "reveal", "practice", "progress", "solution", "hand_in", "use_answers", "earlier_lab"}
 )
@@ -39,6 +40,7 @@ def varying_cells(cells: Sequence[Cell], *, has_other_answers: bool) -> Iterator
             continue
         is_real_time = _is_real_time(cell)
         shows_guess = _mentions(cell, prediction_keys)
+        # Any cell that does not define the learner's program may run it.
         uses_other_answers = has_other_answers and not is_in_program(cell)
         uses_varying = kind_of(cell.id) in VARYING_KINDS or not varying_names.isdisjoint(names_read(cell))
         if is_real_time or shows_guess or uses_other_answers or uses_varying:

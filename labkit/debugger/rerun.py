@@ -21,8 +21,8 @@ from labkit.state.text import UNLIMITED
 class Difference(NamedTuple):
     """The first step at which edited code behaves differently, with the old and the new behavior."""
 
-    position: int
-    number: int | str
+    position: int  # the step's index in the new timeline
+    number: int | str  # its label for the user, such as 120 or "120a"
     before: list[str]
     after: list[str]
 

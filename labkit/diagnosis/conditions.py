@@ -1,6 +1,6 @@
 """Record which way the student's ``if`` statements go in a few steps (handler calls) of a run.
 
-A report uses this to show why a server keeps ignoring a message. ``judging/timed_report.py`` repeats the run:
+A report uses this to show why a server keeps ignoring a message. ``judging.stall_evidence`` repeats the run:
 
     traced = ConditionTracingProgram(program, numbers=[40])
     ...  # run the simulation again, with `traced` as its program

@@ -25,7 +25,10 @@ WITHOUT_ANY_EFFECT = 1
 
 
 def best_ignored(context: StallContext) -> list[Ignored]:
-    """Return one input of each kind. Each server's timer counts as a kind of its own."""
+    """Return the best inputs that were ignored in the second half of the stall, at most one of each kind.
+
+    A kind (``step.trigger``) is, for example, a message class. Each server's timer is a kind of its own.
+    """
     candidates = [
         ignored for ignored in ignored_in(context.steps, context.middle_us) if _may_matter(ignored, context)
     ]
@@ -51,7 +54,7 @@ def _may_matter(ignored: Ignored, context: StallContext) -> bool:
         return is_blocked or (is_suspect and bool(context.stuck_clients))
     if ignored.is_answered:  # the reply may be a refusal, or just the result of a read
         return is_blocked or _is_about_stuck(ignored, context)
-    is_new = step.trigger not in context.routine_triggers
+    is_new = step.trigger not in context.routine_triggers  # those were often ignored before the stall too
     return is_new or is_suspect or _is_about_stuck(ignored, context)
 
 

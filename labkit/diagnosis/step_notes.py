@@ -32,6 +32,7 @@ def fault_notes(step: RunStep) -> Iterator[str]:
     if skipped := skipped_note(step.effects_lost_in_crash):
         yield skipped
     elif step.is_restart and all(effect.kind != "set_timer" for effect in step.effects):
+        # Background effects are those of the lab's replicated log, which are not in `step.effects`.
         yield "sets no timer of its own" if step.background_effect_count else "sets no timer"
 
 
@@ -42,6 +43,7 @@ def timing_notes(step: RunStep, limit: int = ENTRY_NOTES_SHOWN) -> Iterator[str]
             yield timing
         return
 
+    # The main entries are those that may have changed the state or, if none did, all of them.
     notes = [_entry_note(applied, is_alone=len(step.applied) == 1) for applied in step.main_entries]
     notes = list(filter(None, notes))
     yield from notes[:limit]

@@ -37,6 +37,7 @@ def rank_failure_steps(failure: FailureSite, suspicion: Suspicion, headline_step
     snapshot_saves = suspect_snapshot_saves(failure.steps)
     operation_steps = list(interleaved(map(from_both_ends, failure.operation_paths)))
     retries = [] if failure.is_safety_failure else list(final_loop(suspicion))
+    # Background steps are internal to a replicated log that the lab supplies, and are normally left out.
     step_filter = ExcerptFilter(failure, allowed_background=[headline_step, *snapshot_saves])
     selection = StepSelection(suspicion.queue(), capacity=EXCERPT_MAX, accepts=step_filter.accepts)
 

@@ -1,6 +1,6 @@
 """Record the steps (handler calls) of a simulation, with their causal links and the node's state.
 
-A trace has a run's events, but not the nodes' attributes. To get those, run a ``RecordingProgram`` program:
+A trace has a run's events, but not the nodes' attributes. To get those, wrap the program:
 
     watched = RecordingProgram(program, with_states=True)
     run = ScriptedSimulation(watched, system).run(1_000)
@@ -77,7 +77,7 @@ class RecordingProgram:
 
 
 class _Recorder:
-    """A node's handle that records each handler call in a ``RecordingProgram`` program."""
+    """A node's handle that records each handler call in the ``RecordingProgram`` `watched`."""
 
     def __init__(self, handle: Handle, node: NodeId, watched: RecordingProgram) -> None:
         self._handle = handle

@@ -15,19 +15,19 @@ from labkit.state.text import VALUE_MAX, readable
 
 
 def missing_timer_lines(run: ScriptedSimulation, stall: StallContext) -> Iterator[str]:
-    """Name the timers that stopped at one server but still run at another, then the suspects with none.
+    """Name the timers that stopped at one server but run at another, then the suspects without any timer.
 
     A *suspect* is a server that holds unfinished work, or that the failure names.
     """
-    pending = {node: run.timers(node) for node in stall.active_servers}
-    running_somewhere = set(chain.from_iterable(pending.values()))
+    timers_by_node = {node: run.timers(node) for node in stall.active_servers}
+    running_somewhere = set(chain.from_iterable(timers_by_node.values()))
     for step in _last_timeouts(stall.steps):
         timer = step.visible_event.data
-        is_stopped = step.node in pending and timer not in pending[step.node]
+        is_stopped = step.node in timers_by_node and timer not in timers_by_node[step.node]
         if is_stopped and timer in running_somewhere and _stops_periodic_timer(step):
             name = readable(timer, VALUE_MAX)
             yield f"{step.node} did not set {name} again when it fired in step {step.number}"
-    if idle := sorted(node for node in stall.suspects if not pending[node]):
+    if idle := sorted(node for node in stall.suspects if not timers_by_node[node]):
         yield f"is set at {', '.join(idle)}"  # this continues the report's label, "no timer"
 
 

@@ -35,7 +35,7 @@ _StepKind = tuple[str, type]
 
 
 class Storm(NamedTuple):
-    """The first `round` of a cycle, and the `share` of the later steps that are of the same kinds."""
+    """A cycle's first `round`. `share` is the fraction of later steps with the cycle's kinds."""
 
     round: Sequence[RunStep]
     share: float
@@ -53,9 +53,8 @@ class Storm(NamedTuple):
             f"began at step {first.number}, at {first.time_us / 1000:,.0f} ms, and such steps "
             f"are {self.share:.0%} of all later ones:"
         )
-        steps = [
-            replace(step.schedule_step, cut=None) for step in self.round
-        ]  # without any crash in the handler
+        # Clearing `cut` leaves a crash inside the handler out of the step's description.
+        steps = [replace(step.schedule_step, cut=None) for step in self.round]
         nodes = tuple(dict.fromkeys(step.node for step in steps))
         return replace(violation, what="\n".join([summary, *map(str, steps)]), about=nodes)
 

@@ -1,7 +1,7 @@
 """Add to a verdict the *causes* of failure that lie outside the protocol.
 
-An ``Inspector`` finds them. If nodes share their votes, the report should say so, instead of blaming the
-election algorithm.
+An ``Inspector`` finds them. For example, if all nodes share one ``votes`` list through a class attribute, the
+report should say so, instead of blaming the election algorithm.
 """
 
 from __future__ import annotations
@@ -18,7 +18,8 @@ from labkit.nodes.handle import origin
 def explained(verdict: Verdict, causes: Mapping[Cause, str]) -> Verdict:
     """Return the verdict with the causes that an ``Inspector`` found, each of which has a message.
 
-    A cause in ALWAYS_FAIL fails even a check that passed. One in EXPLAIN goes before a failure's message.
+    A cause in ALWAYS_FAIL, such as shared state, fails even a check that passed. One in EXPLAIN, such as
+    reading the wall clock, only goes before the message of a check that failed anyway.
     """
     lacks_an_answer = verdict.status in ("unwritten", "waits")
     if not causes or lacks_an_answer:

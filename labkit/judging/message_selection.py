@@ -15,11 +15,12 @@ def message_classes(kinds: object) -> tuple[type, ...]:
     classes = kinds if isinstance(kinds, tuple) else (kinds,)
     if not all(isinstance(kind, type) for kind in classes):
         raise TypeError(f"kinds must be a message class or a tuple of them, but got {kinds!r}")
-    require_own_classes(classes)
+    require_own_classes(classes)  # a class from another copy of the program would match no message
     return classes
 
 
 def require_node_ids(parties: object) -> None:
+    """Reject a class or function that was passed as `source` or `to`, as in ``driver.drop(Reply)``."""
     if callable(parties) or (isinstance(parties, tuple) and any(map(callable, parties))):
         raise TypeError("source and to are node ids; pass classes as kinds=, a function as where=")
 

@@ -39,6 +39,7 @@ class SweepRunner:
         random = Stream(current.seed, f"{current.check.name}/{current.experiments}")
         self._finished_cases.clear()
         for case_index, case in enumerate(cases):
+            # `each` is set if the case has variants, and `only` restricts it to one of them.
             tries_every_variant = case.each and case.only is None
             for variant in range(VARIANTS_MAX if tries_every_variant else 1):
                 # Between two yields, ``run`` may find that the case has no further variants.
@@ -46,7 +47,7 @@ class SweepRunner:
                     yield case_index * VARIANTS_MAX + variant
 
     def run(self, driver: Driver, number: int, cases: Sequence[Case], phases: Sequence[Phase]) -> None:
-        """Run the case with this number."""
+        """Run the case and variant that `number` encodes (see ``VARIANTS_MAX``)."""
         case_index, variant = divmod(number, VARIANTS_MAX)
         case = cases[case_index]
         driver.random = Stream(seed=number, name="sweep")  # a case is the same under every seed

@@ -119,6 +119,7 @@ class Sweep(Series):
             ending = self.endings[phase % len(self.endings)]
             _, receiver = link
             case = Case(SweepRun.deliver_oldest_first, receiver, self._next_phase(phase), ending)
+            # The `lost` links drop all messages during the phases in `lost_in`.
             cases.append(replace(case, lost=(link,), lost_in=range(phase, phase + 1)))
         return self._with_cases(cases)
 
@@ -142,7 +143,7 @@ class Sweep(Series):
 
         def with_earlier_fault(case: Case) -> Case:
             earlier_phase = max(0, case.phase - random.between(1, 2))
-            case = replace(case, only=random.below(4))  # a single run, for one of the first few variants
+            case = replace(case, only=random.below(4))  # keep just one of the case's first four runs
             if random.chance(LOST_LINK_CHANCE):
                 return replace(
                     case, lost=random.choice(link_sets), lost_in=range(earlier_phase, earlier_phase + 2)
@@ -155,10 +156,12 @@ class Sweep(Series):
 
     @property
     def _amnesia_ending(self) -> Ending:
+        """The ending that reveals what the target has forgotten."""
         return self.endings[0]
 
     @property
     def _rejoin_ending(self) -> Ending:
+        """The ending that tests whether the other nodes can still work with the target."""
         return self.endings[-1]
 
     @property

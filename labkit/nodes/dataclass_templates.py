@@ -1,7 +1,8 @@
 """Give a dataclass its ``__eq__`` and ``__hash__`` without compiling them, which is slow.
 
-These methods depend only on the field names. So a class such as ``Vote(term, voter)`` can copy them from a
-*template*: a cached frozen dataclass with the fields ``term`` and ``voter``.
+``frozen_dataclass`` uses this for ``@message`` classes, which every check reloads. The two methods depend
+only on the field names. So a class such as ``Vote(term, voter)`` can copy them from a *template*: a cached
+frozen dataclass with the fields ``term`` and ``voter``.
 """
 
 from __future__ import annotations

@@ -30,9 +30,8 @@ class FifoSpace(Space):
     def __init__(self, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
         self._edges_without_message: dict[LocalState, list[Edge]] = {}
-        self._delivery_edges: dict[
-            tuple[LocalState, NodeId, Any], list[Edge]
-        ] = {}  # by (state, source, message)
+        # The key is (the receiver's state, source, message).
+        self._delivery_edges: dict[tuple[LocalState, NodeId, Any], list[Edge]] = {}
 
     def _state_after(self, boots: list[Edge]) -> GlobalState:
         """Return the initial state, with the nodes' first messages queued."""
@@ -96,7 +95,7 @@ class FifoSearch(Search):
         """Add the successors of a state. Return whether the search should stop."""
         local_states, emitted = state
         queues: Any = local_states[-1]
-        restarts = emitted & self.space.restart_mask
+        restarts = emitted & self.space.restart_mask  # one bit for each restart that is still allowed
         after_restart = (emitted ^ restarts) | (restarts >> 1)  # one bit fewer: 0b111 becomes 0b011
 
         for member_index in active_members:
@@ -117,6 +116,7 @@ class FifoSearch(Search):
                     next_queues,
                 )
                 emitted_after = edge.emitted | (after_restart if edge.restarts_used else emitted)
+                # An earlier state subsumes this one if it has the same `locals_after` and all of these bits.
                 is_new = self._register_unless_subsumed(self._seen_by_locals[locals_after], emitted_after)
                 if not is_new and not edge.violation:
                     continue

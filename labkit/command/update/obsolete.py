@@ -27,7 +27,7 @@ from labkit.notebook.course.folder import lab_folders
 
 def obsolete_files(course: Path, folder: Path, absent_names: Iterable[str]) -> list[str]:
     """Return the files to remove among `absent_names`, which `folder` once received but `course` lacks."""
-    if must_keep_handout(course, folder):
+    if must_keep_handout(course, folder):  # `folder` came from a handout, but `course` is not one
         return []
     absent = [name for name in sorted(absent_names) if not SYSTEM_FILES.search(name)]
     if not is_handout(course):
@@ -64,7 +64,7 @@ def remove_file(
     An edited file is renamed if it would otherwise shadow or duplicate the code that replaces it.
     """
     target = folder / name
-    would_interfere = bool(new_name) or is_loaded_as_checks(name)
+    would_interfere = bool(new_name) or is_loaded_as_checks(name)  # every module in checks/ is loaded
     if would_interfere and is_edited(name):
         copy = files.copy_aside(target)
         reason = f"has moved to {new_name}" if new_name else "is no longer part of the course"

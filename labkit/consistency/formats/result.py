@@ -49,6 +49,7 @@ class HistoryResult:
     def text(self) -> str:
         """Format the verdict, its explanation, the line numbers of the operations shown, and the notes."""
         violation = self.judgement.violation
+        # Only part of a long counterexample is printed. ``data`` has all of it.
         shown_ids = {op.id for op in violation.shown} if violation else set()
         located = [self._with_line_numbers(op) for op in self.counterexample if op.id in shown_ids]
         answer = ANSWERS[self.judgement.verdict]

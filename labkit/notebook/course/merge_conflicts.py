@@ -22,7 +22,7 @@ def first_marker(text: str) -> int:
 def conflict_sides(text: str) -> tuple[str, str]:
     """Return the text with the first version of every conflict, and with the second.
 
-    Either may be the user's own, since ``git rebase`` and ``git stash pop`` put theirs second.
+    The user's own version comes first after a merge, but second after ``git rebase`` or ``git stash pop``.
     """
     return _version_after(START, text), _version_after(MIDDLE, text)
 

@@ -85,6 +85,7 @@ def _project_code(lab: Lab, project: Project) -> ProjectCode:
     with suppress(ValueError):  # the notebook is being saved, or is too large
         saved_cells = read_notebook(file) if file else []
     cells = [*in_dependency_order(recorder.cells()), *filter(is_embedded, saved_cells)]
+    # Strict mode is the default when nbgrader or nbval runs the notebook.
     folder = file.resolve().parent if file and not is_strict() else Path.cwd()
     likely_wrong_folders = (folder.parent, lab.root)
     code = saved_code(project, cells, folder, lab.folder, *likely_wrong_folders)

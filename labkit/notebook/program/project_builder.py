@@ -1,5 +1,7 @@
 """Turn a project's main file or notebook cells into a program that loads as in any other lab.
 
+A *project* is a lab in which the student writes one whole program. ``Project`` builds it in three steps:
+
 1. Find the student's modules that the code imports.
 2. Append a cell that marks the required classes, such as ``Raft``, as answers. Other labs use ``@exercise``.
 3. Look for a *problem* that keeps the program from running: a size limit, a syntax error or a missing class.
@@ -43,7 +45,7 @@ class ProjectBuilder:
     """Builds the program of one project. `read` returns the source of a student's module by name."""
 
     required: RequiredClasses
-    milestones: Sequence[str]
+    milestones: Sequence[str]  # the ids that ``check`` takes, such as "25.1"
     read: ReadModule
 
     def from_file(self, text: str) -> ProjectCode:

@@ -56,6 +56,7 @@ def saved_code(
     except ValueError as error:
         return ProjectCode(problem=f"{error}.")
 
+    # ``defining`` returns the cells that implement a required class, such as ``Raft``.
     has_current_work = project.is_started(text) or project.defining(cells)
     main_text = text if has_current_work else embedded_in(cells)
     is_only_embedded = bool(main_text) and not has_current_work
