@@ -1,5 +1,7 @@
 """Recognize the code with which a node saves to stable storage, sends a message, or updates its state.
 
+Mutation testing (``mutants``) uses this to remove such a statement, or to move a save after a send.
+
 >>> is_save(ast.parse("self.storage.save(term=3)").body[0])
 True
 """

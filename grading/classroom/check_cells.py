@@ -1,4 +1,4 @@
-"""Detect edited or deleted check cells in a submitted notebook, for ``notebooks.read``.
+"""Detect edited or deleted check cells in a submitted notebook, for ``submitted_notebook.read``.
 
 A *check cell*, such as ``check("1.2")``, tests the student's answer to one question. The grader always runs
 its own checks, so a change cannot earn points, but the instructor is told about it.

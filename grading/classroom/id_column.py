@@ -33,7 +33,7 @@ def with_inferred_id_kind(
 
 
 def _id_column_holds(kind: str, pairs: Iterable[tuple[Person, Person]]) -> bool:
-    """Whether reading the ID column as `kind` confirms some rows, and no fewer than it contradicts.
+    """Whether reading the ID column as `kind` confirms a row, and at least as many as it contradicts.
 
     A row is confirmed if a student has its ID, and their names do not clash. Otherwise, it is contradicted
     if a student has its name but another ID. `pairs` are (student, candidate row).

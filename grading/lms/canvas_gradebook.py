@@ -98,7 +98,7 @@ class CanvasGradebook:
         if existing.upper() == EXCUSED:
             self._export.notes.append(f"{name} stays excused from {subject_of(record)}.")
             return None
-        if "excused" in record:
+        if "excused" in record:  # ``replaces`` is false if the instructor chose to keep an existing grade
             return EXCUSED if self._export.replaces(record, name, existing, EXCUSED) else None
         points = self._export.new_grade(record, name, existing, maximum)
         return None if points is None else points_text(points)

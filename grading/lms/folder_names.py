@@ -1,4 +1,7 @@
-"""Heuristics that distinguish students' names from section names, version labels and other folder names."""
+"""Heuristics that distinguish students' names from section names, version labels and other folder names.
+
+``collect`` needs them to find the student in a path such as ``submissions/Tutorial 3/ada/final/lab.ipynb``.
+"""
 
 from __future__ import annotations
 

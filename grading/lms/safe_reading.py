@@ -1,8 +1,8 @@
 """Read students' files from a zip archive or from disk, without trusting them.
 
-``download`` builds each ``File``'s `read` and `stream` from these functions. A link, an oversized file or a
-damaged one raises ValueError, with a reason for the instructor such as "it is a link". Every `limit` is in
-bytes. With `truncate`, an oversized file is cut off at the limit instead.
+The ``collect`` command reads submissions through these functions. A link, an oversized file or a damaged one
+raises ValueError, with a reason for the instructor such as "it is a link". Every `limit` is in bytes.
+With `truncate`, an oversized file is cut off at the limit instead.
 """
 
 from __future__ import annotations

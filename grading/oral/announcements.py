@@ -1,5 +1,6 @@
 """Read the lines with which a changed program announces that its change takes effect.
 
+An oral check asks a student about a small *change* to their program.
 The program runs in a sandbox, so it reports by printing. With ``request_id > self.last`` changed to ``>=``,
 a handler call for a duplicate request prints:
 
@@ -39,7 +40,7 @@ RECEIVED_MAX = 160
 
 
 def affected_calls(announced: Observation) -> list[int]:
-    """Return the indexes of the handler calls in which the change takes effect."""
+    """Return the indexes of the handler calls of a recorded run in which the change takes effect."""
     return [index for index, call in enumerate(announced.calls) if TAKES_EFFECT in call.printed_lines]
 
 

@@ -103,7 +103,7 @@ def _has_program(record: Record) -> bool:
 
 
 def _teams_with(students: set[str], teams: Teams) -> Teams:
-    """Return the teams that have one of `students` as a member."""
+    """Return the teams that include one of `students`. A team is the authors of one submission."""
     selected = {}
     for name, team in teams.items():
         if any(record["student"] in students for record in team):

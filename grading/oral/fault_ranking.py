@@ -1,4 +1,4 @@
-"""Rank the faults of a failed run by how much they help to explain the failure.
+"""Rank the faults of a failed run by how much they help to explain the failure to an oral examiner.
 
 The `outline` has the steps (handler calls) that an explanation always shows. One of them is the *decisive*
 step, in which a change to the student's program causes the failure.

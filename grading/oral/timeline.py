@@ -39,7 +39,7 @@ class FailureTimeline:
         self._cause = cause
         self.harm = cause.run.harm
         self.simulation = cause.run.simulation
-        """None for a test of one node."""
+        """The simulated run, or None for a test of one node."""
         self.background = cause.run.background()
         """Identifies a given log's internal messages and timers, if there is such a log."""
         self.wording = SheetWording(written=self.harm.value if self.harm else "")

@@ -141,6 +141,7 @@ FENCING_TOKENS = Kind(
         "a token can be used only once": _tokens_work_once,
         "the last write wins": _last_write_wins,
     },
+    # A scenario belongs to a case only if each misconception would cost exactly these points.
     cases=(
         QuestionCase(
             "a read fences off an earlier holder",

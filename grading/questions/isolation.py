@@ -103,7 +103,7 @@ def _edges_part(graph: Graph) -> Part:
     return subset("Which edges, of any type, does the dependency graph have?", options, answer, notes)
 
 
-# Each misconception returns the answers of a student who holds it, such as {"b": 7} for part (b).
+# Each misconception returns the answers of a student who holds it, such as {"b": "G0"} for part (b).
 
 
 def _steps_of(question: Question) -> list[KeyAccess]:
@@ -141,6 +141,7 @@ ISOLATION_ANOMALIES = Kind(
         "a read does not constrain a later write": _without_rw_edges,
         "every conflict is a direct dependency": _every_conflict_is_an_edge,
     },
+    # A scenario belongs to a case only if each misconception would cost exactly these points.
     cases=(
         QuestionCase(
             "write skew",

@@ -1,4 +1,4 @@
-"""Draw eleven events and four messages that make a readable space-time diagram.
+"""Randomly choose eleven events and four messages for the space-time diagram of an exam question.
 
 Each of three processes is a row, and each event has its own column. `draw.variant_order` permutes names and
 rows, so that the versions of an exam look different but have the same causal order.
@@ -41,7 +41,7 @@ def _event_names(draw: Draw, process_by_column: list[int]) -> list[str]:
 
 
 def _draw_arrows(draw: Draw, rows: list[int]) -> list[tuple[int, int]] | None:
-    """Draw the (send, receive) columns of each message. `rows` gives the row of each column's event."""
+    """Choose the (send, receive) columns of each message. `rows` gives the row of each column's event."""
     free = list(range(len(rows)))
     arrows = []
     for _ in MESSAGES:

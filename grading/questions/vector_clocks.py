@@ -83,7 +83,7 @@ def _concurrency_part(run: Execution, event: str) -> Part:
     return subset(f"Which events are concurrent with event {event}?", others, concurrent, notes)
 
 
-# Each misconception returns the answers of a student who holds it, such as {"b": 7} for part (b).
+# Each misconception returns the answers of a student who holds it, such as {"b": (2, 0, 1)} for part (b).
 
 
 def _vector_without_transitivity(run: Execution, event: str) -> tuple[int, ...]:
@@ -117,6 +117,7 @@ VECTOR_CLOCKS = Kind(
         "only direct messages order events": _timestamps_without_transitivity,
         "a lower Lamport timestamp means happens-before": _lamport_order_is_causal,
     },
+    # A scenario belongs to a case only if each misconception would cost exactly these points.
     cases=(
         QuestionCase(
             "an order follows only from a chain of messages",

@@ -1,4 +1,4 @@
-r"""Compare versions of a course file, ignoring how a handout has adapted them.
+r"""Compare versions of a course file, so that the ``handout`` command reports only real changes to a lab.
 
 A *handout*, the students' copy of the course, adapts pages, adds notes to notebooks and withholds hints. None
 of that changes a lab, and neither do line endings:

@@ -15,7 +15,7 @@ from labkit.notebook.course.lab import CourseError
 def divide_students(
     records: Sequence[Record], markers: Sequence[str], assigned: Mapping[str, str]
 ) -> dict[str, list[str]]:
-    """Return each marker's students. The members of a group stay together."""
+    """Return each marker's students. `assigned` is {student: marker} for those who already have one."""
     groups: dict[tuple[str, ...], list[str]] = {}
     for record in records:
         groups.setdefault(authors_of(record), []).append(record["student"])

@@ -1,5 +1,7 @@
 """Imitate a student's Enum from an untrusted description, without running any of the student's code.
 
+The judge, the trusted process that runs the checks, uses these *stand-ins* in a student's messages.
+
 >>> Role = empty_enum_class({"mixin": "int"})  # like an IntEnum
 >>> leader = add_member(Role, ["LEADER", 1, "LEADER", "<Role.LEADER: 1>", "leader"])
 >>> leader, str(leader), leader == 1

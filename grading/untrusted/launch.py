@@ -28,7 +28,7 @@ MARK = "LABKIT_SUBMISSION"
 """The environment variable whose random value identifies the processes of one submission."""
 OUTPUT_BYTES_MAX = 64 << 10
 PROCESSES_MORE = 64
-"""The margin in ``processes_allowed``."""
+"""How many processes and threads ``processes_allowed`` adds to those that already run."""
 THREADS_OF_OTHER_PROGRAMS = 2048
 """Headroom in RLIMIT_NPROC. That limit also counts the user's other programs, such as a browser.
 

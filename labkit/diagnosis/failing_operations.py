@@ -1,4 +1,7 @@
-"""Find the client operations that a failure is about, and the last step that can have affected them."""
+"""Find the client operations that a failure is about, and the last step that can have affected them.
+
+``failure_site`` uses them to choose the steps (handler calls) that a failure report shows.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,6 @@
 """Describe a group of simultaneous faults in a simulation, as in "crash of n3 with disk loss, until 40 ms".
 
+``fault_list`` puts these texts in a failure report.
 Each fault is an ``Injected`` record, whose ``row`` is the index of its event in the trace.
 An *interception* is a rule that drops or delays selected messages.
 """
@@ -73,7 +74,8 @@ def _outage(run: ScriptedSimulation, fault: Injected) -> str:
         circumstances = f" while handling {_describe_input(event)}"
     if recovery_us is not None:
         return circumstances + until_text(recovery_us)
-    is_storm = run.violation and run.violation.rule == STORM  # the report omits the rest of a storm
+    # The report omits the rest of a message storm (messages that multiply without end).
+    is_storm = run.violation and run.violation.rule == STORM
     return circumstances if is_storm else f"{circumstances}, permanently"
 
 

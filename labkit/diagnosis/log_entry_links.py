@@ -58,7 +58,7 @@ class EntryLinker:
         """Add an entry to ``step.applied``, and make its submission the cause of `step`."""
         (entry,) = application.data
         index = application.id
-        if not keeps_state:  # the retry of a rejected entry is no repetition
+        if not keeps_state:  # an entry that changed nothing may be retried without counting as a repetition
             self._first_applied.setdefault((group, entry), _FirstApplication(index, step))
         first_index, first_step = self._first_applied.get((group, entry), (index, step))
         is_repetition = first_index < index  # at the same index, it is only another replica's application

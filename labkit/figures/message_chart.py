@@ -17,7 +17,7 @@ from labkit.nodes.message import canonical, encode
 def message_counts(run: Any, *, title: str = "Messages and bytes per operation") -> Any:
     """Plot a run's messages and bytes per operation, by message type."""
     alt = enable()
-    if notice := nothing_yet(run):
+    if notice := nothing_yet(run):  # an unwritten exercise stopped the run
         return instead(title, notice)
 
     operation_count = max(1, len(operations_of(run)))
@@ -34,5 +34,5 @@ def message_counts(run: Any, *, title: str = "Messages and bytes per operation")
     y = alt.Y("type:N", title=None)
     bars = chart_of(rows).mark_bar(color=NODE_COLOURS[1]).encode(x=x, y=y, tooltip=tooltip(rows))
     bars = bars.properties(width=WIDTH / 2 - 60, height=24 * max(1, len(sizes)))
-    split = bars.facet(alt.Column("measure:N", title=None)).resolve_scale(x="independent")
-    return finished(split, rows, title)
+    side_by_side = bars.facet(alt.Column("measure:N", title=None)).resolve_scale(x="independent")
+    return finished(side_by_side, rows, title)

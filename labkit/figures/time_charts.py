@@ -121,7 +121,7 @@ def _over_time(
 ) -> Any:
     """Plot the field `y` with a line per side, over the faults of `source`."""
     alt = enable()
-    if notice := nothing_yet(source):
+    if notice := nothing_yet(source):  # an unwritten exercise stopped the run
         return instead(title, notice)
     if not rows:  # an empty legend would hang the browser
         return instead(title, "Nothing to draw: no operation succeeded.")

@@ -1,5 +1,6 @@
 """Choose the messages that a sweep delivers again, late. Each choice is a sorted list of message ids.
 
+A *sweep* (``sweeps.Sweep``) repeats a short run with a fault in each of its *phases*, such as an election.
 A run sends too many messages to try them all, so similar ones form a group. Suppose that a node was sent
 Append 1, 2 and 3 in the first phase of a run, and then Append 4 and Vote 5 in the second:
 

@@ -98,13 +98,13 @@ def portfolio(
     if isinstance(program, LocalProgram):
         _note_unobservable_nondeterminism(program, system)
     timed = Experiment(program, system, derivations, judge)
-    earlier_evidence = len(current.evidence)
+    earlier_evidence_count = len(current.evidence)
 
     leader_faults = _scenario(partial(on_leaders, target=target), until_ms, liveness)
     mixed_faults = _scenario(partial(swarm, kinds=kinds, target=target), until_ms, liveness)
     total_events = current.count(events)
     for fraction in ROUNDS:
-        del current.evidence[earlier_evidence:]  # report only the last round
+        del current.evidence[earlier_evidence_count:]  # report only the last round
         round_events = round(total_events * fraction)
         if small is not None:
             untimed = Experiment(program, small.system, derivations, judge)

@@ -2,12 +2,13 @@
 
 ``timed_failure`` uses this to minimize a failure:
 
-    violation, signature = scenario.judge(run)             # the first run fails
+    violation, signature = scenario.run_and_check(run)     # the first run fails
     outcome = scenario.attempt([OmittedPeriod("crash")])   # repeat it without its crashes
     outcome.signature == signature                         # if so, the failure does not need those crashes
 
 A *signature* is equal for two runs that fail in the same way. For a failed assertion, it is the call stack.
 For any other violation, it is the invariant's name and the location of its exception, if any.
+The *judge* tests a finished run, for example for linearizability.
 """
 
 from __future__ import annotations

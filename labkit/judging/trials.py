@@ -41,9 +41,7 @@ class Trial:
     base_seed: str = "public"  # the seeds of all runs are derived from it
     budget: str = "public"  # a key of BUDGETS
     replaying: Counterexample | None = None  # a saved failure to repeat, instead of searching for one
-    taken: list[RecordedCall] = field(
-        default_factory=list
-    )  # the steps (handler calls) of ``node_harness`` tests
+    taken: list[RecordedCall] = field(default_factory=list)  # the handler calls of ``node_harness`` tests
     evidence: list[str] = field(default_factory=list)  # the tests that have passed, such as "50 runs"
     goals: Counter[tuple[str, bool]] = field(default_factory=Counter)
     """Counts the states that scenarios have waited for, by (description, whether it was reached)."""

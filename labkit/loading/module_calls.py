@@ -30,7 +30,7 @@ def left_out_calls(cells: Sequence[Section], modules: Sequence[Section]) -> Iter
     """Yield a warning for each statement of `cells` that is left out, although it may change `modules`."""
     cell_sources = tuple(section.source for section in cells)
     scope = ImportScope(statements_in(cell_sources), sources_by_module(modules))
-    # For each cell, the indexes of the further statements that the loader runs or warns about.
+    # For each cell, the indexes of the statements besides ``always_loaded`` that the loader runs or reports.
     selected_by_cell = select(cell_sources).choices
 
     for section, selected in zip(cells, selected_by_cell, strict=True):
@@ -39,7 +39,7 @@ def left_out_calls(cells: Sequence[Section], modules: Sequence[Section]) -> Iter
             is_handled_by_loader = top_level in cell.always_loaded or index in selected
             if is_handled_by_loader:
                 continue
-            starts_experiment = bool(top_level.read_immediately & EXPERIMENT_API)
+            starts_experiment = bool(top_level.read_immediately & EXPERIMENT_API)  # such as Simulation
             if starts_experiment:
                 continue
             if changes_module(top_level.statement, scope):

@@ -38,7 +38,8 @@ def load_section(
     """Run a section in `namespace`. A code object is a reference solution, which always runs whole.
 
     By default, only imports, definitions and assignments run. `choices` overrides that, by statement index.
-    `needed` has the global names that the learner's answers depend on.
+    `needed` has the global names that the learner's answers depend on. `name_suffix`, such as " of lab 09",
+    follows the section's name in error messages.
     """
     name = section.name + name_suffix if isinstance(section, Section) else section.co_filename
     outcome = SectionOutcome()
@@ -67,7 +68,10 @@ def load_section(
 
 
 def _can_run_whole(source: str, needed: Set[str], namespace: Mapping[str, Any]) -> bool:
-    """Whether a cell has no optional import, and no assignment that reads an undefined name."""
+    """Whether a cell has no optional import, and no assignment that reads an undefined name.
+
+    An import is *optional* if no answer needs it, and the grader may lack its package.
+    """
     if any(optional_imports(top_level, needed) for top_level in parsed(source).always_loaded):
         return False
     runnable_source, _ = without_unrunnable_assignments(source, namespace)

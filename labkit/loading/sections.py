@@ -73,7 +73,7 @@ def compiled_own_file(source: str, name: str) -> types.CodeType:
 
 @lru_cache(maxsize=256)
 def compiled_cell(source: str, name: str) -> types.CodeType:
-    """Compile the statements of a cell that always run, with a cache."""
+    """Compile only a cell's imports, definitions and assignments, with a cache."""
     is_reference = label_of(name).startswith(REFERENCE)
     if not is_reference:  # ``parsed`` would keep the solution's source in its cache
         body = [top_level.statement for top_level in parsed(source).always_loaded]

@@ -2,6 +2,7 @@
 
 pdb, IPython, ipdb and pytest share the base class ``bdb.Bdb``, so this module wraps its methods. The wrappers
 act only while the kit runs a learner's code: in a ``breakpoints.managed`` block, or in a node's handler.
+They suspend time limits at the prompt, or record a warning instead if no debugger may open.
 """
 
 from __future__ import annotations

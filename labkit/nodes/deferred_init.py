@@ -42,7 +42,7 @@ def install_real_init(cls: Any) -> None:
     placeholder = vars(cls)["__init__"]
     if not hasattr(placeholder, "is_placeholder"):
         return
-    undo_outer_dataclass(cls)
+    undo_outer_dataclass(cls)  # in case the author wrote @dataclass above @message
     cls.__message_checks__ = compile_field_checks(cls)
 
     init = _build_init(cls, placeholder.custom_init)

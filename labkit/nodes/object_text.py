@@ -1,4 +1,4 @@
-"""Describe an arbitrary object with a text that is the same in every process.
+"""Describe an arbitrary object in a node's state, for ``views``. The text is the same in every process.
 
 >>> stable_repr(object())
 '<object object>'
@@ -65,6 +65,6 @@ def attribute_pairs(value: Any) -> Iterable[tuple[str, Any]]:
 
 
 def attribute_text(item: Any, shown: Any) -> str:
-    """Format `shown`, the view of an attribute's value `item`. Only a real string gets quotes."""
+    """Format `shown`, the immutable copy of the value `item`. It gets quotes only if `item` is a string."""
     is_description = isinstance(shown, str) and not isinstance(item, str)
     return shown if is_description else words(shown)

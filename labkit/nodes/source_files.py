@@ -14,7 +14,7 @@ from contextvars import ContextVar
 from pathlib import Path
 
 _folder: ContextVar[Path | None] = ContextVar("folder", default=None)
-_labels: dict[str, str] = {}
+_labels: dict[str, str] = {}  # by file name
 
 
 @contextmanager

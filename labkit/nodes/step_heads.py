@@ -3,7 +3,7 @@
 That text is the step's *head*::
 
     n1 → n2  Ping(1)
-    n1 → n2  Append as in 3, but term 1→2
+    n1 → n2  Append as in 3, but term 1→2    (like the message of step 3, except for one field)
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ def heads(steps: Numbered) -> list[str]:
     for number, formatted in steps:
         step = formatted.step
         starts_with_long_storage = len(step.stored_values) > 1 and len(str(formatted)) > VALUE_MAX
-        if starts_with_long_storage:
+        if starts_with_long_storage:  # a unit test starts the node with these values on its disk
             texts.append(wording.starts(step.node, step.stored_values, one_per_line=True))
         elif step.kind == "deliver" and is_long(step.data) and not formatted.application:
             earlier = latest_by_class.get(type(step.data))

@@ -25,6 +25,6 @@ def within_size_limit(views: Mapping[str, Any]) -> dict[str, Any]:
         if sum(sizes.values()) <= BYTES_MAX:
             break
         length = min(TRUNCATED_TEXT_MAX, _TRUNCATED_TOTAL_MAX // len(views))
-        fitted[name] = words(views[name])[:length] + " ..."
+        fitted[name] = words(views[name])[:length] + " ..."  # ``words`` is a deterministic ``repr``
         sizes[name] = size_estimate(fitted[name])
     return fitted

@@ -80,7 +80,7 @@ class _Viewer:
     def view(self, value: Any, *, may_open: bool = True) -> Any:
         """Return the view of `value`. Objects in a dict's key or a set's item are never opened."""
         kind = type(value)
-        if kind in ALWAYS_PLAIN or is_viewable(kind):
+        if kind in ALWAYS_PLAIN or is_viewable(kind):  # the latter: a message or Enum class
             return value
         if isinstance(value, Enum):
             return f"{kind.__name__}.{words(value)}"

@@ -180,7 +180,7 @@ class Runtime:
 
     def _invoke(self, member: Member) -> None:
         """Start a client's next operation."""
-        function, key, value = member.calls[member.waiting]
+        function, key, value = member.calls[member.waiting]  # ``waiting`` is the index of its next call
         operation = self.history.invoke(member.id, function, key, value, time_us=self.now_us)
         member.waiting += 1
         member.busy = True

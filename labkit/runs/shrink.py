@@ -36,7 +36,7 @@ from labkit.runs.timing_feasibility import fits
 STEPS_MAX = 5_000
 """The maximum number of steps to shrink. Longer schedules, usually from endless runs, would take hours."""
 TIMED_STEPS_MAX = 400
-"""The lower limit that applies if the timing of every candidate must be checked, which is slower."""
+"""The maximum number of steps to shrink if the timing of every candidate must be checked, which is slow."""
 TIMED_RESULT_MAX = 60
 """A result of that slower shrinking is discarded if it has more steps than this."""
 TAIL = 15

@@ -71,7 +71,7 @@ class Table(NamedTuple):
 
     @property
     def tags(self) -> dict[tuple[int, str], str]:
-        """The tag of each cell, by row number and column heading."""
+        """The tag of each cell, such as "term 3", by row number and column heading."""
         tags = {}
         for row_number, (_, cells) in enumerate(self.rows):
             for heading, cell in zip(self.cell_columns, cells, strict=False):
@@ -84,7 +84,7 @@ class Table(NamedTuple):
 
     def lines(self) -> list[str]:
         """Format the table for a terminal, with the signs that ``Comparison.text`` explains."""
-        has_terms = any(cell.short_tag for cell in self.cells)
+        has_terms = any(cell.short_tag for cell in self.cells)  # a log entry of term 3 is tagged "t3"
         narrowest = LOG_CELL_WIDTH_MIN if has_terms else CELL_WIDTH_MIN
         for limit in range(CELL_WIDTH_MAX, narrowest - 1, -1):  # shrink the cells until the table fits
             rows = self._text_rows(limit)

@@ -68,10 +68,10 @@ def compare(
     def tables_of(fields: Iterable[Field]) -> list[Table]:
         selected = [field for field in fields if _is_selected(field, names)]
         with_rows = _read_fields(selected, shown, conflicts)
-        simple = [each for each in with_rows if each.field.kind == VALUE]
+        value_fields = [each for each in with_rows if each.field.kind == VALUE]
         return [
             *_tables_by_key(LOG, with_rows, mentioned, around),
-            *value_tables(simple, list(shown)),
+            *value_tables(value_fields, list(shown)),
             *_tables_by_key(TABLE, with_rows, mentioned, around),
         ]
 
@@ -94,7 +94,8 @@ def titled_comparison(
 ) -> Comparison | None:
     """Put a lab's `own` tables and those of ``compare`` under a title.
 
-    Return None if the values cannot be compared, or if there is neither a table nor an origin to show.
+    Return None if the values cannot be compared, or if there is nothing to show. `evidence` has the
+    values that violate an invariant, and their *origins*: the steps in which the nodes got them.
     """
     conflicts, origins = evidence or ConflictEvidence()
     try:

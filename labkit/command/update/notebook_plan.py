@@ -130,6 +130,7 @@ def _assumed_base(old_cells: Sequence[DigestedCell], history: CellHistory) -> di
     return an empty base, so that missing cells are added instead of being treated as deleted by the learner.
     """
     for cell in old_cells:
+        # The nbgrader checksum in the cell tells whether its text is the original.
         is_unedited = cell.id in history.digests and was_released_as(cell, cell.source)
         if is_unedited and cell.digest not in history.digests[cell.id] and kind_of(cell.id) != "ex":
             return {}

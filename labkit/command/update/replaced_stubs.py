@@ -46,7 +46,7 @@ def answered_elsewhere(
 
     cell_ids = []
     for stub in new_stubs:
-        exercise = exercise_of(stub.id) or ""
+        exercise = exercise_of(stub.id) or ""  # "9.2" for the cell "ex-09-2"
         is_answered = has_project_file or exercise in answered
         if is_answered and _has_new_requirements(stub, old_cells, revisions_by_exercise.get(exercise, [])):
             cell_ids.append(stub.id)

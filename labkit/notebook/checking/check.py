@@ -71,9 +71,7 @@ def check(
     strict = is_strict()
 
     program = current_program(lab)
-    unusable_report = program.problem_report(
-        exercise
-    )  # None, unless a project's program is missing or unusable
+    unusable_report = program.problem_report(exercise)  # None, unless a project has no usable program
     if unusable_report and exercise in lab.questions():  # for an unknown id, the runner raises below
         return _reject(lab, unusable_report, strict=strict)
 

@@ -15,8 +15,11 @@ from labkit.notebook.program.project_file import saved_code
 
 
 def saved_bundle(lab: Lab, project: Project, given_names: Collection[str]) -> Bundle:
-    """Bundle the program from its file or from the lab's saved notebook, as ``labkit check`` does."""
-    if lab.is_packaged:
+    """Bundle the program from its file or from the lab's saved notebook, as ``labkit check`` does.
+
+    `given_names` are the global names that the lab provides.
+    """
+    if lab.is_packaged:  # only the installed copy was found, which never has a learner's work
         raise ProjectError(
             f"no folder of lab {lab.id} was found. Start Python in the one that has your work."
         )

@@ -1,7 +1,7 @@
-"""A line of progress in a notebook cell's output, which is removed afterwards. These are not thread-safe.
+"""A line of progress in a notebook cell's output, which ``Ticker`` shows while a check runs.
 
 Jupyter can clear only a cell's whole output. ``ProgressCell`` does that, so it suits a cell that has no other
-output. ``ProgressLine`` suits any cell, but leaves an empty output behind.
+output. ``ProgressLine`` suits any cell, but leaves an empty output behind. Neither is thread-safe.
 """
 
 from __future__ import annotations

@@ -1,5 +1,7 @@
 """Hash an answer together with the helpers that it uses. Comments and unrelated cells do not count.
 
+``check_history`` uses the hash to tell whether an answer has changed since it passed its check.
+
 >>> answer = '@exercise("9.1")\\ndef quorum(): return SIZE // 2 + 1'
 >>> before = answer_fingerprint(["SIZE = 3", answer], "9.1")
 >>> before == answer_fingerprint(["SIZE = 3  # nodes", "other = 1", answer], "9.1")
@@ -81,7 +83,7 @@ def _statements_by_name(sources: Sequence[str]) -> dict[str, list[Uses]]:
 
 
 def _add_statement(by_name: dict[str, list[Uses]], use: Uses) -> None:
-    """Append a statement to the names that it updates (``n += 1``), and restart those that it redefines."""
+    """Index a statement. ``n += 1`` is appended to n's statements, whereas ``n = 0`` replaces them."""
     changed = effects_of(use.statement).changed | (use.defined_names & use.read_immediately)
     for name in changed & by_name.keys():
         by_name[name].append(use)

@@ -78,9 +78,9 @@ def public(fields: Mapping[str, Any]) -> Mapping[str, Any]:
 
 
 class LastChange(NamedTuple):
-    """A node's latest change to a value that all nodes share. `number` counts that node's changes to it.
+    """A node's latest change to a class attribute, such as a list, that all nodes share.
 
-    ``nodes.node_state`` puts it in a snapshot, and ``diff`` reads it.
+    `number` counts that node's changes to it. ``nodes.class_containers`` creates this, and ``diff`` reads it.
     """
 
     number: int
