@@ -84,7 +84,7 @@ class ClassRun:
         """Information about this run for later commands, such as ``export``."""
         self._regraded: set[Key] = set()
 
-        if settings.late_policy.slip_days:
+        if settings.late_policy.slip_days:  # penalty-free late days, which earlier labs may have used up
             self._rescorer.register_stored_records()
 
     def grade(self, students: Collection[str], *, force: bool, jobs: int, ray: str | None) -> None:
@@ -138,7 +138,7 @@ class ClassRun:
     def write_tables(self) -> None:
         """Apply the policy to each submission's latest record, and write the grade tables."""
         out = self._worker.grading.out
-        sample_by_lab: dict[str, Record] = {}
+        template_by_lab: dict[str, Record] = {}  # for the records of students without a submission
         with open_tables(out, self._settings) as tables:
             for key in sorted(self.store.history):
                 refreshed = self._rescorer.refresh(key)
@@ -152,14 +152,14 @@ class ClassRun:
                 record.pop("graded_at", None)  # the same submissions must always give identical files
                 tables.add(record)
                 if record["max_score"]:
-                    sample_by_lab[lab_of(record)] = record
+                    template_by_lab[lab_of(record)] = record
 
         details = self._details
         details.title = self._settings.adaptation.title
         details.warnings = self.policy.warnings
         details.unused_marks = list(self._marks.problems())
         self.outcome.unused_marks = [message for _, message in details.unused_marks]
-        details.without_submission = list(self._rescorer.without_submission(sample_by_lab.values()))
+        details.without_submission = list(self._rescorer.without_submission(template_by_lab.values()))
         details.write(out)
 
     def _digests_of(self, location: Location) -> InputDigests:

@@ -25,6 +25,7 @@ from grading.untrusted.limits import Limits
 
 NO_SECRET = b"this course has no secret"
 MARKS = "marks"
+"""The default folder of the mark sheets, the CSV files in which staff enter points by hand."""
 
 
 class Adjustment(TypedDict, total=False):

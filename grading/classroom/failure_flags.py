@@ -22,14 +22,15 @@ def failure_flags(
     """
     lab = work.lab
     disagreements = []
-    unflagged: list[Verdict] = []
+    unexplained: list[Verdict] = []
     for question, question_verdicts in verdicts.items():
         notebook_number = lab.parts.index(lab.part_of(question))
         results = local.get(notebook_number, LocalResults(python="", labkit="", results={}))
+        # ``flag.replaces`` is the cause that the flag explains.
         flag = disagreement(question_verdicts, results, partial(work.program, question, whole=True))
         if flag:
             disagreements.append((question, flag.text))
-            unflagged += [verdict for verdict in question_verdicts if cause_of(verdict) != flag.replaces]
+            unexplained += [verdict for verdict in question_verdicts if cause_of(verdict) != flag.replaces]
         else:
-            unflagged += question_verdicts
-    return grouped(disagreements) + flags_for(unflagged)
+            unexplained += question_verdicts
+    return grouped(disagreements) + flags_for(unexplained)

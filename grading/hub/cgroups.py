@@ -1,4 +1,4 @@
-"""Create a control group (cgroup) for each student, with cgroup v2 or v1.
+"""Create a control group (cgroup) for each student of a JupyterHub, with cgroup v2 or v1.
 
 All cgroups are created below the cgroup in which the hub was started:
 
@@ -45,7 +45,7 @@ class _CgroupMount(NamedTuple):
 
 
 def current(root: Path = Path("/")) -> dict[str, Path]:
-    """Return this process's cgroup in each mounted hierarchy.
+    """Return this process's cgroup in each mounted hierarchy. `root` is the file system's root.
 
     Raises CgroupError if systemd manages the machine and has not delegated the cgroup to this process.
     """

@@ -32,7 +32,7 @@ def lab_files_in_home(home: Path, courses: Iterable[Path]) -> Iterator[File]:
 
 
 def as_if_in_home(file: File, source: Path) -> File:
-    """Use the file's ctime as its submission time, and warn that this time is wrong for a copied file."""
+    """For a file in what seems a copied home directory, use its ctime as the submission time, and warn."""
     doubt = "its time is when the file was last written here, which is wrong for a copy; list it in --times"
     try:
         return replace(file, changed=_changed(source.joinpath(*file.parts)), doubt=doubt)

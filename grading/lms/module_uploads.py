@@ -1,7 +1,8 @@
 """Find the submitted Python files that a student's program imports, such as quorum.py for ``import quorum``.
 
 An ``Upload`` is one submitted file, and an *attempt* is the set of files submitted at the same time. The
-``Choice`` has the notebooks (`used`), the main files (`programs`), and the upload that dates them (`latest`).
+``Choice`` has the uploads that are already selected for grading: the notebooks (`used`), the main files
+(`programs`), and the one that gives the submission its time (`latest`).
 """
 
 from __future__ import annotations

@@ -1,4 +1,6 @@
-"""A test item's points and flags. They are attached to its report, which xdist forwards.
+"""The points and flags of one test item, for the pytest plugin that grades notebooks with nbval.
+
+They are attached to the item's report, so that they reach the main process from a pytest-xdist worker.
 
 A *flag* is a warning that the instructor sees next to a student's points. The points come from the notebook's
 check cells or, with ``--lab-judge``, from the judge that ``grade`` uses.

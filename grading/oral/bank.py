@@ -22,7 +22,7 @@ FILE = "oral.toml"
 SHEET_QUESTIONS = 5
 """The number of questions on a sheet. The bank provides those that are not about a change."""
 GRADINGS = 5
-"""A student's budget, as a multiple of the events in one grading."""
+"""A student's budget is this many times the file's ``grading_events``, the events in one grading."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,4 +1,8 @@
-"""Explain why a changed version of a student's program fails: find the cause, and the events that show it."""
+"""Explain why a changed version of a student's program fails: find the cause, and the events that show it.
+
+An oral check asks the student about small changes, such as a removed save. The examiner's sheet shows the
+``DecisiveStep``, the handler call in which the change causes the failure, and a ``Story`` of selected steps.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +41,10 @@ class Finding:
 def explain(
     failure: MutantFailure, original: Bundle, loader: Loader, synonyms: Mapping[str, str]
 ) -> Finding | None:
-    """Return None if the `original` program does not pass the same run, or if no cause can be shown."""
+    """Explain `failure`. Return None if `original` does not pass the same run, or if no cause is found.
+
+    `synonyms` maps an invariant's name to that of the property it tests.
+    """
 
     def observe(program: Bundle, states: Container[int]) -> Observation:
         """Repeat the failed run, and record the state after the calls with the indexes in `states`."""
@@ -45,7 +52,7 @@ def explain(
             return _repeat(running, failure, synonyms)
         return Observation(calls=[])
 
-    # If there is a sequel (an extended run), the search for harm has already run the original on it.
+    # A sequel extends the run until a client sees the failure. The original has already been tested on it.
     original_passes = failure.sequel is not None or observe(original, states=()).passes
     if not original_passes:
         return None

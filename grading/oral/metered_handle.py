@@ -1,5 +1,7 @@
 """Count and record the handler calls (*events*) of a sandboxed node.
 
+To prepare an oral check, a search runs changed versions of a student's program, within a budget of events.
+
 A handler returns its *effects* as tuples that start with their kind, such as ``("print", text)``. A *probe*
 is a print that the search has added to the program, to learn whether a run reaches some line.
 """

@@ -46,7 +46,10 @@ def write_sheets(
     questions: Sequence[BankQuestion],
     attempt: int = 1,
 ) -> None:
-    """Write both sheets. The student's template never receives an answer or a seed."""
+    """Write both sheets. The student's template never receives an answer or a seed.
+
+    `prepared` has the changes that were chosen for this student, each with its diff and its failed check.
+    """
     changes = [
         {
             "heading": HEADINGS[MutationKind(change["kind"])],

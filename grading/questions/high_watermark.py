@@ -2,8 +2,8 @@
 
 If the in-sync followers have 4, 7 and 9 records, it is 4. It rises to 7 when the slowest one is removed.
 
-The generator returns None to reject a scenario, and is then called again. `draw.variant_*` gives each version
-of an exam its own names and values.
+`high_watermark` draws a random scenario. If it would make a poor question, the function returns None and
+is called again. `draw.variant_*` gives each version of an exam its own names and values.
 """
 
 from __future__ import annotations
@@ -167,6 +167,7 @@ HIGH_WATERMARK = Kind(
         "a follower that left the ISR still counts": _all_followers_count,
         "a new leader keeps only committed records": _new_leader_truncates,
     },
+    # An exam picks one case. A question belongs to it if each misconception loses exactly these points.
     cases=(
         QuestionCase(
             "the slowest follower leaves the ISR",

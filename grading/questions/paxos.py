@@ -5,7 +5,7 @@ returns a question with parts (a), (b), ... and their worked answers. If the sce
 question, it returns None and is called again.
 
 `draw` is the source of random choices. Its `variant_*` methods give each version of an exam other names and
-values for the same scenario. A `draw.target` stays the same when a scenario is rejected.
+values for the same scenario. `draw.target` chooses the sort of answer to aim for, the same on every retry.
 """
 
 from __future__ import annotations
@@ -182,7 +182,7 @@ def _delayed_accept_part(states: _States, delayed: _BallotRecord, accepting: lis
 
 
 # Misconceptions. These functions work out the answers of a student with one wrong belief, from the `data` of
-# a question. A result such as {"b": 7} means that the student answers 7 in part (b), and the rest correctly.
+# a question. A result such as {"a": "red"} means the answer "red" in part (a), and correct answers elsewhere.
 
 
 def _adopt_highest(question: Question, names: list[str], field: str) -> AnswersByPart:
@@ -238,6 +238,7 @@ PAXOS_PROPOSER = Kind(
         "an acceptor refuses the ballot that it has promised": _refusing_equal_ballots,
         "only an accepted ballot blocks an Accept": _ignoring_promises,
     },
+    # An exam picks one case. A question belongs to it if each misconception loses exactly these points.
     cases=(
         QuestionCase(
             "the promises miss the highest accepted ballot",

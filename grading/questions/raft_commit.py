@@ -2,8 +2,9 @@
 
 A leader with the log [1, 2, 4] cannot commit index 2 by counting replicas: that entry is from an old term.
 
-The generator returns None to reject a scenario, and is then called again. `draw.variant_*` gives each version
-of an exam its own names and values. A `draw.target` stays the same across those calls.
+`raft_commit` draws a random scenario. If it would make a poor question, the function returns None and
+is called again. `draw.variant_*` gives each version of an exam its own names and values.
+`draw.target` chooses the sort of answer to aim for, and gives the same choice on every such call.
 """
 
 from __future__ import annotations
@@ -197,6 +198,7 @@ RAFT_COMMIT = Kind(
         "one acknowledgement commits an entry": _one_ack_commits,
         "entries with the same index are the same": _same_index_means_same_entry,
     },
+    # An exam picks one case. A question belongs to it if each misconception loses exactly these points.
     cases=(
         QuestionCase(
             "an entry of an old term is on a majority",

@@ -2,8 +2,9 @@
 
 If the reply to "add 5" is lost and the client retries, a server without a reply table adds 10.
 
-The generator returns None to reject a scenario, and is then called again. `draw.variant_*` gives each version
-of an exam its own names and values. A `draw.target` stays the same across those calls.
+`rpc_retries` draws a random scenario. If it would make a poor question, the function returns None and
+is called again. `draw.variant_*` gives each version of an exam its own names and values.
+`draw.target` chooses the sort of answer to aim for, and gives the same choice on every such call.
 """
 
 from __future__ import annotations
@@ -142,6 +143,7 @@ RPC_RETRIES = Kind(
         "a request without a reply was not executed": _only_answered_requests_run,
         "retries guarantee that a request is executed": _every_request_runs,
     },
+    # An exam picks one case. A question belongs to it if each misconception loses exactly these points.
     cases=(
         QuestionCase(
             "a retry follows the restart, and one request never arrives",

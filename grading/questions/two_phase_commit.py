@@ -2,8 +2,8 @@
 
 A transaction that is prepared at P1 blocks there, until P1 reaches a participant with any other record.
 
-The generator returns None to reject a scenario, and is then called again. `draw.variant_*` gives each version
-of an exam its own names and values.
+`two_phase_commit` draws a random scenario. If it would make a poor question, the function returns None and
+is called again. `draw.variant_*` gives each version of an exam its own names and values.
 """
 
 from __future__ import annotations
@@ -136,7 +136,7 @@ def _explain_decision(transaction: str, records: dict[str, str]) -> str:
     return f"{transaction} may have been committed: all three are prepared, and none knows the decision."
 
 
-# Each misconception returns the answers of a student who holds it, such as {"b": 7} for part (b).
+# Each misconception returns the answers of a student who holds it, such as {"b": ["T1"]} for part (b).
 
 
 def _only_a_decision_unblocks(question: Question) -> AnswersByPart:
@@ -171,6 +171,7 @@ TWO_PHASE_COMMIT = Kind(
         "a commit is impossible unless a participant has logged it": _commit_needs_a_record,
         "a commit is possible unless a participant has aborted": _commit_needs_no_abort,
     },
+    # An exam picks one case. A question belongs to it if each misconception loses exactly these points.
     cases=(
         QuestionCase(
             "a peer that never voted ends the wait",

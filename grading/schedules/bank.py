@@ -31,7 +31,8 @@ FOLDER = Path(__file__).parent
 PLACEHOLDER = re.compile(r"\b(?:[A-Z]\d|tea|jam|[12]\d\d)\b")
 """The placeholders that each exam version replaces: node ids, the values "tea" and "jam", and 100 to 299.
 
-A model may rely on their order, and on differences within one hundred: 100 and 103 always stay 3 apart.
+A model may rely on the order of C1 and C2, of "jam" and "tea", and of 100 and 200. Differences within one
+hundred are kept too: 100 and 103 always stay 3 apart, so 103 may end up above 200.
 """
 
 

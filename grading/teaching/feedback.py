@@ -33,7 +33,7 @@ from labkit.notebook.course.lab import CourseError
 from labkit.notebook.display.report import name_of
 
 STEPS_MAX = 60
-"""The maximum length of ``Failure.steps``. The attached file contains the complete counterexample."""
+"""No longer used: it limited ``Failure.steps``, which now stays empty."""
 
 
 @dataclass(frozen=True, slots=True)

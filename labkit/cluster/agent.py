@@ -17,7 +17,7 @@ COMMANDS: dict[str, Callable[..., Any]] = {
     "ping": lambda: True,
     "folder": lambda: str(session().folder),
     "adopt": lambda pid, started_at: session().register_process(pid, started_at),
-    **SERVICES,
+    **SERVICES,  # read a file, send a signal, remove a folder
 }
 
 

@@ -89,5 +89,5 @@ def _lab_of(path: Path) -> str:
     for name in (path.stem, folder.name):
         prefix = name[:2]
         if prefix.isdecimal():
-            return _lab_from_content(path) or prefix  # the digits may be a date, so they come last
+            return _lab_from_content(path) or prefix  # the digits may be a date, so prefer the content
     return ""

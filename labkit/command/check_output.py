@@ -103,6 +103,7 @@ class ReportPrinter:
 
 
 def _failures(report: Report) -> list[Verdict]:
+    """Return the verdicts that did not pass, except those that only lack the answer to an exercise."""
     return [verdict for verdict in report.verdicts if verdict.status not in ("passed", *NOT_STARTED)]
 
 

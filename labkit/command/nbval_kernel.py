@@ -32,7 +32,7 @@ def _start_once(config: pytest.Config, working_folder: Path) -> RunningKernel:
 
 
 def replay(kernel: RunningKernel, sources: Sequence[str], timeout_s: float) -> None:
-    """Execute the cells of a kernel that has died in its replacement. Ignore their outputs and timeouts."""
+    """Run a dead kernel's cells again in the new `kernel`. Ignore their outputs and timeouts."""
     for source in sources:
         with suppress(Empty):
             request = kernel.execute_cell_input(source, allow_stdin=False)

@@ -1,6 +1,6 @@
 """Choose the folder that ``labkit lab`` copies the course to, and find out what it already holds.
 
-`source` is the folder that the course is copied from.
+`source` is the folder that the course is copied from, and `folder` is the destination.
 """
 
 from __future__ import annotations

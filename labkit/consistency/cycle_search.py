@@ -68,7 +68,8 @@ def _cycle_through(graph: Graph, start: int, shorter_than: int) -> tuple[EdgePat
     """Return the shortest cycle through `start`, and the number of edges examined.
 
     The cycle is () if none has fewer than `shorter_than` dependencies. This is a 0-1 breadth-first search:
-    an edge has length 0 if it leaves a hub or leads from a transaction's start to its commit.
+    an edge has length 0 if it leaves a hub or is None. The graph for snapshot isolation has a start node and
+    a commit node per transaction, and None is the edge between them.
     """
     parents: dict[int, tuple[int, Dependency | None]] = {}
     # Each entry is (length of the path, parent, node, edge from the parent to the node).

@@ -25,6 +25,7 @@ from labkit.figures.assets import themed
 from labkit.state.text import cut_message
 
 MAX_OPTIONS = 80
+"""About how many messages get what-if buttons."""
 
 
 @dataclass

@@ -1,5 +1,7 @@
 """Find the time at which a fault of a simulation ended, by searching the trace after it.
 
+``fault_wording`` needs this for phrases such as "crash of n3, until 40 ms".
+
 A fault's ``row`` is the index of its event in the trace. Times are in microseconds, and None means never.
 The data of a "net" event is a ``NetworkChange``: a description that also says which links or rule it affects.
 """

@@ -53,7 +53,10 @@ class StallContext:
 
 
 def stall_context(run: ScriptedSimulation, excerpt: Excerpt, given_nodes: Collection[str]) -> StallContext:
-    """Examine a stalled run. Skip the `given_nodes`, which run the lab's code and not the student's."""
+    """Examine a stalled run. Skip the `given_nodes`, which run the lab's code and not the student's.
+
+    `excerpt` is the failure report's view of the run. It supplies the steps, servers and failing operations.
+    """
     stuck = [operation for operation in excerpt.operations if operation.outcome != "ok"]
     began_us = max((operation.invoked_us or 0 for operation in stuck), default=0)
     middle_us = (began_us + run.now_us) // 2

@@ -1,5 +1,7 @@
 """Flatten a node's state into *entries*, each of which may stand for unfinished work.
 
+When a run stops making progress, ``leftovers`` looks for entries that have stayed unusually long.
+
 >>> state = {"locks": {"b": "c1"}, "waiting": ["c2"], "transfer": 7, "pending": None}
 >>> for entry in state_entries(state):
 ...     print(entry)

@@ -28,7 +28,8 @@ class Monitor(Protocol):
 class RunJudges:
     """The monitor and the judge of ``drive``. Each run gets a monitor of its own.
 
-    If the runs belong to a `series`, it adds a sentence about the run's faults to a violation's message.
+    A `series` is a set of numbered scenarios, such as one crash for each server. It adds a sentence about the
+    run's faults to a violation's message.
     """
 
     create_monitor: Callable[[Any], Monitor] | None

@@ -4,6 +4,7 @@ An omission can make even a correct program fail: the assertion "a new leader is
 leader's crash is omitted. The minimized run would then blame the learner for something that is not a bug.
 
 A check is *reducible* if it declares that a correct program passes it with any subset of the faults.
+A *group* is all faults (``FAULTS``), all client operations (``OPERATIONS``), or one kind, such as "loss".
 """
 
 from __future__ import annotations

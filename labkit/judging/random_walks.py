@@ -39,6 +39,7 @@ def walks(
 
 def run_walks(current: Trial, experiment: Experiment, limits: Walk, count: int) -> None:
     """Run `count` random schedules as one experiment."""
+    # A check may have several experiments. A replay, for example, skips all but the one that failed.
     if not begin_experiment(current, experiment):
         return
     events = 0

@@ -162,7 +162,7 @@ def _describe_change(change: diff.StateChange) -> Iterator[ChangeText]:
     if lost := _lost_ending(change.old, change.new):
         yield change_phrase(change.name, f"loses its ending {readable(lost, VALUE_MAX)}")
         return
-    if not change.is_items:
+    if not change.is_items:  # `old` and `new` are whole values, not lists of removed and added items
         before = _value_text(change.old)
         after = REMOVED if change.new is MISSING else _value_text(change.new)
         yield change.name, before, after

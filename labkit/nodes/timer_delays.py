@@ -19,7 +19,7 @@ def delay_range_us(after_ms: float, or_up_to_ms: float | None) -> tuple[int, int
     """Convert a timer's delay range to microseconds. Cached, since nodes keep setting the same timers."""
     most_ms = after_ms if or_up_to_ms is None else or_up_to_ms
     if not 0 <= after_ms <= most_ms <= TIMER_MS_MAX:
-        raise ValueError
+        raise ValueError  # ``set_timer`` catches this, and gets the message from ``delay_error``
     return round(after_ms * 1000), round(most_ms * 1000)
 
 

@@ -1,5 +1,6 @@
 """Decide where in a handler a crash rule strikes.
 
+A test adds such a *rule* to a simulation with a method of ``Interception``, such as ``crash_after_sending``.
 A handler returns its actions as *effects*, which are tuples that begin with their kind:
 
     ("save", {"term": 3})    ("send", "n2", Vote())    ("save", {"voted_for": "n2"})

@@ -234,11 +234,13 @@ class TimedRuntime(Interception):
             self._push(channel.last_us, DELIVER, source, destination, channel.count, send_row)
 
     def _deliver_now(self, source: NodeId, destination: NodeId, send_row: Row) -> None:
+        """Schedule a message that ``Interception`` has released to arrive at the current time."""
         channel = self._channels[source, destination]
         channel.count += 1
         self._push(self.now_us, DELIVER, source, destination, channel.count, send_row)
 
     def _lose_messages(self, is_lost: Callable[[LinkEnds], bool]) -> None:
+        """Drop the messages in flight on each (source, destination) link for which `is_lost` is true."""
         pending = sorted(self._heap)
         self._heap.clear()  # in place, because ``run`` holds a reference to the list
         for event in pending:
@@ -267,12 +269,13 @@ class TimedRuntime(Interception):
             self._queue_timer(member, name, deadline)
 
     def _schedule_invocation(self, member: Member, first: bool) -> None:
+        """Schedule an idle client's next operation. `first` is false if its previous one has just ended."""
         wait_us = 0 if first else round(self.system.gap_ms * 1000)
         self._push(
             self.now_us + wait_us,
             INVOKE,
             source="",
             destination=member.id,
-            sequence=member.waiting,
+            sequence=member.waiting,  # the index of that operation
             payload=None,
         )

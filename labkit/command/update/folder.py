@@ -96,7 +96,7 @@ def update(course: Path, folder: Path, version: str, *, downgrade: bool = False)
 
 
 def lay(course: Path, folder: Path) -> list[str]:
-    """Create or update the learner's copy of `course` in `folder`, and return the messages to show."""
+    """Run ``update`` to its end with the installed version, and return the texts of its notices."""
     return [notice.text for notice in update(course, folder, installed_version())]
 
 

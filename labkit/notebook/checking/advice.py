@@ -81,7 +81,7 @@ def _should_search_for_blame(failure: Verdict) -> bool:
 def _unused_return_value(sections: Iterable[Section], exercise: str, messages: Container[str]) -> str:
     """Return advice if the exercise's handler returns a message instead of sending it, or else ""."""
     sources = (section.source for section in sections if exercise in answered_in(section.source))
-    code = [use.statement for use in statements_in(sources)]
+    code = [top_level.statement for top_level in statements_in(sources)]
     handlers = [
         function for function in find_nodes(ast.FunctionDef, *code) if function.name.startswith("on_")
     ]

@@ -23,7 +23,10 @@ from labkit.notebook.study.help import advice_when_stuck
 def for_learner(
     report: Report, program: CurrentProgram, job: Job, counterexample: Path | None, *, is_stuck: bool
 ) -> Report:
-    """Return the report with all help that applies. `counterexample` is the file of its failing run."""
+    """Return the report with all help that applies. `counterexample` is the file of its failing run.
+
+    A learner `is_stuck` after several attempts at a check that still does not end as expected.
+    """
     report = _with_program_warnings(report, program, job)
     if is_stuck:
         report = _with_hint_advice(report, job)

@@ -43,7 +43,7 @@ def with_stubs(job: Job, exercises: Collection[str]) -> Job:
 
 
 def _stubbed(section: Section, exercises: Collection[str]) -> Section:
-    """Return the section with a ``raise`` as the first statement of each answer to these exercises."""
+    """Return the section with a ``raise`` in place of the first statement of these exercises' answers."""
     stubs: dict[ast.stmt, str] = {}
     for statement in parsed(section.source).statements:
         for answer in answers_within(statement):

@@ -47,8 +47,8 @@ def with_unsaved_answers(earlier: Sequence[Cell], cells: Sequence[Cell]) -> list
 def used_answers(source: str) -> list[str]:
     """The exercises that a cell passes to ``use_answers``."""
     arguments = []
-    for use in parsed(source).statements:
-        for call in find_nodes(ast.Call, use.statement):
+    for top_level in parsed(source).statements:
+        for call in find_nodes(ast.Call, top_level.statement):
             if isinstance(call.func, ast.Name) and call.func.id == "use_answers":
                 arguments += call.args
     return [str(argument.value) for argument in arguments if isinstance(argument, ast.Constant)]

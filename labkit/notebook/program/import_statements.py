@@ -60,8 +60,8 @@ def imports_in(name: str, source: str) -> Iterator[Import]:
     code = parsed(source).statements
     names_read = names_read_by(code)
     uses_path = _source_uses_search_path(source)
-    for use in code:
-        statement = use.statement
+    for top_level in code:
+        statement = top_level.statement
         scope = FileScope(name, _effective_scope(statement, names_read))
         is_for_types = _is_type_checking_block(statement) and not _imports_dynamically(statement)
         for import_ in _imports_of(statement, name, uses_path=uses_path):
@@ -106,7 +106,7 @@ def _is_type_checking_block(statement: ast.stmt) -> bool:
 
 
 def _source_uses_search_path(source: str) -> bool:
-    statements = [use.statement for use in parsed(source).statements]
+    statements = [top_level.statement for top_level in parsed(source).statements]
     return "sys.path" in source and any(
         _uses_search_path(statement) for statement in statements if not is_main_block(statement)
     )

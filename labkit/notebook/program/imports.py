@@ -41,7 +41,10 @@ FILE_ACCESS = frozenset({"__file__", "open"})
 def find_modules(
     imports: Iterable[Import], read: ReadModule, main: Section | None = None, cells: Sequence[Section] = ()
 ) -> ImportedModules:
-    """Return the required modules and the safe optional ones, for a program in `main` or else in `cells`."""
+    """Return the required modules and the safe optional ones, for a program in `main` or else in `cells`.
+
+    ``read("log")`` returns the source of the student's log.py, or None if there is none.
+    """
     accepted = list(imports)
     program, not_followed = follow_imports(accepted, read, main, cells)
 
@@ -101,11 +104,13 @@ def _experiment_in(module: Section, modules: Sequence[Section]) -> str:
 
 def _external_names(module: Section) -> set[str]:
     """Return the names that a module takes from labkit or does not define, outside its main block."""
-    code = [use for use in parsed(module.source).statements if not is_main_block(use.statement)]
-    defined = names_defined_by(use for use in code if not _is_from_labkit(use.statement))
+    code = [
+        top_level for top_level in parsed(module.source).statements if not is_main_block(top_level.statement)
+    ]
+    defined = names_defined_by(top_level for top_level in code if not _is_from_labkit(top_level.statement))
     names = names_read_by(code) - defined
-    for use in code:
-        names |= attributes_used("labkit", use.statement)
+    for top_level in code:
+        names |= attributes_used("labkit", top_level.statement)
     return names
 
 

@@ -73,6 +73,7 @@ class _ModuleSearch:
     def follow(self, import_: Import) -> None:
         """Add an imported module if it is the student's, and queue its imports."""
         file = f"{import_.name}.py"
+        # ``import_module("log")`` fails in the grader, so it is reported even if log.py is already known.
         if self.over_limit or (file in self._files and not import_.is_call):
             return
         try:

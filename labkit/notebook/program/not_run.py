@@ -32,14 +32,16 @@ def not_run(lab: Lab, executed: Iterable[Section]) -> list[str]:
     if shell is None:
         return []
     sources = [section.source for section in executed]
-    run_answers = _written(sources)
+    executed_answers = _written(sources)
     if file := notebook_file(shell):
         with suppress(OSError, ValueError):  # the file is being saved, or is too large
             saved = _written(cell.source for cell in read_notebook(file) if cell.cell_type == "code")
-            return [exercise for exercise in saved if exercise not in run_answers]
-    run_answers_and_stubs = {exercise for source in sources for exercise in answered_in(source)}
+            return [exercise for exercise in saved if exercise not in executed_answers]
+    executed_answers_and_stubs = {exercise for source in sources for exercise in answered_in(source)}
     return [
-        exercise for exercise in progress_file.kept(lab)["answers"] if exercise not in run_answers_and_stubs
+        exercise
+        for exercise in progress_file.kept(lab)["answers"]
+        if exercise not in executed_answers_and_stubs
     ]
 
 

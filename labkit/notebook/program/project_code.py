@@ -51,7 +51,10 @@ class ProjectCode:
     """The statements of cells that are left out but may change a module. A failing report names them."""
 
     def bundle(self, given: str, bases: tuple[tuple[str, Bundle], ...] = ()) -> Bundle:
-        """Bundle the program with the lab's `given` code. Raises ProjectError if the program cannot run."""
+        """Bundle the program with the lab's `given` code. Raises ProjectError if the program cannot run.
+
+        `bases` has (lab number, program) for each earlier lab that the given code builds on.
+        """
         if self.problem:
             raise ProjectError(self.problem)
         return Bundle(given, tuple(program_cells(self.cells)), bases, self.modules)

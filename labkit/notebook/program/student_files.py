@@ -36,6 +36,7 @@ class ModuleFiles:
     lab_folder: Path
     embedded: Mapping[str, str]
     prefers_embedded: bool
+    """Whether an embedded copy is used even if the folder has that file, as it is in the grader."""
 
     def read(self, name: str) -> str | None:
         """Return the source of the student's module `name`, or None if the student has no such module.
