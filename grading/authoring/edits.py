@@ -1,4 +1,7 @@
-"""Apply the text replacements that turn a right answer into a wrong one."""
+"""Apply the text replacements that turn a right answer into a wrong one, or into a harmless variant.
+
+Lab authors test their checks on the results. An edit is an (old text, new text) pair: ("a > b", "a >= b").
+"""
 
 from __future__ import annotations
 

@@ -34,7 +34,7 @@ def syntax_errors(cells: Sequence[Cell]) -> Iterator[str]:
 
 def _syntax_problem(source: str) -> str:
     """Return why a cell is not valid Python, as the end of a sentence, or ""."""
-    has_statements = bool(parsed(source).statements)
+    has_statements = bool(parsed(source).statements)  # an invalid cell has none
     if has_statements:
         return ""
     try:

@@ -30,7 +30,7 @@ ADJUSTMENTS = "adjustments"
 PER_STUDENT = (EXTENSIONS, ADJUSTMENTS)
 """The tables of a lab whose keys name students."""
 SIMILARITY_MIN = 0.7
-"""The ``difflib`` ratio from which an unmatched name counts as a possible misspelling of a student's."""
+"""The lowest ``difflib`` ratio at which an unmatched name may be a misspelling of a student's name."""
 ROSTER_ONLY = " It is not in the tables or the feedback; only export canvas and export moodle can apply it."
 """Ends the warning about an adjustment for a student without a submission, whom only a roster lists."""
 

@@ -7,6 +7,7 @@ Each lab's table stays a dict with the same keys, in which some values are conve
     extensions.ada = 2027-03-08    # one student's later due date, likewise
     items.oral = { max = 20 }      # "items" becomes a list of `Item`
     max_slip_days = 2              # penalty-free late days
+    withhold_hints = "last"        # the key `SETTING`, which ``hint_policy`` validates
     adjustments.bo.points = -1.5   # added to one student's total
 """
 

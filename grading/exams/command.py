@@ -3,7 +3,8 @@
     labkit-grader exam --labs 01-08 --minutes 90 --versions 2 --name midterm
 
 writes ``exam-A.html``, ``exam-B.html`` and their answer keys to ``exams/midterm``. Each question comes from a
-template, called its *kind*, and shows one of the template's situations, called its *case*.
+template, called its *kind*, and shows one of the template's situations, called its *case*. A `Slot` names
+the kind and case of one question.
 
 The folder also records how the exam was generated (its `Provenance`). Later runs read that record, because a
 *reprint* (a run with the same name) must give the same questions, and any other exam should get new ones.

@@ -1,4 +1,8 @@
-"""Give each author (submitter) a student folder, and warn of near duplicates such as "ada" and "ada_v2"."""
+"""Give each author (submitter) a student folder, and warn of near duplicates such as "ada" and "ada_v2".
+
+This is a step of ``collect``. An author's `origin.service` names the learning management system that the
+submission came from, if any, and `row` is the author's row in the roster, if one matched.
+"""
 
 from __future__ import annotations
 

@@ -137,7 +137,8 @@ class Collection:
                 choice.lab,
                 staged,
                 folder,
-                is_home=choice.latest.file.is_in_home and not listing.time,  # the times file overrides a save
+                # A file in a home directory is dated by its last save, unless the times file has a time.
+                is_home=choice.latest.file.is_in_home and not listing.time,
                 is_correction=bool(self.student),
                 has_times=bool(self.times),
             )

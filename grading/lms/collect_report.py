@@ -35,8 +35,8 @@ def _time_warnings(collection: Collection, times_file: Path | None) -> Iterator[
     if unused := collection.unused_times():
         yield f"! {times_file} has times that match no submission: {'; '.join(unused)}"
 
-    without_time = (path for path in collection.delivered if not (path / TIME).exists())
-    late = [path.parent.name for path in without_time if read_origin(path).marked_late]
+    without_timestamp_file = (path for path in collection.delivered if not (path / TIME).exists())
+    late = [path.parent.name for path in without_timestamp_file if read_origin(path).marked_late]
     if not late:
         return
     if times_file:

@@ -1,7 +1,7 @@
 """Recognize students' home directories, as on a JupyterHub, and find the course in them.
 
 For example, ``/home/ada`` is a home directory, and ``/home/ada/distributed-systems`` is a copy of the course
-if it contains ``.labkit`` and ``labs/``. ``download`` then lists only the lab files, not Ada's other files.
+if it contains ``.labkit`` and ``labs/``. ``folder_listing`` then lists only Ada's lab files.
 """
 
 from __future__ import annotations

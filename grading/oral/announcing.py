@@ -12,7 +12,10 @@ For a mutant that turns ``a > b`` into ``a >= b``, ``announcing_with_values`` pr
         return a >= b
 
 A condition can be in any expression, and the added code must not add names to the program. The real code
-therefore consists of lambdas, and prints with ``(print(...), value)[-1]``. ``announcements`` parses it.
+therefore consists of lambdas, and prints with ``(print(...), value)[-1]``. READABLE_SOURCE is the
+source of an expression that imports the kit's value formatter.
+
+``announcements`` parses the output, for the examiner's sheet of an oral check.
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@
     step 42  n3 counts the vote                       a consequence: it receives the wrong message
     step 47  n3 becomes the leader                    a turning point: its role rarely changes
 
-The `outline` has the steps that an explanation always shows.
+``relevance`` chooses among them for an oral examiner's sheet. The steps in `outline` are always shown.
 """
 
 from __future__ import annotations
@@ -24,7 +24,10 @@ TURNING_POINTS_MAX = 8
 
 
 def consequences(timeline: FailureTimeline, outline: Sequence[RunStep]) -> list[RunStep]:
-    """Return the steps that the decisive step's messages lead to, and its node's next update."""
+    """Return the steps that the decisive step's messages lead to, and its node's next update.
+
+    If a client is stuck, also include the reactions to its last retries.
+    """
     direct = _affected_deliveries(timeline, outline)
     reached = []
     for step in (*direct, *descendants(direct)):

@@ -4,7 +4,8 @@
 makes a better oral question if it ends in a lost write. So the failed run is repeated and extended with
 several *continuations*, such as "crash n1, restart it, and read the keys back".
 
-The less the clients see, the higher the penalty as a question. In a *stall*, a client waits forever::
+A failure that clients barely see is a weaker question, and gets a penalty. In a *stall* (NO_PROGRESS), a
+client waits forever::
 
     best harm found    the check saw         penalty
     a wrong result     any violation         none

@@ -1,6 +1,7 @@
 """Propose earlier steps (handler calls) that explain where a step's input came from.
 
-Suppose that a change to a student's program breaks its duplicate detection::
+``relevance`` chooses among them for the examiner's sheet of an oral check. Suppose that a change to a
+student's program breaks its duplicate detection::
 
     step 10  n2 receives Append('x') from n1, and replies to c1
     step 30  n1 times out, and sends Append('x') again
@@ -59,7 +60,7 @@ def _replies(timeline: FailureTimeline, step: RunStep) -> list[tuple[str | None,
 
 
 def sending_steps(timeline: FailureTimeline, outline: Sequence[RunStep]) -> list[RunStep]:
-    """Return the servers' steps that sent the inputs of the `outline`: the steps that are always shown."""
+    """Return the servers' steps that sent the inputs of the steps in `outline`, which are always shown."""
     decisive, *others = outline
     senders: list[RunStep] = []
     for step in (*others, decisive):

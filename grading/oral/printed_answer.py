@@ -1,4 +1,4 @@
-"""Select the parts of an answer that an examiner's sheet prints.
+"""Select the parts of a model answer that are printed on the examiner's sheet for an oral check.
 
 An answer explains one change to the student's program. It has the diff, the *harm* that a client sees, the
 violated property, and a table of events. In that table, the *decisive* step is the one that causes the

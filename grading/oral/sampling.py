@@ -1,5 +1,7 @@
 """Run a student's unchanged program on a random sample of a check's scenarios (its test cases).
 
+The search for oral questions then tries small changes to the program on the scenarios that it has passed.
+
 Limits count *events* (handler calls) instead of seconds, so that the sample is the same on every machine.
 """
 

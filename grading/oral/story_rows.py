@@ -112,6 +112,7 @@ def _timing_note(step: RunStep, entries: list[Applied]) -> str:
 
 def _results(timeline: FailureTimeline, step: RunStep) -> list[str]:
     """Describe a step's results. Prefer the replies to the affected clients, and the affected value."""
+    # The lost or repeated write, and the operation that got a wrong result or none.
     operations = (timeline.harm.write, timeline.harm.witness) if timeline.harm else ()
     clients = {operation.client for operation in operations if operation}
     attributes = [*timeline.affected_attributes, *timeline.unsaved]

@@ -2,8 +2,8 @@
 
 If A gets a lease of 10 s at 3 s, its read at 9 s is a hit. A write that cannot reach A waits until 13 s.
 
-The generator returns None to reject a scenario, and is then called again. `draw.variant_*` gives each version
-of an exam its own names and values. A `draw.target` stays the same across those calls.
+``cache_leases`` returns None to reject a random scenario, and is called again until one fits `draw.target`,
+the sort of answer chosen beforehand. `draw.variant_*` gives each version of an exam its own names and values.
 """
 
 from __future__ import annotations
@@ -86,7 +86,7 @@ def cache_leases(draw: Draw) -> Draft | None:
 
 
 def _serve(reads: list[tuple[int, str]], lease_seconds: int, *, hits_renew: bool = False) -> _LeaseRun:
-    """Handle each (time, client) in order. The default is the correct rule."""
+    """Serve each (time, client) read. `hits_renew` models the wrong belief that a hit renews a lease."""
     run = _LeaseRun()
     for row, (time, client) in enumerate(reads, 1):
         expiry = run.expiry.get(client, 0)

@@ -87,7 +87,7 @@ def variants(kind: str, seed: int | str, case: str) -> Iterator[Question]:
 
 
 def _reasoning_variants(kind: Kind, seed: str, case: QuestionCase) -> Iterator[Question]:
-    """Yield questions on the protocol change that the case names. Any seed gives a variant."""
+    """Yield questions that ask students to argue about a changed protocol. The case names the change."""
     for number in count():
         question, _ = _sample_until_accepted(kind, Draw(f"{seed} {number}", case.name))
         yield question

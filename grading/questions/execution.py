@@ -1,4 +1,4 @@
-"""A run of message-passing processes, with its logical clocks and its cuts.
+"""A run of message-passing processes, for the exam questions on logical clocks and consistent cuts.
 
     P1:  a ── b
          ↓

@@ -1,7 +1,7 @@
-"""Draw a PBFT cluster of seven replicas, two of them faulty, and the messages of one request.
+"""Generate a random PBFT cluster of seven replicas, two of them faulty, and the messages of one request.
 
-The primary proposes a request in a *pre-prepare*, and each backup votes for it with a *Prepare*.
-`draw.variant_*` gives each version of an exam its own names and values.
+``pbft`` builds an exam question from them. The primary proposes a request in a *pre-prepare*, and each backup
+votes for it with a *Prepare*. `draw.variant_*` gives each version of an exam its own names and values.
 """
 
 from __future__ import annotations

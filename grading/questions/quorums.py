@@ -2,8 +2,8 @@
 
 A read takes the replies of `r` replicas, and a write is *completed* once `w` replicas have received it.
 
-The generator returns None to reject a scenario, and is then called again. `draw.variant_*` gives each version
-of an exam its own names and values. A `draw.target` stays the same across those calls.
+``quorum_reads`` returns None to reject a random scenario, and is called again until one fits `draw.targets`,
+the sort of answer chosen beforehand. `draw.variant_*` gives each version of an exam its own names and values.
 """
 
 from __future__ import annotations

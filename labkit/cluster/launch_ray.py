@@ -49,7 +49,7 @@ class RayLauncher:
         self._machines: dict[str, RemoteMachine] = {}
         self._is_closed = False
 
-        self._spares = Spares(self._spawn)
+        self._spares = Spares(self._spawn)  # keeps an idle process ready, so that restarts are fast
         self.take = self._spares.take
         self.warm = self._spares.warm
 

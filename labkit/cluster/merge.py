@@ -72,6 +72,7 @@ def client_events_in(rows: list[Row], decoder: Decoder) -> list[ClientEvent]:
     """
     operation_ids = _operation_ids(rows)
     client_rows = [row for row in rows if _is_client_event(row)]
+    # MACHINE_NS is the index of the monotonic time.
     client_rows.sort(key=lambda row: (row[MACHINE_NS], row[KIND] != "invoke"))
 
     events: list[ClientEvent] = []
@@ -113,7 +114,7 @@ def event_of(row: Row, decoder: Decoder, operation_ids: Mapping[int, int]) -> tu
         value = dict(value)
     elif kind == "net":
         value = NetworkChange(*value)
-    elif kind in FAILURE_KINDS:
+    elif kind in FAILURE_KINDS:  # "error", "unwritten" or "storm"; in a trace, the id tells them apart
         event_id = list(FAILURE_KINDS).index(kind)
         kind = "error"
     elif kind == "invoke" or kind in ENDS:
@@ -129,4 +130,5 @@ def _operation_ids(rows: list[Row]) -> dict[int, int]:
 
 
 def _is_client_event(row: Row) -> bool:
+    """Whether `row` starts or ends an operation, and has the monotonic time as an extra field."""
     return len(row) > MACHINE_NS and (row[KIND] == "invoke" or row[KIND] in ENDS)

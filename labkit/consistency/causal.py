@@ -91,7 +91,11 @@ def _check_pram(relation: ReadsFrom) -> None:
 
 
 def _without_reads(relation: ReadsFrom) -> ReadsFrom:
-    """Remove all reads. An indeterminate write that followed a read still follows the earlier writes."""
+    """Remove all reads.
+
+    ``before_indeterminate`` maps the id of a write with an unknown outcome to its process's previous
+    operation. If that is a read, the last write before the read takes its place.
+    """
     sessions = []
     latest_write: dict[int, Operation] = {}  # by id: the operation itself, or the last write before it
     for session in relation.sessions:

@@ -1,4 +1,4 @@
-"""Build the read-only timeline of a step check, a unit test that sends events directly to nodes."""
+"""Build the debugger's read-only timeline of a *step check*, a unit test that calls handlers directly."""
 
 from __future__ import annotations
 
@@ -67,5 +67,5 @@ def _with_recorded_states(steps: Sequence[Step], calls: Sequence[InjectedCall]) 
 
 
 def _is_boot_from_scratch(handler_input: ScheduleStep) -> bool:
-    """The data of a "start" is the initial storage: () if that is empty, and None for a restart."""
+    """Whether a node first boots with empty storage. `data` is the storage, or None for a restart."""
     return handler_input.kind == "start" and handler_input.data == ()

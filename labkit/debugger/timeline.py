@@ -40,9 +40,9 @@ class Timeline:
     ``failed_at`` is the index of the step that violated an invariant. It is None if the violation was found
     only at the end of the run.
 
-    Two arguments are only for steps that the debugger has executed itself. `prefix` is a timeline that
-    `steps` extends, whose lookup tables are reused. `rows` has each step's row in the new trace, to which
-    `violation` then refers.
+    `prefix` and `rows` are only for steps that the debugger has executed itself. If `steps` extends the
+    timeline `prefix`, its lookup tables are reused. `rows` has each step's row in the new trace, because
+    `violation` then refers to that trace.
     """
 
     def __init__(

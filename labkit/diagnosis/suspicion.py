@@ -39,7 +39,7 @@ NOT_IDEMPOTENT = 3.0  # a duplicate changes the state again
 INTERRUPTED = 1.0  # it is a restart, or a crash cuts it short
 RECENT = 3.0  # in full for the last step, and not at all for the first
 INHERITED = 0.5
-"""The share by which a step catches up with the score of its cause, or of a step that it caused."""
+"""If the step at the other end of a message scores higher, a step gains this fraction of the difference."""
 
 
 class Suspicion:

@@ -34,7 +34,7 @@ def load_chart(
     after the last response, whichever is later.
     """
     latencies = _latencies(history, start_ms)
-    if not latencies:
+    if not latencies:  # show a message in place of the chart
         return instead("Roles, throughput and latency", "No operation completed in this run.")
     rates = _throughput(latencies, bin_ms, min_duration_ms=(end_ms or 0) - start_ms)
     bars = _role_bars(periods, start_ms, duration_ms=len(rates) * bin_ms)

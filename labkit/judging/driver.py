@@ -419,7 +419,7 @@ def drive(
         judge=JudgeWithView(judges.verdict, view) if view else judges.verdict,
         new_driver=lambda run: driver(run, judges.monitor_of(run)),
     )
-    if isinstance(scenario, Series):
+    if isinstance(scenario, Series):  # numbered scenarios; the series decides which ones run
         runner.run_series(scenario)
     elif trial().is_own_test:
         runner.run_learners_scenario(scenario, runs)

@@ -64,7 +64,7 @@ def reproduce(check: Check | None, program: Program, example: Counterexample) ->
     violations of the invariants in ``Node.facts``.
     """
     if check is None:
-        with watched():
+        with watched():  # interrupts a handler that hangs
             return _failing_run(replay_without_check(program, example), verdict=None, example=example)
     current = Trial(check, base_seed_of(example), replaying=example)
     verdict = run_trial(current, program)
@@ -78,8 +78,8 @@ def reproduce(check: Check | None, program: Program, example: Counterexample) ->
 def reproduce_quickly(check: Check | None, program: Program, example: Counterexample) -> FailingRun:
     """Like ``reproduce``, but if the run fails as it did before, its verdict has no counterexample.
 
-    A new counterexample takes most of the time. It is needed only to minimize a timed run, or to find the
-    step to look at first in a run that has changed.
+    Building a counterexample takes most of the time. One is needed only to minimize a timed run, or to find
+    the step to look at first in a run that has changed.
     """
     unchanged = _reproduce_if_unchanged(check, program, example) if check else None
     return unchanged or reproduce(check, program, example)

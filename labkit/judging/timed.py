@@ -58,7 +58,7 @@ def play_one(
         if saved.setup.get("omitted"):
             _replay_minimized(scenario, saved, signature)
     if violation:
-        fail_early(current, violation)
+        fail_early(current, violation)  # raises if no counterexample is needed
         raise reduced_failure(scenario, run, violation, signature)
     current.goals.update(run.goals)
     if not run.events:

@@ -1,5 +1,7 @@
 """Estimate the side effects of calling a function or class, from its own code alone.
 
+The loader uses this to decide whether a top-level call in a notebook affects the learner's program.
+
 >>> effects = effects_of_call(ast.parse("def add(row): table.append(row); row.compact()").body[0])
 >>> effects.changed
 Targets(globals=frozenset({'table'}), includes_arguments=False)

@@ -1,7 +1,7 @@
 """Record that a learner's program has done something that the grader's sandbox forbids, such as write a file.
 
 The operation still succeeds, and the check warns about it. It is observed through Python's audit events, so
-code that is switched off causes no warning, and every library that leads to it is covered.
+code that never runs causes no warning, and calls through any library are covered.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ _FORBIDDEN_EVENTS = {
 
 @cache
 def watch() -> None:
-    """Start observing. An audit hook cannot be removed and slows Python down, so it is added only on need."""
+    """Start observing. An audit hook cannot be removed and slows Python down, so it is added on demand."""
     sys.addaudithook(_audit)
     if sys.version_info < (3, 12):  # Python 3.11 has no audit event for a new thread
         start = vars(threading)["_start_new_thread"]
@@ -66,6 +66,7 @@ def watch() -> None:
 
 @wraps(open)
 def watched_open(*args: Any, **kwargs: Any) -> Any:
+    """The replacement for ``open`` in a learner's program."""
     watch()
     return open(*args, **kwargs)
 

@@ -1,6 +1,6 @@
 """Record that a handler has read the wall clock or used unseeded randomness.
 
-Such calls keep working. They are observed instead of found by static analysis, so code that is switched off
+Such calls keep working. They are observed instead of found by static analysis, so code that never runs
 causes no report, and every alias of a function is covered.
 """
 

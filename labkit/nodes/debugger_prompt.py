@@ -1,7 +1,7 @@
-"""Make a Python debugger's prompt work in a node's handler and in Jupyter. ``breakpoints.py`` uses this.
+"""Make a Python debugger's prompt work in a node's handler and in Jupyter.
 
 The kit records what a handler prints, and shows it later in a report. That would also swallow the ``(Pdb)``
-prompt, so a debugger runs inside ``at_prompt``.
+prompt, so ``breakpoints`` and ``bdb_patch`` run a debugger inside ``at_prompt``.
 """
 
 from __future__ import annotations

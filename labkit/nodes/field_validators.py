@@ -105,7 +105,7 @@ def _test_of(annotation: Any) -> Fits:
     """Return the test for an annotation that is not a union."""
     if annotation is Validated:  # a decoder has already checked the value
         return lambda _value: True
-    if is_value_class(annotation) or annotation in (tuple, frozenset):
+    if is_value_class(annotation) or annotation in (tuple, frozenset):  # a value class is a message or Enum
         return _test_of_instances((annotation,))
     if annotation is int:
         return _test_of_int()
@@ -207,7 +207,7 @@ def check_field(value: Any, what: str) -> None:
 
     `what` names the value in the error message.
     """
-    if not surely_plain((value,)):
+    if not surely_plain((value,)):  # a quick test, which may miss plain values
         check_plain(value, what, depth=0)
     if nesting(value) + TAGGED_LEVELS > NESTING_MAX:  # the message itself adds levels
         raise NotPlainData(too_deep_message(what))

@@ -38,7 +38,7 @@ def too_deep_message(what: str) -> str:
 def refusal(value: Any, what: str) -> str:
     """Return the error message for a value that is not plain data, with a suggested replacement."""
     kind = type(value)
-    if is_value_class(kind):
+    if is_value_class(kind):  # a message or Enum class
         return f"{what} holds a {kind.__name__}, {why_not_sendable(kind)}"
     return (
         f"{what} holds a {kind.__name__}, but nodes can only send and save plain data "

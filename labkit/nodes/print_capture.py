@@ -23,7 +23,7 @@ def capture_print(*values: Any, sep: str | None = " ", end: str | None = "\n", *
 
     separator = " " if sep is None else sep
     text = separator.join(map(str, values))
-    sample = printing.sample.get()  # collects the first lines of output for a check's report
+    sample = printing.sample.get()
     if sample is not None:
         is_first = all(effect[0] != "print" for effect in node._effects)
         sample.add(node.id, node._handler_args, text, is_first=is_first)

@@ -1,6 +1,6 @@
 """Format an expected and an actual value as three aligned rows, the third with carets under the differences.
 
-There are three layouts, for longer and longer values:
+``mismatch`` puts them in a check's failure message. There are three layouts, for longer and longer values:
 
     full_rows            elided_rows       around_first_difference
     {'a': 1, 'b': 20}    {..., 'b': 20}    ...the lazy dog and...

@@ -1,6 +1,9 @@
-"""Format an entry of a log or a dict as a narrow table cell.
+"""Format an entry of a log or a dict as a narrow cell of a ``keyed_table``, which compares replicas.
 
 The log entry ``Entry(term=3, command=("put", "x"))`` becomes the text "put x" with the tag "term 3".
+
+A ``ReplicaRow`` has one node's entries, now and before the current step (`old_entries`). An entry is a
+*conflict* if it violates an invariant.
 """
 
 from __future__ import annotations

@@ -47,7 +47,7 @@ class PairGroup(NamedTuple):
 
 
 def differing_group(pair: ValuePair) -> PairGroup | None:
-    """Split two values into pairs, unless no difference lies in their parts."""
+    """Split two values into pairs of their parts. Return None unless one of those pairs differs."""
     if not pair.differs:
         return None
     group = _pair_parts(pair.expected, pair.actual)

@@ -21,7 +21,10 @@ VALUE_PADDING = 3
 
 
 def value_tables(fields: Sequence[FieldRows], ids: Sequence[str]) -> Iterator[Table]:
-    """Yield a column for each field, in as many tables as it takes to fit the width of a page."""
+    """Yield a column for each field, in as many tables as it takes to fit the width of a page.
+
+    `fields` pairs each field with one row for each node that has it. `ids` gives the order of the nodes.
+    """
     chunk: list[FieldRows] = []
     room = TABLE_WIDTH
     for field, rows in fields:

@@ -63,7 +63,7 @@ def update_notebook(
         return
 
     _back_up(target, content, backups)
-    if plan.outdated.cells or plan.stamp.outdated:
+    if plan.outdated.cells or plan.stamp.outdated:  # outdated now, or after the previous update
         write_changes(target, backups, plan.outdated.cells, plan.outdated.changes)
     updated = _updated_content(notebook, release, plan.merged, plan.outdated)
     if target.stat().st_mtime_ns != modified_ns or target.read_bytes() != content:

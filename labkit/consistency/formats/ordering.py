@@ -78,7 +78,7 @@ def time_order(recording: HistoryBuilder, *, ties_overlap: bool = False) -> list
 
 
 def _effective_times(owners: list[Any], timestamps: list[float | None]) -> list[float]:
-    """Fill in missing timestamps, and raise any that is earlier than its process's previous one."""
+    """Fill in missing timestamps, and adjust the others so that no process's time goes backwards."""
     times = []
     previous_time = -inf
     latest_by_process: dict[Any, float] = {}
@@ -110,7 +110,7 @@ def has_ties(recording: HistoryBuilder) -> bool:
 
 
 def has_clients_in_blocks(recording: HistoryBuilder) -> bool:
-    """Whether each process's events form one contiguous block of the file.
+    """Whether each process's events form one contiguous block, which suggests concatenated logs.
 
     There must be at least two processes, and at least two operations per process on average.
     """

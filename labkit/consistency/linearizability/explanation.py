@@ -4,7 +4,8 @@ For example, a long history with one stale read may shrink to three consecutive 
 and read() = 1. These three are the *core*. The read is the *culprit*: the history is linearizable until just
 before its response. In a minimal core, the culprit is the operation that returns last.
 
-`shrinking` finds the core. `supporting_writes` adds any other writes that are needed to understand it.
+`shrinking` finds the core. It *weakens* the other writes: they lose their responses, so they may take effect
+late or never. `supporting_writes` selects those that are needed to understand the core.
 """
 
 from __future__ import annotations

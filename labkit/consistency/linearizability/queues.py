@@ -71,7 +71,7 @@ def conflict(operations: Sequence[Operation], initial: tuple[Any, ...]) -> list[
         _assign_leftovers(enqueued, operations)
         _check_order(enqueued)
         _check_empty(enqueued, empty_dequeues)
-    except ChainConflict as contradiction:
+    except ChainConflict as contradiction:  # a step above found one of the patterns
         return contradiction.operations
     return []
 

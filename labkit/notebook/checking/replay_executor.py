@@ -20,7 +20,7 @@ from labkit.runs.shrink import replay_steps
 
 
 def replaying(path: Path) -> Callable[[Suite, Ticker], Report]:
-    """Return an executor that runs only the counterexample in `path`, with the check that found it."""
+    """Return a function that reruns only the counterexample in `path`, with the check that found it."""
 
     def execute(suite: Suite, ticker: Ticker) -> Report:
         example = failures.read_counterexample(path, suite.program)

@@ -57,8 +57,8 @@ def ignored_checks(folder: Path) -> list[Path]:
 
 
 def _given_files(folder: Path) -> list[Path]:
-    flat = [path for path in folder.glob("given*.py") if is_given(path.stem)]
-    return flat + _in_notebook_folders(folder, "given")
+    top_level = [path for path in folder.glob("given*.py") if is_given(path.stem)]
+    return top_level + _in_notebook_folders(folder, "given")
 
 
 def _check_files(folder: Path) -> list[Path]:

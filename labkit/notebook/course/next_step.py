@@ -38,6 +38,7 @@ def suggested_labs(labs: Mapping[str, LabProgress]) -> list[str]:
 
     ranked = in_progress + others
 
+    # These labs count as done: they are not suggested, and they satisfy prerequisites.
     settled = _labs_without_next_question(labs, current_id) | _waived_prerequisites(labs, current_id)
 
     def is_open(lab_id: str) -> bool:

@@ -21,7 +21,7 @@ from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.step_listing import STATE_LINES_MAX, Numbered, brief_listing, listing
 
 FIRST_LINES = 30
-"""The key steps end within this many lines of a report, if two of them can."""
+"""The key steps should end within this many lines from the start of a report."""
 
 
 class ListingSize(NamedTuple):

@@ -1,5 +1,7 @@
 """Judge whether an import in a notebook cell matters to the program, although no answer refers to it.
 
+``cell_imports`` uses this to choose the files to hand in. An *answer* is a class that the project asks for.
+
 A ``Section`` is a cell or file with its name. A ``Uses`` is a top-level statement, with the global names that
 it defines and reads.
 """
@@ -83,7 +85,7 @@ def _may_change(module: Section, program: ImportedModules) -> bool:
 
 
 def _is_for_side_effects(candidate: CellImport, cells: Sequence[Section]) -> bool:
-    """Whether the student wrote ``import name``, but uses the name in no cell."""
+    """Whether this is an ``import name`` outside the setup cell, and no cell uses the name."""
     if not isinstance(candidate.use.statement, ast.Import) or candidate.cell.name.startswith("setup"):
         return False
     names_read = names_read_by(statements_in(cell.source for cell in cells))

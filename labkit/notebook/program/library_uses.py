@@ -1,5 +1,7 @@
 """List the library names that code relies on, with import aliases resolved.
 
+``portability`` then warns about the names that the grader's Python may lack.
+
 >>> resolver = ImportResolver()
 >>> for statement in ast.parse("import itertools as it\\npairs = it.batched(log, 2)").body:
 ...     print(resolver.scan(statement))
@@ -78,6 +80,7 @@ def unguarded_nodes(statements: Iterable[ast.stmt]) -> Iterator[ast.AST]:
 
 
 def _is_guard(node: ast.AST) -> bool:
+    """Whether `node` tests for a feature, handles its absence, or is ``if __name__ == "__main__"``."""
     if isinstance(node, ast.If | ast.IfExp):
         test = ast.unparse(node.test)
         return test in MAIN_GUARDS or any(guard in test for guard in FEATURE_TESTS)

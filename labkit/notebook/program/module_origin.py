@@ -1,9 +1,11 @@
-"""Tell where an imported module comes from, without importing it. Only the student's are handed in.
+"""Tell where an imported module comes from, without importing it.
 
-import log       # the student's: log.py is next to the notebook
-import given     # given: the lab provides it
-import json      # standard: part of Python or labkit
-import altair    # third party: installed on this machine
+Only the student's own modules are handed in with a program::
+
+    import log       # the student's: log.py is next to the notebook
+    import given     # given: the lab provides it
+    import json      # standard: part of Python or labkit
+    import altair    # third party: installed on this machine
 """
 
 from __future__ import annotations
