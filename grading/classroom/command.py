@@ -138,7 +138,7 @@ def _print_notes(run: ClassRun) -> None:
 
 
 def _conclude(outcome: Outcome, args: argparse.Namespace) -> int:
-    """Print the run's totals, and return the exit status."""
+    """Print the run's totals, and return the exit status. ``outcome.left`` counts ungraded submissions."""
     totals = f"{outcome.graded} graded, {outcome.unchanged} unchanged"
     if outcome.rescored:
         print(f"{totals} submissions. The settings changed {counted(outcome.rescored, 'score')}.")

@@ -27,7 +27,7 @@ def own_code(submission: Submission, lab: CourseLab) -> Iterator[CodeCell]:
     for cell in _edited(submission.cells, lab):
         if cell.cell_type == "code" and cell.source.strip():
             exercises = sorted(answered_in(cell.source))
-            if not exercises and kind_of(cell.id) == "ex":
+            if not exercises and kind_of(cell.id) == "ex":  # an exercise cell without its @exercise line
                 exercises = [str(exercise_of(cell.id))]
             yield {"exercises": exercises, "source": cell.source}
 
@@ -36,7 +36,7 @@ def own_prose(submission: Submission, lab: CourseLab) -> Iterator[Cell]:
     """Yield the Markdown and raw cells that the student added or changed."""
     text_cells = (cell for cell in submission.cells if cell.cell_type != "code" and not is_embedded(cell))
     for cell in _edited(text_cells, lab):
-        if not is_settings_note(cell.source):
+        if not is_settings_note(cell.source):  # a cell that the ``handout`` command added
             yield cell
 
 

@@ -1,6 +1,9 @@
 """Estimate how long a notebook takes a student, and write the estimate into the notebook's first cell.
 
 The rates are judgements, and have not been measured with students. ``docs/syllabus.md`` states them.
+
+A ``Part`` is one notebook's source. A cell's ``released`` text is what students get, which for an exercise is
+a stub, and its ``solved`` text has the solution.
 """
 
 from __future__ import annotations
@@ -33,7 +36,7 @@ def minutes(part: Part) -> float:
     texts = (cell.released for cell in part.cells if cell.kind in ("markdown", "exercise"))
     words = sum(len(re.findall(r"\w\S*", text)) for text in texts)
     provided_cells = [cell for cell in part.cells if cell.is_code and cell.kind not in ("exercise", "hints")]
-    # The build splits an outcome cell from the cell above it, so the two count as one.
+    # To hide a prediction's answer, the build splits off an outcome cell. The two halves count as one.
     cells_to_run = sum(not cell.is_outcome for cell in provided_cells)
     writing_minutes = sum(_minutes_to_write(cell) for cell in part.cells if cell.kind == "exercise")
     return words / WORDS_PER_MINUTE + cells_to_run * MINUTES_PER_CELL + writing_minutes

@@ -36,7 +36,10 @@ def choose_submission(
     order: AttemptOrder,
     ledger: Ledger,
 ) -> Choice:
-    """Choose a lab's submission. `candidates` are the lab's notebooks among the student's `uploads`."""
+    """Choose a lab's submission. `candidates` are the lab's notebooks among the student's `uploads`.
+
+    `ledger` records the files that are rejected, for the output of ``collect``.
+    """
     latest_notebook = max(candidates, key=order.attempt_of)
     attempts = order.group_by_attempt(candidates, latest_notebook)
     choice = Choice(lab, latest_notebook, used=[])

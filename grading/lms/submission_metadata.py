@@ -8,7 +8,8 @@ The submission time is the first of these that is known:
 
 The times file has a row for each student, like a class list, so it is read as a ``Roster``.
 
-The other metadata is an ``Origin``: the student's identifiers, and warnings ("doubts") for the instructor.
+The other metadata is an ``Origin``: the student's identifiers, and warnings (``notes``) for the instructor.
+A *doubt* is a warning about the time.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
 """Add up the results of grading a class under nbval, and publish them as tables and CSV files.
 
-Each result arrives as the attribute ``labkit_result`` of a test report, possibly from a worker of xdist.
+nbval is the pytest plugin that runs each notebook cell as a test. Each result arrives as the attribute
+``labkit_result`` of a test report, possibly from a worker of pytest-xdist.
 """
 
 from __future__ import annotations

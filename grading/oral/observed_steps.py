@@ -1,6 +1,7 @@
 """Turn the recorded handler calls of a run into *steps*, which link each message's sender to its receiver.
 
-Recording states is costly, so only some steps have them.
+An oral check's sheet explains a failure with these steps. Recording a node's state is costly, so only some
+steps have it.
 """
 
 from __future__ import annotations

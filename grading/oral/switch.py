@@ -1,7 +1,8 @@
 """Rewrite a student's source, so that a small change to it (a *mutant*) ends partway through a run.
 
-This shows what the original code would have done in the changed program's state. A mutant that turns
-``a > b`` into ``a >= b`` becomes ``a >= b if IS_ON else a > b``, where IS_ON reads the running node's clock.
+An oral question asks why a mutant fails. Switching it off at different times finds the handler call to blame.
+A mutant that turns ``a > b`` into ``a >= b`` becomes ``a >= b if IS_ON else a > b``, where IS_ON reads the
+running node's clock.
 
 The added code must not add names to the program, so it consists of lambdas and ``__import__``.
 """
@@ -35,7 +36,7 @@ class SwitchOff(NamedTuple):
 
 
 def switched(source: str, mutant: Mutant, switch_offs: Mapping[str, SwitchOff]) -> str:
-    """Return a program in which each node in `switch_offs` runs the mutant at first. The others never do."""
+    """Return source in which only the nodes in `switch_offs` run the mutant, each until its SwitchOff."""
     is_on = _is_on_expression(switch_offs)
     tree = ast.parse(source)
     if mutant.trigger.is_statement:

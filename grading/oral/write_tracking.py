@@ -1,4 +1,4 @@
-"""Follow the value of a lost or repeated write through the servers' states.
+"""Follow the value of a lost or repeated write through the servers' states, for an oral check's sheet.
 
 If the write of 'x1' is lost, one step (handler call) may have "log gains 'x1'", and a later one "log loses
 'x1'". A ``SheetWording`` holds that value as ``written``, and counts its occurrences in other values.

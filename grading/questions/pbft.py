@@ -206,6 +206,7 @@ PBFT_QUORUMS = Kind(
         "a Prepare counts whatever its view, number and digest": _counting_any_prepare,
         "a quorum is 2f + 1 in a cluster of any size": _quorums_of_2f_plus_1,
     },
+    # A question belongs to a case if each misconception loses exactly these points on it.
     cases=(
         QuestionCase(
             "senders repeat themselves, and n is not 3f + 1",

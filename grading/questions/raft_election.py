@@ -163,6 +163,7 @@ RAFT_ELECTION = Kind(
         "only the last term matters": _length_is_ignored,
         "only the most up-to-date log can win": _only_the_best_log_wins,
     },
+    # A question belongs to a case if each misconception loses exactly these points on it.
     cases=(
         QuestionCase(
             "both the last term and the length decide a vote",

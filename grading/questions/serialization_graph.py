@@ -1,5 +1,7 @@
 """Build the dependency graph of three transactions, and classify its cycles (Adya, 1999).
 
+The exam questions in ``isolation`` get their answers from this graph.
+
 In a lost update, T1 reads version 0 of x, T2 overwrites it, and then T1 writes too:
 
 >>> steps = [("T1", "read", "x", 0), ("T2", "write", "x", 1), ("T1", "write", "x", 2)]

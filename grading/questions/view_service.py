@@ -1,5 +1,7 @@
 """A model of the view service of a primary-backup store, which gives a reason for each decision.
 
+``view_changes`` uses it to work out the answers to an exam question.
+
 >>> service = ViewService("n1", "n2", running=["n1", "n2", "n3"])
 >>> service.record_event("crash", "n1")
 >>> service.change_view_if_needed()

@@ -1,7 +1,8 @@
 """Find every place in which a student's program can keep global state, and record its current contents.
 
 For ``def vote(seen=[]): ...``, the walk goes from the globals to the function, its defaults and the list.
-``LeftoverState`` later compares the program with this baseline.
+``LeftoverState`` later compares the program with this baseline, to decide whether the grader can reuse the
+process for another node.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
 """Find the *live* statements of a student's program: those that its exercise answers depend on.
 
-This is the mark phase of a garbage collector. The roots (``pruning_roots``) are live. A name that a live
-statement reads is *needed*, and a statement that defines or mutates a needed name is live too.
+This works like the mark phase of a garbage collector, and ``pruning`` removes the rest. The *roots*, such as
+classes and decorated functions, are live. A name that a live statement reads is *needed*, and a statement
+that defines or mutates a needed name is live too.
 
 Each top-level statement is wrapped in a ``Uses``, which has the global names that the statement defines
 (``defined_names``) and those that it reads when it runs (``read_immediately``).

@@ -1,5 +1,7 @@
 """Detect assignments to a program's globals, class attributes and function attributes.
 
+The grader reuses a process for the next node only if the last one left no such state (``leftover_state``).
+
 >>> program_globals = {"count": 0}
 >>> copies = NamespaceCopies()
 >>> copies.add(program_globals)

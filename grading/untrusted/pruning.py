@@ -47,7 +47,7 @@ def pruned(bundle: Bundle) -> Bundle:
 
     sections = []
     for section, cell in zip(bundle.sections, cells, strict=True):
-        live_statements = live.statements & {use.statement for use in cell}
+        live_statements = live.statements & {top_level.statement for top_level in cell}
         sections.append(_pruned_section(section, live_statements, live.names))
     return replace(bundle, sections=tuple(sections))
 
@@ -56,20 +56,19 @@ def _loader_statements(section: Section, choices: Mapping[int, Choice]) -> list[
     """Return the statements that the node's process would either run or report as skipped.
 
     The loader runs only some types of statements by default. `choices` overrides that, by statement index.
+    Each ``Uses`` is a top-level statement with the global names that it defines and reads.
     """
     cell = parsed(section.source)
-    loaded_by_default = {id(use) for use in cell.always_loaded}
+    loaded_by_default = {id(top_level) for top_level in cell.always_loaded}
     candidates = []
-    for index, use in enumerate(cell.statements):
+    for index, top_level in enumerate(cell.statements):
         if index in choices:
             choice = choices[index]
-            is_candidate = bool(
-                choice.statement_to_run or choice.reason
-            )  # a reason for skipping it is reported
+            is_candidate = bool(choice.statement_to_run or choice.reason)  # a reason becomes a warning
         else:
-            is_candidate = id(use) in loaded_by_default
+            is_candidate = id(top_level) in loaded_by_default
         if is_candidate:
-            candidates.append(use)
+            candidates.append(top_level)
     return candidates
 
 
@@ -77,8 +76,8 @@ def _pruned_section(
     section: Section, live_statements: Collection[ast.stmt], needed_names: set[str]
 ) -> Section:
     replacements: dict[ast.stmt, str] = {}
-    for use in parsed(section.source).statements:
-        statement = use.statement
+    for top_level in parsed(section.source).statements:
+        statement = top_level.statement
         if statement not in live_statements:
             replacements[statement] = "pass"
         elif isinstance(statement, IMPORTS) and not is_root(statement):

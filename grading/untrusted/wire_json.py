@@ -5,7 +5,7 @@ The grader runs untrusted nodes in separate processes: it sends operations to th
 >>> write_effect(("save", {"term": 3}))
 ['save', [['term', 3]]]
 
-``wire.read_effects`` reads this form back. The grader's own processes use msgpack instead (``codec.py``).
+``reply_validation.read_effects`` reads this form back. The grader's own processes use msgpack (``codec.py``).
 """
 
 from __future__ import annotations

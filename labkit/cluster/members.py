@@ -22,7 +22,10 @@ class LiveMember:
     """A node or client, with its current process and its log. The ``Fleet`` sets the process's attributes."""
 
     eager_bytes = 8_000
-    """``read`` returns every row in this many bytes at the end of each chunk that it reads."""
+    """``read`` fully parses only this many bytes at the end of each chunk of the log.
+
+    From the rest, it returns just the *urgent* rows, such as crashes and errors.
+    """
 
     def __init__(self, id: NodeId, place: str, log: str) -> None:
         self.id = id

@@ -86,7 +86,7 @@ def _select_by_check_cells(lab: Lab, targets: list[Target], cells: Sequence[Cell
     if project_of(lab):
         return targets
     by_exercise = {target.exercise: target for target in targets}
-    mentioned = should_fail_by_question(cells).keys()
+    mentioned = should_fail_by_question(cells).keys()  # every id in a ``check`` or ``@exercise`` call
     return [by_exercise[exercise] for exercise in mentioned if exercise in by_exercise]
 
 

@@ -19,7 +19,10 @@ from labkit.notebook.program.warnings import ExecutedCell, unsaved
 def refuse_unsaved_edits(
     lab: Lab, submitted: Sequence[NotebookFile], calling_notebook: Path | None, is_chosen_by_name: bool
 ) -> None:
-    """Raise CourseError if the kernel has run an edited answer that is not in the saved notebook yet."""
+    """Raise CourseError if the kernel has run an edited answer that is not in the saved notebook yet.
+
+    `is_chosen_by_name` says that the student named the `submitted` files explicitly.
+    """
     executed = recorder.executed()
     lab_in_kernel = lab_in(ran.cell for ran in executed)
     if lab_in_kernel != lab.id:

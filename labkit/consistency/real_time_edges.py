@@ -35,7 +35,9 @@ def compact_real_time_edges(committed: Mapping[int, Operation], first_hub: int) 
 
     Each response gets a hub (an extra node), and the hubs are linked in time order. A transaction has an
     edge to the hub of its response, and an edge from the last hub before its invocation. The hubs are
-    numbered downwards from `first_hub`, which is negative.
+    numbered downwards from `first_hub`, which is negative. If T1 returned before T2 was invoked::
+
+        T1 -time-> hub -via-> T2
     """
     events = []  # (position in the history, whether it is a response, transaction number)
     for number, op in committed.items():

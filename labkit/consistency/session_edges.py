@@ -1,7 +1,8 @@
 """Derive the order of writes that the four session guarantees require of one session.
 
-For example, a session writes x = 1, and then reads x = 2. "Read your writes" (RYW) requires that the write of
-1 is older than the write of 2, which gives the edge ``(write of 1, write of 2, "RYW", the read)``.
+The checker in ``sessions`` uses these edges. For example, a session writes x = 1, and then reads x = 2.
+"Read your writes" (RYW) requires that the write of 1 is older than the write of 2, which gives the edge
+``(write of 1, write of 2, "RYW", the read)``.
 """
 
 from __future__ import annotations

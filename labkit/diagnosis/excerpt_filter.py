@@ -17,7 +17,7 @@ SIMILAR_MOVES_MAX = 3
 
 
 class ExcerptFilter:
-    """Tests candidates against the steps `chosen` so far.
+    """Tests the candidates of ``step_ranking`` against the steps `chosen` so far.
 
     A *background* step is internal to a replicated log that the lab supplies. It is rejected, unless it is
     in `allowed_background`.

@@ -1,6 +1,7 @@
 """Find the steps (handler calls) that show how a run without progress spent its last quarter.
 
 For example, n1 keeps retrying a Prepare, n2's election timer has stopped, and n1's heartbeat still fires.
+``step_ranking`` offers these steps to the failure report.
 
 ``Suspicion`` supplies the servers' steps (``candidates``), the servers involved in the failure (``suspects``)
 and each step's *form*: its kind of input (``trigger``), changes and effects, without their values.
@@ -18,11 +19,12 @@ from labkit.diagnosis.suspicious_steps import Form
 
 def final_loop(suspicion: Suspicion) -> Iterator[RunStep]:
     """Yield a retry, a timer that has stopped and a timer that still fires, in turn."""
+    # The horizon is the last step that can have contributed to the failure.
     start_us = suspicion.horizon.time_us * 3 // 4
     final_steps = [
         step
         for step in suspicion.candidates
-        if step.time_us >= start_us and suspicion.suspect_weight(step) > 0
+        if step.time_us >= start_us and suspicion.suspect_weight(step) > 0  # it involves a suspect
     ]
     timeouts = [
         step for step in final_steps if step.visible_event.kind == "timer" and step.node in suspicion.suspects

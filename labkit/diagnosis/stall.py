@@ -1,6 +1,6 @@
 """Choose the evidence that a report gives on a *stall*: a run that stopped making progress.
 
-For a server that never releases a lock, ``judging/timed_report.py`` gets rows such as:
+For a server that never releases a lock, ``judging/stall_evidence.py`` gets rows such as:
 
     left over   n1: locks['b'] = 'c1', since step 9
     ignored     n1 receives Request('b') from c1: no effect (12 times, last in step 40)

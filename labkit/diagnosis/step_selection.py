@@ -1,4 +1,7 @@
-"""Collect a limited number of steps (handler calls) for a failure report, a few from each source."""
+"""Collect a limited number of steps (handler calls) for a failure report, a few from each source.
+
+``step_ranking`` calls ``add`` for each source of clues in turn, such as the failing operations or the faults.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +39,7 @@ class StepSelection:
                 self.chosen.append(step)
 
     def add_suspicious(self, quota: int) -> None:
-        """Choose the next `quota` acceptable steps from the queue of suspicious steps."""
+        """Choose the `quota` most suspicious acceptable steps, preferring those unlike the chosen ones."""
         target_size = min(len(self.chosen) + quota, self._capacity)
         while len(self.chosen) < target_size:
             step = self._suspicious.pop_best(self.chosen)

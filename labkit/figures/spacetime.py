@@ -4,6 +4,9 @@ The layout is based on figure 1 of Lamport, "Time, clocks, and the ordering of e
 ends in a cross, a crash is a gap in the node's line, a pause is dotted, and a partition is a grey band. An
 arrow's colour identifies the sender, and its dash pattern identifies the message type. A node's line is
 tinted while it leads.
+
+``scene_of`` first reduces the run to a ``Scene``: its events (``moments``), its messages (``arrows``) and its
+intervals (``spans``), such as pauses.
 """
 
 from __future__ import annotations

@@ -38,7 +38,10 @@ def predict_view(asked: Any) -> dict[str, Any]:
 
 
 def practice_view(session: Any, static: dict[str, str]) -> dict[str, Any]:
-    """Return the MIME bundle of a practice question's form, or `static` if anywidget is not installed."""
+    """Return the MIME bundle of a practice question's form, or `static` if anywidget is not installed.
+
+    ``session.look()`` returns the state to show, and ``session.apply(command)`` handles the student's input.
+    """
     try:
         from labkit.figures.live import PracticeView, answer_commands
     except ImportError:  # no anywidget

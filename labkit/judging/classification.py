@@ -22,7 +22,10 @@ from labkit.nodes.phrases import NOT_WRITTEN, WAITS_FOR
 from labkit.nodes.program import MissingFunction, Program, ProgramError, Unwritten
 
 EVIDENCE_MAX = 6
-"""The maximum number of items in ``Verdict.evidence``. It is enough for one call of ``portfolio``."""
+"""The maximum number of items in ``Verdict.evidence``, which says what a passing check has tested.
+
+It is enough for one call of ``randomized_testing.portfolio``, which runs every test method.
+"""
 
 
 def run_and_classify(current: Trial, program: Program) -> Verdict:
@@ -86,7 +89,7 @@ def _passed_verdict(current: Trial) -> Verdict:
         current.check,
         "passed",
         evidence="; ".join(text if count == 1 else f"{text} (in {count} setups)" for text, count in counts),
-        drawn=current.drawn and not current.check.fixed_seed,
+        drawn=current.drawn and not current.check.fixed_seed,  # whether another seed could fail
         outcomes=frozenset(item.outcome for item, _ in counts if isinstance(item, EvidenceItem)),
     )
 

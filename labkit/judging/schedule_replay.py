@@ -48,7 +48,7 @@ def _holds_with_time(violation: Violation, saved: Counterexample, world: World, 
     A violation that differs from the saved one may be the same bug with a different error message. It may
     also be a false positive: the replay has no clock and ends early, but a check expects a complete run.
     """
-    if violation.reads_clock:
+    if violation.reads_clock:  # a handler raised only because this replay has no ``now_ms``
         return False
     if violation.is_unwritten or violation.rule == saved.rule or violation.what == saved.what:
         return True

@@ -88,7 +88,7 @@ def run_check(
 
 
 def run_trial(current: Trial, program: Program) -> Verdict:
-    """Like ``run_check``, for a caller that inspects the trial afterwards."""
+    """Like ``run_check``, for a caller that afterwards inspects `current`, the running check's state."""
     if current.check.fixed_seed:
         current.base_seed = "public"
     current.program = program
@@ -118,8 +118,8 @@ def _run_with_inspector(current: Trial, program: LocalProgram) -> Verdict:
     nondeterminism.observed.clear()  # a simulation outside of any check may have left entries
     with output_by_step(), recording_deprecations():
         verdict = run_and_classify(current, program)
-    has_failed = not verdict.passed and current.explains  # the analysis of the source only explains a failure
-    causes = _inspectors[program].causes(ran_nodes=program.nodes > nodes_before, has_failed=has_failed)
+    needs_explanation = not verdict.passed and current.explains  # unless only the status matters
+    causes = _inspectors[program].causes(ran_nodes=program.nodes > nodes_before, has_failed=needs_explanation)
     return explained(verdict, causes)
 
 

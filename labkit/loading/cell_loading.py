@@ -3,11 +3,12 @@
 A name is *needed* if an answer (code marked ``@exercise``) depends on it. If PEERS and SIZE are needed::
 
     import pandas                       # runs, but may be missing, since it is not needed
-    for n in range(3): PEERS.append(n)  # has a Choice to run, and is undone if it fails
+    for n in range(3): PEERS.append(n)  # runs, since it changes PEERS; undone if it fails
     run = simulate(Server)              # is ignored, since loading never repeats a simulation
     SIZE = len(run.nodes)               # is skipped with a warning, since run is undefined
 
-Imports, definitions and assignments run by default. A ``Choice`` overrides the default for one statement.
+Imports, definitions and assignments run by default. ``selection`` overrides the default for a statement, such
+as the loop above, with a ``Choice``.
 """
 
 from __future__ import annotations

@@ -5,6 +5,8 @@ A name is *needed* if one of the learner's answers depends on it. If TIMEOUT and
     TIMEOUT = 20
     for TIMEOUT in (10, 50): simulate(Server)  # a sweep: the program is complete without it
     for n in range(3): PEERS.append(n)         # no sweep: it builds a part of the program
+
+``selection`` uses this to decide whether skipping a loop deserves a warning.
 """
 
 from __future__ import annotations
@@ -30,8 +32,8 @@ def is_sweep(loop: TopLevelStatement, program: Sequence[TopLevelStatement], need
     loaded_by_default = (other for other in program if isinstance(other.statement, LOADED_BY_DEFAULT))
     defined_only_here = loop.defined_names - names_defined_by(loaded_by_default)
     effects = effects_of(loop.statement)
-    defines_answer = ANSWER in effects.changed
-    results = effects.filled | defined_only_here
+    defines_answer = ANSWER in effects.changed  # applying ``exercise`` counts as changing this name
+    results = effects.filled | defined_only_here  # ``rows += [x]`` fills ``rows``
     return not defines_answer and results.isdisjoint(needed)
 
 

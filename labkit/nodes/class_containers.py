@@ -3,8 +3,9 @@
     class Server(Node):
         log = []
 
-A node that appends to this list gets the extra attribute "Server.log" in its snapshots. To blame the right
-node, this module remembers each container as it was in the latest snapshot of any node.
+A node that appends to this list gets the extra attribute "Server.log" in its *snapshots*, the copies of its
+state that reports and the debugger show. To blame the right node, this module remembers each container as it
+was in the latest snapshot of any node.
 """
 
 from __future__ import annotations

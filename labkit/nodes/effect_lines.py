@@ -36,6 +36,7 @@ BRIEF = Wording(
     message=lambda value: brief(value) if is_message(value) else readable(value, MESSAGE_MAX),
     value=lambda value: readable(value, VALUE_MAX),
 )
+"""Words an effect for a report, with long messages and values cut short."""
 SKIPPED_SHOWN = 2
 """The number of lines for the effects that a crash prevented."""
 EFFECTS_MAX = 8

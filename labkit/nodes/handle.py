@@ -149,7 +149,10 @@ class LocalHandle:
 
 
 def _record_new_facts(node: Node, stated: dict[Any, Any]) -> list[Effect]:
-    """Return effects for the node's new or changed facts, and record them in the cache `stated`."""
+    """Return effects for the node's new or changed facts, and record them in the cache `stated`.
+
+    A *fact* is a (key, value) claim that invariants are checked against. Both must be immutable (*plain*).
+    """
     effects: list[Effect] = []
     for key, value in node.facts():
         previous = stated.get(key, stated)  # the dict is its own sentinel for a missing key

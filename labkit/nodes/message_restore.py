@@ -19,10 +19,10 @@ from labkit.nodes.message_validation import check_fields
 
 def make_restore(cls: Any) -> Callable[..., Any]:
     """Return the ``__message_restore__`` of a class. Usually, the class's own constructor will do."""
-    undo_outer_dataclass(cls)
+    undo_outer_dataclass(cls)  # in case the author wrote @dataclass above @message
     if only_stores_arguments(cls):
         return typing.cast(Callable[..., Any], cls)
-    install_real_init(cls)
+    install_real_init(cls)  # a class compiles its ``__init__`` and its field checks only on first use
 
     def restore(*values: Any) -> Any:
         if len(values) != len(cls.__message_fields__):

@@ -9,7 +9,7 @@ from labkit.runs.member import Member
 
 
 class LeaderTracker:
-    """Appends each change of leadership to ``trace.leadership``."""
+    """Appends each change to ``trace.leadership``: (40, "n2", True) means that n2 leads after event 40."""
 
     def __init__(self, trace: Trace) -> None:
         self._trace = trace

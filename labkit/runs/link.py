@@ -37,8 +37,8 @@ class Link:
 class Channel:
     """The state of one directed link: its settings as integers, its random stream, and whether it is cut.
 
-    Fault rates are stored as thresholds: a fault occurs if a draw is below its threshold. A threshold
-    of 0 skips the draw.
+    Fault rates are stored as thresholds: a fault occurs if a *draw*, a random integer below DRAW_RANGE, is
+    below its threshold. A threshold of 0 skips the draw.
     """
 
     __slots__ = (
@@ -49,7 +49,7 @@ class Channel:
 
     def __init__(self, stream: Stream, link: Link, is_cut: bool, is_fifo: bool = False) -> None:
         self.stream = stream
-        self.bits = stream.bits
+        self.bits = stream.bits  # its ``getrandbits`` function
         self.is_cut = is_cut
         self.is_fifo = is_fifo
         self.link: Link | None = None

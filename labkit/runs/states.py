@@ -105,6 +105,8 @@ class Space:
     def enabled_edges(self, member_index: int, local: LocalState, emitted: BitSet) -> EdgesAndLoops:
         """Return the (edges, self-loops) of a member's state `local` that `emitted` enables.
 
+        A *self-loop* emits messages or facts but leaves the local state unchanged, like a heartbeat.
+
         This runs the handlers for the events that are new to `local`, and caches their edges there.
         """
         inputs = emitted & self.bits.input_masks[member_index]
@@ -112,7 +114,7 @@ class Space:
         if has_untried_inputs or not local.is_expanded:
             self._try_inputs(member_index, local, inputs & ~local.tried)
 
-        inputs &= local.relevant
+        inputs &= local.relevant  # drop the messages that have no effect in this state
         return local.enabled_by_inputs.get(inputs) or local.find_enabled(inputs)
 
     def close(self) -> None:

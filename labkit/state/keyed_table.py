@@ -40,6 +40,8 @@ def table_by_key(field: Field, rows: Sequence[ReplicaRow], mentioned: Collection
 
     These are the keys near the index `around`. If that is None, ``important_keys`` chooses them, with the
     help of `mentioned`, the words in the failure's description.
+
+    Each of `rows` has one node's entries by key: now, before this step, and those that violate an invariant.
     """
     keys = sorted_keys(chain.from_iterable((*row.entries, *row.old_entries, *row.conflicts) for row in rows))
     differing = [key for key in keys if field.agrees and values_differ(_entries_at(key, rows))]

@@ -1,8 +1,8 @@
 """The update record of a course folder, ``.labkit/course.json``.
 
-The record stores the digests of released files, which are used to detect the learner's edits. It also stores
-the labkit version that wrote the files. If the record is lost, no work is overwritten: a file that matches no
-known release counts as edited.
+A course update must not overwrite the learner's edits, so it compares each file with the digests of the
+released versions in this record. Losing the record is safe: a file that matches no known release counts as
+edited.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ class UpdateRecord:
     known: dict[str, dict[str, list[str]]] = field(default_factory=dict)
     """For each file, the digests of all released versions that may have been written.
 
-    The keys are the file's name, and then a cell id or ``WHOLE_FILE``.
+    ``known[file name][cell id or WHOLE_FILE]`` is a list of digests.
     """
 
     def add_known(self, name: str, digests: dict[str, str]) -> None:

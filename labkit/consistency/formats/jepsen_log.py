@@ -34,6 +34,6 @@ def parse_log_line(line: str) -> Entry | None:
         return None
 
     message = line[logger.end() :]
-    if CLIENT_EVENT.search(message) or EVENT_START.match(message):
+    if CLIENT_EVENT.search(message) or EVENT_START.match(message):  # as in "1 :ok :read"
         return parse_event(message)
     return None

@@ -46,10 +46,10 @@ COMPARISONS_PER_NODE = 16
 SearchNode = tuple[int, int, int, frozenset[int], Trail]
 """A point in the search: (next_return, placed, state, used, trail).
 
-- next_return: the index in `Window.completed` of the operation whose return the search must pass next.
+- next_return: the index in `window.completed` of the operation whose return the search must pass next.
 - placed: a bit mask of the open operations that are placed. Those that returned earlier are all placed.
 - state: the id of the object's state.
-- used: the indexes in `Window.indeterminate` of the indeterminate writes that are placed.
+- used: the indexes in `window.indeterminate` of the indeterminate writes that are placed.
 - trail: all placed operations, as a linked list of (earlier trail, last operation).
 """
 Configuration = tuple[int, int, int]

@@ -12,7 +12,7 @@ from labkit.notebook.program.exercise import recorder
 
 
 def is_in_notebook() -> bool:
-    """Whether this process runs cells, as opposed to a script or pytest."""
+    """Whether this process has executed cells or is a notebook's kernel, as opposed to a script or pytest."""
     return bool(recorder.sections()) or notebook_shell() is not None
 
 

@@ -1,9 +1,11 @@
-"""Record where a tested class or module comes from, and import its current version in a later session::
+"""Record where a tested class or module comes from, and import its current version in a later session.
 
-ImportSource("Server", "store", "/home/ada/store.py")     # a class in a file
-ImportSource("", "store", "/home/ada/store.py")           # the whole module
-ImportSource("Server", "<project>", "/home/ada/my_lab")   # a class from load_project()
-ImportSource("Server", "__main__", "")                    # a class in a notebook
+``saved_tests`` stores these sources with a failing run, so that the debugger can load the code again::
+
+    ImportSource("Server", "store", "/home/ada/store.py")     # a class in a file
+    ImportSource("", "store", "/home/ada/store.py")           # the whole module
+    ImportSource("Server", "<project>", "/home/ada/my_lab")   # a class from load_project()
+    ImportSource("Server", "__main__", "")                    # a class in a notebook
 """
 
 from __future__ import annotations

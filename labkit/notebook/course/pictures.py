@@ -1,4 +1,7 @@
-"""Validate a picture from a notebook by its content, without decompressing it."""
+"""Validate a picture from a notebook by its content, without decompressing it.
+
+``document`` uses this on the pictures in a student's written work, before they are shown to the staff.
+"""
 
 from __future__ import annotations
 

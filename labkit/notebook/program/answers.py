@@ -73,7 +73,7 @@ def find(lab: Lab, exercise: str) -> FoundAnswer:
     """Return the best available answer: the learner's, the instructor's, or the reference solution."""
     number = exercise.split(".")[1]
     cell_id = f"ex-{lab.id}-{number}"
-    if saved := kept(lab)["answers"].get(exercise):
+    if saved := kept(lab)["answers"].get(exercise):  # from the progress file
         helpers = [Cell(f"before {exercise}, {n}", source) for n, source in enumerate(saved["own"], 1)]
         return FoundAnswer(OWN, [*helpers, Cell(cell_id, saved["source"])])
 

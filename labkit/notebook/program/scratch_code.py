@@ -64,10 +64,10 @@ def _without_optional_modules(bundle: Bundle) -> tuple[Bundle, list[str]]:
     quotes = []
     for cell in bundle.sections:
         replacements = {}
-        for use in parsed(cell.source).statements:
-            if isinstance(use.statement, IMPORTS) and optional.issuperset(imported_names(use.statement)):
-                replacements[use.statement] = "pass"
-                quotes.append(quote_line(cell.name, cell.source, use.statement.lineno))
+        for item in parsed(cell.source).statements:
+            if isinstance(item.statement, IMPORTS) and optional.issuperset(imported_names(item.statement)):
+                replacements[item.statement] = "pass"
+                quotes.append(quote_line(cell.name, cell.source, item.statement.lineno))
         sections.append(Section(cell.name, rewritten(cell.source, replacements)))
 
     if not quotes:
@@ -106,13 +106,13 @@ def _scratch_actions(source: str, choices: Mapping[int, Choice]) -> Iterator[ast
 
 def _scratch_assignments(source: str, needed: Set[str], mutations: Mutations) -> Iterator[ast.stmt]:
     """Yield assignments to an unneeded variable that mutate a needed one, such as ``last = PEERS.pop()``."""
-    for use in parsed(source).always_loaded:  # imports, definitions and assignments
-        assigns_variable = isinstance(use.statement, ast.Assign) and use.defined_names
-        if not assigns_variable or use.defined_names & needed:
+    for item in parsed(source).always_loaded:  # imports, definitions and assignments
+        assigns_variable = isinstance(item.statement, ast.Assign) and item.defined_names
+        if not assigns_variable or item.defined_names & needed:
             continue
-        changed = mutations.changed(use)
+        changed = mutations.changed(item)
         if changed & needed and not _defines_answer(changed):
-            yield use.statement
+            yield item.statement
 
 
 def _defines_answer(changed_names: Set[str]) -> bool:

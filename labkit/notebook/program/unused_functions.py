@@ -90,8 +90,8 @@ def scope_name(statement: ast.stmt) -> str:
 @lru_cache(maxsize=128)
 def _imported_modules(source: str) -> frozenset[str]:
     modules = []
-    for use in parsed(source).statements:
-        for node in ast.walk(use.statement):
+    for top_level in parsed(source).statements:
+        for node in ast.walk(top_level.statement):
             if isinstance(node, IMPORTS):
                 modules += imported_names(node)
     return frozenset(modules)
@@ -101,12 +101,12 @@ def _imported_modules(source: str) -> frozenset[str]:
 def _mentions(source: str) -> dict[str, UsedNames]:
     """Map each function of a file, and TOP_LEVEL, to the names that its code mentions."""
     by_function = {TOP_LEVEL: UsedNames(set(), set())}
-    for use in parsed(source).statements:
-        if is_main_block(use.statement) and not getattr(use.statement, "orelse", ()):
+    for top_level in parsed(source).statements:
+        if is_main_block(top_level.statement) and not getattr(top_level.statement, "orelse", ()):
             continue
-        mentioned = by_function.setdefault(scope_name(use.statement), UsedNames(set(), set()))
-        mentioned.names.update(use.read)
-        mentioned.members.update(_possible_members(use.statement))
+        mentioned = by_function.setdefault(scope_name(top_level.statement), UsedNames(set(), set()))
+        mentioned.names.update(top_level.read)
+        mentioned.members.update(_possible_members(top_level.statement))
     return by_function
 
 
