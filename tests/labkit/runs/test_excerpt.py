@@ -14,6 +14,7 @@ from labkit.judging.reproduce import reproduce
 from labkit.judging.verdict import run_check
 from labkit.nodes.counterexample import Counterexample
 from labkit.nodes.program import LocalProgram
+from labkit.notebook.checking.failures import read_counterexample
 from labkit.notebook.display.layout import LINES_MAX
 from labkit.notebook.display.report import Report
 
@@ -94,3 +95,11 @@ def test_an_excerpt_that_was_saved_without_a_ranking_shows_its_last_steps():
     older = replace(example, setup={**example.setup, "summary": summary})
     assert [step for _, step in older.numbered(3)] == list(example.steps[-3:])
     assert "showing the last 3" in older.text(3)
+
+
+def test_a_simulation_with_leaders_opens_after_its_message_classes_have_changed(tmp_path):
+    example = failure().counterexample
+    path = tmp_path / "saved.json"
+    path.write_text(json.dumps(example.encoded() | {"leaders": [[["n1"], ["n1"]] for _ in example.steps]}))
+    opened = read_counterexample(path, LocalProgram({}))
+    assert (opened.steps, opened.seed) == ((), example.seed)
