@@ -38,14 +38,14 @@ Play = Callable[[Simulation], None]
 """A scenario: a function that advances a simulation, injects faults, and makes assertions with ``expect``."""
 
 
-class ScenarioResult(NamedTuple):
+class JudgedRun(NamedTuple):
     """The violation in a run and its signature, if the run failed."""
 
     violation: Violation | None
     signature: object
 
 
-_PASSED = ScenarioResult(violation=None, signature=None)
+_PASSED = JudgedRun(violation=None, signature=None)
 
 
 @dataclass(frozen=True)
@@ -97,7 +97,7 @@ class TimedScenario:
             printing.sample.reset(token)
         return FinishedRun(run, violation, signature, tuple(omitted))
 
-    def run_and_check(self, run: Simulation) -> ScenarioResult:
+    def run_and_check(self, run: Simulation) -> JudgedRun:
         """Run the scenario, and then check the run."""
         try:
             self.play(run)
@@ -109,7 +109,7 @@ class TimedScenario:
                 assertion_type = AssertionError if self.current.is_own_test else CheckViolation
                 if not isinstance(error, assertion_type):
                     raise
-                return ScenarioResult(self._violation_of_assertion(error), signature=call_stack(error))
+                return JudgedRun(self._violation_of_assertion(error), signature=call_stack(error))
         return self._check_finished(run)
 
     def store_for_debugger(
@@ -122,11 +122,11 @@ class TimedScenario:
 
         self.current.replayed = Replayed(self.experiment, run, violation, rerun)
 
-    def _check_finished(self, run: Simulation) -> ScenarioResult:
+    def _check_finished(self, run: Simulation) -> JudgedRun:
         violation = self._safety_violation_in_storm(run) or self.experiment.verdict(run)
         if not violation:
             return _PASSED
-        return ScenarioResult(violation, signature=(violation.rule, origin(violation.what)))
+        return JudgedRun(violation, signature=(violation.rule, origin(violation.what)))
 
     def _is_unsafe(self, run: Simulation) -> bool:
         """Whether the run violated an invariant, or the judge finds a safety violation in it."""

@@ -13,14 +13,14 @@ from typing import NamedTuple
 from labkit.nodes.formatted_step import FormattedStep
 
 
-class StepSelection(NamedTuple):
+class ShownSteps(NamedTuple):
     """The (listed number, step) pairs to show, in order, and a description such as "the last 5"."""
 
     steps: list[tuple[int, FormattedStep]]
     description: str
 
 
-def select_steps(steps: Sequence[FormattedStep], ranking: Sequence[int], limit: int | None) -> StepSelection:
+def select_steps(steps: Sequence[FormattedStep], ranking: Sequence[int], limit: int | None) -> ShownSteps:
     """Select up to `limit` steps: the most relevant ones if there is a `ranking`, and else the final ones.
 
     `ranking` holds positions, with the most relevant step first. A `limit` of None or 0 means no limit.
@@ -29,17 +29,17 @@ def select_steps(steps: Sequence[FormattedStep], ranking: Sequence[int], limit: 
     if ranking:
         positions = ranking[:limit] if limit else ranking
         relevant = [(number, step) for number, step in numbered if step.number in positions]
-        return StepSelection(relevant, f"the {limit or len(ranking)} most relevant")
+        return ShownSteps(relevant, f"the {limit or len(ranking)} most relevant")
     if not limit or limit >= len(steps):
-        return StepSelection(numbered, "all")
+        return ShownSteps(numbered, "all")
 
     ticks = _tick_numbers(steps)
     without_ticks = [(number, step) for number, step in numbered if number not in ticks]
     final = without_ticks[-limit:]
     if not ticks:
-        return StepSelection(final, f"the last {limit}")
+        return ShownSteps(final, f"the last {limit}")
     omitted = "1 tick that only counts" if len(ticks) == 1 else f"{len(ticks)} ticks that only count"
-    return StepSelection(final, f"the last {len(final)}, without {omitted}")
+    return ShownSteps(final, f"the last {len(final)}, without {omitted}")
 
 
 def _tick_numbers(steps: Sequence[FormattedStep]) -> set[int]:
