@@ -219,7 +219,7 @@ def test_saved_outputs_are_compared_unless_they_vary_by_design(tmp_path):
     saved = executed_path(lab, "as a learner", name).read_text(encoding="utf-8")
     notebooks = {name: json.loads(saved.replace("Your guess: none yet", "Your guess: yes"))}
     charts = [cell for cell in cells_of(notebooks) if cell["id"].startswith("chart")]
-    chart = next(cell for cell in charts if cell["outputs"][0]["output_type"] == "stream")
+    chart = next(cell for cell in charts if "reveal(" not in "".join(cell["source"]))  # guesses vary
     chart["outputs"][0]["text"] = "another output"
     save(notebooks, tmp_path / "submitted" / "ada")
     result = run(tmp_path, mode="--nbval")
