@@ -18,10 +18,11 @@ import os
 import shlex
 import threading
 from collections.abc import Iterator, Sequence
-from concurrent.futures import ProcessPoolExecutor, as_completed
+from concurrent.futures import Future, ProcessPoolExecutor
 from dataclasses import dataclass
 from hashlib import sha256
 from pathlib import Path
+from queue import SimpleQueue
 
 from grading.authoring.programs import (
     REFERENCE,
@@ -188,14 +189,17 @@ def _run_units(units: Sequence[Unit], jobs: int) -> Iterator[Done]:
         yield from map(_run, units)
         return
     unrelated_children = set(multiprocessing.active_children())
+    # Ctrl-C within ``as_completed`` can leave the futures locked, and the pool could then never shut down.
+    finished: SimpleQueue[Future[Done]] = SimpleQueue()
     with ProcessPoolExecutor(
         jobs, multiprocessing.get_context("spawn"), initializer=_exit_with_parent
     ) as pool:
         try:
             with starting_workers():
-                futures = [pool.submit(_run, unit) for unit in units]
-            for future in as_completed(futures):
-                yield future.result()
+                for unit in units:
+                    pool.submit(_run, unit).add_done_callback(finished.put)
+            for _ in units:
+                yield finished.get().result()
         except BaseException:
             # Kill the workers, or leaving the `with` block would wait for all remaining units.
             for process in multiprocessing.active_children():

@@ -7,11 +7,12 @@ import os
 import tempfile
 import threading
 from collections.abc import Callable, Generator, Iterable
-from concurrent.futures import FIRST_COMPLETED, Future, ProcessPoolExecutor, wait
+from concurrent.futures import Future, ProcessPoolExecutor
 from concurrent.futures.process import BrokenProcessPool
 from dataclasses import dataclass, field
 from itertools import islice
 from pathlib import Path
+from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from grading.classroom.grade import Grading, Record
@@ -76,15 +77,14 @@ def map_in_processes(
     started_count = context.Value("i", 0)  # an integer in shared memory
     setup = function, scratch, started_count, jobs
     with ProcessPoolExecutor(jobs, context, initializer=_start, initargs=setup) as pool:
-        running: set[Future[Result]] = set()
+        # Ctrl-C within ``futures.wait`` can leave the futures locked, so that the pool never shuts down.
+        finished: SimpleQueue[Future[Result]] = SimpleQueue()
         try:
-            while True:
-                free_slots = TASKS_PER_PROCESS * jobs - len(running)
-                running |= _submit(pool, islice(pending, free_slots))
-                if not running:
-                    break
-                done, running = wait(running, return_when=FIRST_COMPLETED)
-                yield from (future.result() for future in done)
+            in_flight = _submit(pool, list(islice(pending, TASKS_PER_PROCESS * jobs)), finished)
+            while in_flight:
+                yield finished.get().result()
+                in_flight -= 1
+                in_flight += _submit(pool, list(islice(pending, 1)), finished)
         except BrokenProcessPool:
             raise WorkerLost("A grading process was killed. If memory ran out, use fewer --jobs.") from None
         except BaseException:
@@ -94,9 +94,12 @@ def map_in_processes(
             raise
 
 
-def _submit(pool: ProcessPoolExecutor, tasks: Iterable[Any]) -> set[Future[Any]]:
+def _submit(pool: ProcessPoolExecutor, tasks: list[Any], finished: SimpleQueue[Future[Any]]) -> int:
+    """Submit tasks, and return their number. Each one's future is put in `finished` when it is done."""
     with starting_workers():  # postpones Ctrl-C, because submitting may start a process
-        return {pool.submit(_call, task) for task in tasks}
+        for task in tasks:
+            pool.submit(_call, task).add_done_callback(finished.put)
+    return len(tasks)
 
 
 _function: Callable[[Any], Any]
