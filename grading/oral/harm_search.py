@@ -50,7 +50,9 @@ class HarmSearch:
     """The limit for repeating a failed run in order to record its faults and operations."""
     _fruitless_by_property: Counter[str] = field(default_factory=Counter)
 
-    def investigate(self, changed: MeteredProgram, failure: MutantFailure) -> MutantFailure:
+    def investigate(
+        self, changed: MeteredProgram, failure: MutantFailure, *, is_retry: bool = False
+    ) -> MutantFailure:
         """Return `failure` with its harm and the way to reproduce it (the sequel), and with any penalty."""
         violation = failure.outcome.violation
         violates_safety = violation is not None and violation.safety
@@ -64,7 +66,8 @@ class HarmSearch:
             if first_stall is None:
                 first_stall = harmful
 
-        self._fruitless_by_property[failure.property] += 1
+        if not is_retry:  # a change counts once, even if a second scenario is tried
+            self._fruitless_by_property[failure.property] += 1
         if first_stall is None:
             return failure.weakened(Weakness.NO_HARM)
         return first_stall.weakened(Weakness.UNSAFE_BUT_ONLY_A_STALL)

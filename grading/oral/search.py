@@ -20,12 +20,12 @@ import math
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from itertools import accumulate, pairwise
+from itertools import accumulate, dropwhile, pairwise
 
 from grading.oral.bank import Clients
 from grading.oral.baseline import BaselineRuns
 from grading.oral.candidates import Candidate, FunctionLine, candidates_in, with_probes
-from grading.oral.failures import MutantFailure
+from grading.oral.failures import MutantFailure, Weakness
 from grading.oral.findings import Finding, explain
 from grading.oral.harm_search import HarmSearch
 from grading.oral.metering import Loader, MeteredProgram
@@ -135,11 +135,13 @@ class MutantSearch:
         if investigated.harm or not failure.outcome.faults:  # a failure without faults is the one to show
             return investigated
 
-        other_runs = [run for run in runs if run.scenario != failure.outcome.scenario]
-        outcome = first_failure(changed, other_runs)
+        from_failed = list(dropwhile(lambda run: run.scenario != failure.outcome.scenario, runs))
+        outcome = first_failure(changed, from_failed[1:])
         if outcome is None or violated_property(outcome, self.synonyms) != failure.property:
             return investigated
-        alternative = self._harm_search.investigate(changed, replace(failure, outcome=outcome))
+        if not outcome.faults:
+            failure = failure.weakened(Weakness.NEEDS_NO_FAULT)
+        alternative = self._harm_search.investigate(changed, replace(failure, outcome=outcome), is_retry=True)
         return alternative if alternative.harm else investigated
 
     def _use_reserve(self, weakness_max: float) -> None:
