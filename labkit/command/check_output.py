@@ -30,7 +30,7 @@ class TargetResult(NamedTuple):
     @property
     def counts_as_pass(self) -> bool:
         """Whether the checks passed or, for a system that is wrong on purpose, failed."""
-        return self.report.has_failed if self.target.should_fail else self.report.passed
+        return self.report.is_as_expected(should_fail=self.target.should_fail)
 
 
 class ReportPrinter:

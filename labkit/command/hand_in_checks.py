@@ -39,7 +39,7 @@ class _CheckedQuestion(NamedTuple):
 
     @property
     def counts_as_pass(self) -> bool:
-        return self.report.has_failed if self.should_fail else self.report.passed
+        return self.report.is_as_expected(should_fail=self.should_fail)
 
     @property
     def statuses(self) -> dict[str, str]:

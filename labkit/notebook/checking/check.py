@@ -84,7 +84,7 @@ def check(
     report = mark_not_run(runner_report, lab, job.bundle)
     has_unrun_cell = report.verdicts != runner_report.verdicts
 
-    as_expected = report.passed if should == "pass" else report.has_failed
+    as_expected = report.is_as_expected(should_fail=should == "fail")
     counterexample_path = _save_progress(job, report, as_expected=as_expected)
     if strict and not as_expected:
         _fail(report, _failing_exercises_used(program, job, report))

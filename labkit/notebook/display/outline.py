@@ -89,6 +89,10 @@ class Outline:
         """Whether any check failed or was inconclusive. Checks blocked by unwritten code do not count."""
         return bool(self.failures)
 
+    def is_as_expected(self, *, should_fail: bool) -> bool:
+        """Return whether the checks passed or, for a system that is wrong on purpose, failed."""
+        return self.has_failed if should_fail else self.passed
+
     @property
     def never_returned(self) -> bool:
         """Whether a check failed because a call into the learner's code did not return."""
