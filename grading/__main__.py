@@ -47,6 +47,7 @@ from grading.teaching import command as teaching
 from grading.teaching import usage
 from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import HOSTS
+from grading.untrusted.process_pool import WorkerLost
 from labkit.judging.verdict import BUDGETS
 from labkit.nodes import breakpoints
 from labkit.notebook.course.changes import CHANGED, RELAXED, REWORDED, Change
@@ -70,7 +71,7 @@ def _execute(args: argparse.Namespace) -> int:
         require_matching_kit()
         _apply_default_roster(args)
         return int(args.run(args))
-    except (AnswersError, CourseError, HostFailed, SourceError) as error:
+    except (AnswersError, CourseError, HostFailed, SourceError, WorkerLost) as error:
         print(error, file=sys.stderr)
         return 2
     except OSError as error:

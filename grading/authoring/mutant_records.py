@@ -24,7 +24,7 @@ class MutationKind(StrEnum):
 
 
 class When(StrEnum):
-    """What must happen to a statement or expression in order to meet a ``Trigger``."""
+    """The condition that a ``Trigger`` places on its statement or expression."""
 
     EXECUTED = auto()
     TRUE = auto()
@@ -36,7 +36,7 @@ class When(StrEnum):
 
 
 class Trigger(NamedTuple):
-    """What must happen in a run of the original program for a mutant to behave differently.
+    """A condition that a run of the original program must meet for a mutant to behave differently.
 
     For the mutant that turns ``a > b`` into ``a >= b``, `span` covers ``a > b`` and `when` is EQUAL. A run in
     which the operands are never equal cannot reveal that mutant, so it need not be tried.

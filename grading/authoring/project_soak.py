@@ -13,16 +13,11 @@ so an interrupted soak test can resume. After a program is edited, only that pro
 from __future__ import annotations
 
 import math
-import multiprocessing
-import os
 import shlex
-import threading
 from collections.abc import Iterator, Sequence
-from concurrent.futures import Future, ProcessPoolExecutor
 from dataclasses import dataclass
 from hashlib import sha256
 from pathlib import Path
-from queue import SimpleQueue
 
 from grading.authoring.programs import (
     REFERENCE,
@@ -36,7 +31,7 @@ from grading.authoring.programs import (
 from grading.authoring.soak_inputs import inputs_digest
 from grading.authoring.variants import Variant, Variants
 from grading.content.course import CourseLab
-from labkit.command.interruption import ignore_sigint_in_worker, starting_workers
+from grading.untrusted.process_pool import map_in_processes
 from labkit.loading.bundle import Bundle, Section
 from labkit.notebook.course.lab import CourseError
 
@@ -107,7 +102,7 @@ def _run_pending(lab: CourseLab, units: Sequence[Unit], budget: str, jobs: int) 
 
     failures = 0
     seconds = 0.0
-    for number, done in enumerate(_run_units(pending, jobs), start=passed_earlier + 1):
+    for number, done in enumerate(map_in_processes(_run, pending, jobs), start=passed_earlier + 1):
         failures += len(done.failures)
         seconds += done.cpu_seconds
         if not done.failures:
@@ -181,44 +176,6 @@ def _variant_units(lab: CourseLab, seeds: int, budget: str) -> Iterator[Unit]:
                 digest=digest,
                 variant=variant,
             )
-
-
-def _run_units(units: Sequence[Unit], jobs: int) -> Iterator[Done]:
-    """Run the units in `jobs` processes, and yield each result when it is ready."""
-    if jobs == 1:
-        yield from map(_run, units)
-        return
-    unrelated_children = set(multiprocessing.active_children())
-    # Ctrl-C within ``as_completed`` can leave the futures locked, and the pool could then never shut down.
-    finished: SimpleQueue[Future[Done]] = SimpleQueue()
-    with ProcessPoolExecutor(
-        jobs, multiprocessing.get_context("spawn"), initializer=_exit_with_parent
-    ) as pool:
-        try:
-            with starting_workers():
-                for unit in units:
-                    pool.submit(_run, unit).add_done_callback(finished.put)
-            for _ in units:
-                yield finished.get().result()
-        except BaseException:
-            # Kill the workers, or leaving the `with` block would wait for all remaining units.
-            for process in multiprocessing.active_children():
-                if process not in unrelated_children:
-                    process.kill()
-            raise
-
-
-def _exit_with_parent() -> None:
-    """Make this worker exit when its parent process dies. It would otherwise wait for work forever."""
-
-    def watch() -> None:
-        parent = multiprocessing.parent_process()
-        assert parent is not None
-        parent.join()
-        os._exit(1)
-
-    ignore_sigint_in_worker()  # leave Ctrl-C to the parent
-    threading.Thread(target=watch, daemon=True).start()
 
 
 def _run(unit: Unit) -> Done:

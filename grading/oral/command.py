@@ -22,7 +22,6 @@ from grading.classroom.report import printable
 from grading.classroom.results import one_student, read_results, students_of
 from grading.classroom.settings import Settings, read_settings
 from grading.classroom.store import exclusive_run
-from grading.classroom.workers import WorkerLost, map_in_processes
 from grading.content.course import open_lab
 from grading.lms.roster import Roster
 from grading.oral.bank import read_bank
@@ -32,6 +31,7 @@ from grading.oral.team_sheets import Teams, TeamSheets
 from grading.teaching.feedback import display_names
 from grading.teaching.marker_oral_sheets import copy_oral_sheets
 from grading.untrusted import sandbox
+from grading.untrusted.process_pool import WorkerLost, map_in_processes
 from grading.untrusted.sandbox_advice import advice, read_system
 from labkit.nodes.plain import counted
 from labkit.notebook.course.lab import CourseError

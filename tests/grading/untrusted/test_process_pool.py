@@ -7,8 +7,8 @@ import time
 
 import pytest
 
-from grading.classroom.workers import map_in_processes
 from grading.untrusted.affinity import use_share_of_cores
+from grading.untrusted.process_pool import map_in_processes
 
 
 @pytest.mark.parametrize(

@@ -6,17 +6,11 @@ from concurrent.futures import Future
 
 import pytest
 
-from grading.authoring import project_soak
-from grading.classroom.workers import map_in_processes
+from grading.untrusted.process_pool import map_in_processes
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "run",
-    [lambda tasks: project_soak._run_units(tasks, 2), lambda tasks: map_in_processes(abs, tasks, 2)],
-    ids=["soak", "grade"],
-)
-def test_an_unfinished_task_is_locked_only_while_ctrl_c_is_postponed(monkeypatch, run):
+def test_an_unfinished_task_is_locked_only_while_ctrl_c_is_postponed(monkeypatch):
     exposed = []
 
     class WatchedFuture(Future):
@@ -27,6 +21,5 @@ def test_an_unfinished_task_is_locked_only_while_ctrl_c_is_postponed(monkeypatch
             return super().__getattribute__(name)
 
     monkeypatch.setattr("concurrent.futures._base.Future", WatchedFuture)
-    monkeypatch.setattr(project_soak, "_run", abs)
-    assert sorted(run(range(-9, 0))) == list(range(1, 10))
+    assert sorted(map_in_processes(abs, range(-9, 0), 2)) == list(range(1, 10))
     assert set(exposed) == {False}

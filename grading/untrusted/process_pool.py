@@ -1,0 +1,99 @@
+"""Run tasks in parallel processes, for the ``--jobs`` option of ``grade``, ``oral`` and ``soak``.
+
+Each worker has its own share of the cores. No worker outlives Ctrl-C, an error or the death of its parent.
+The workers are not sandboxed: a task that runs a student's code starts the sandbox itself.
+"""
+
+from __future__ import annotations
+
+import multiprocessing
+import os
+import tempfile
+import threading
+from collections.abc import Callable, Generator, Iterable
+from concurrent.futures import Future, ProcessPoolExecutor
+from concurrent.futures.process import BrokenProcessPool
+from itertools import islice
+from queue import SimpleQueue
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from grading.untrusted.affinity import use_share_of_cores
+from labkit.command.interruption import ignore_sigint_in_worker, starting_workers
+
+if TYPE_CHECKING:
+    from multiprocessing.sharedctypes import Synchronized
+
+Task = TypeVar("Task")
+Result = TypeVar("Result")
+TASKS_PER_PROCESS = 2
+"""The limit on tasks in flight: one that runs, and one that is ready to follow it."""
+
+
+class WorkerLost(Exception):
+    """A worker process died. The results that were already delivered are intact."""
+
+
+def map_in_processes(
+    function: Callable[[Task], Result], tasks: Iterable[Task], jobs: int
+) -> Generator[Result, None, None]:
+    """Yield the result of each task in completion order. Each process gets one copy of `function`."""
+    if jobs == 1:
+        yield from map(function, tasks)
+        return
+
+    unrelated_children = set(multiprocessing.active_children())
+    pending = iter(tasks)
+    context = multiprocessing.get_context("spawn")
+    scratch = tempfile.gettempdir()
+    started_count = context.Value("i", 0)  # an integer in shared memory
+    setup = function, scratch, started_count, jobs
+    with ProcessPoolExecutor(jobs, context, initializer=_start, initargs=setup) as pool:
+        # Ctrl-C within ``futures.wait`` can leave the futures locked, so that the pool never shuts down.
+        finished: SimpleQueue[Future[Result]] = SimpleQueue()
+        try:
+            in_flight = _submit(pool, list(islice(pending, TASKS_PER_PROCESS * jobs)), finished)
+            while in_flight:
+                yield finished.get().result()
+                in_flight -= 1
+                in_flight += _submit(pool, list(islice(pending, 1)), finished)
+        except BrokenProcessPool:
+            raise WorkerLost("A worker process was killed. If memory ran out, use fewer --jobs.") from None
+        except BaseException:
+            for process in multiprocessing.active_children():
+                if process not in unrelated_children:
+                    process.kill()
+            raise
+
+
+def _submit(pool: ProcessPoolExecutor, tasks: list[Any], finished: SimpleQueue[Future[Any]]) -> int:
+    """Submit tasks, and return their number. Each one's future is put in `finished` when it is done."""
+    with starting_workers():  # postpones Ctrl-C, because submitting may start a process
+        for task in tasks:
+            pool.submit(_call, task).add_done_callback(finished.put)
+    return len(tasks)
+
+
+_function: Callable[[Any], Any]
+"""In a worker process, the function that runs each task. It is sent once, so it keeps its caches."""
+
+
+def _start(function: Callable[[Any], Any], scratch: str, started: Synchronized[int], jobs: int) -> None:
+    """Set up a worker process. `started` counts the workers, so that each takes its own share of cores."""
+    global _function
+    _function = function
+    tempfile.tempdir = scratch
+    ignore_sigint_in_worker()  # leaves Ctrl-C to the parent
+    threading.Thread(target=_exit_with_parent, daemon=True).start()
+    with started.get_lock():
+        use_share_of_cores(started.value, jobs)
+        started.value += 1
+
+
+def _exit_with_parent() -> None:
+    if parent := multiprocessing.parent_process():
+        parent.join()
+        os._exit(1)
+
+
+def _call(task: Any) -> Any:
+    return _function(task)
