@@ -192,9 +192,12 @@ def _question(question_id: str, record: Record) -> Question:
 def _result_text(checks: Sequence[CheckResult], failed: Sequence[CheckResult]) -> str:
     """Summarize a question's checks, and explain why a passed check has earned no points."""
     result = _status_text(checks, failed)
-    if any(check["status"] == "passed" and check["points"] < check["max"] for check in checks):
-        result += "; the others earn no points, because an answer that does nothing passes them too"
-    return result
+    passed = [check for check in checks if check["status"] == "passed"]
+    if all(check["points"] >= check["max"] for check in passed):
+        return result
+    if len(passed) == len(checks):  # only a part, such as 1.A, can pass every check and earn nothing
+        return f"{result}, but they earn points only if an exercise in this notebook does"
+    return f"{result}; the others earn no points, because an answer that does nothing passes them too"
 
 
 def _status_text(checks: Sequence[CheckResult], failed: Sequence[CheckResult]) -> str:

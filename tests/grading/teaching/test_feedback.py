@@ -16,6 +16,7 @@ import pytest
 from grading.classroom.explanation import for_student
 from grading.classroom.results import read_results
 from grading.content.course import ROOT
+from grading.teaching.feedback import write_pages
 from grading.teaching.overview import checks_frame
 from labkit.loading.bundle import Section
 from labkit.notebook.checking.check import check_bundle
@@ -190,3 +191,13 @@ def test_the_overview_of_a_class_that_has_not_started(instructor):
     instructor.grade()
     instructor.run("overview", "grades")
     assert "ada no exercise written" in Page("grades/overview.html").text
+
+
+def test_a_part_that_passes_without_points_says_why(instructor, tmp_path):
+    instructor.submit("bob", **SOLVED)
+    instructor.grade()
+    (record,) = read_results(Path("grades"))
+    check = {**record["questions"]["90.1"]["checks"][0], "points": 0.0}
+    record["questions"] = {"90.A": {"points": 0.0, "max": check["max"], "checks": [check]}}
+    page = Page(write_pages([record], tmp_path)["bob"])
+    assert "all checks passed, but they earn points only if an exercise in this notebook does" in page.text
