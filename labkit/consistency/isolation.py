@@ -187,6 +187,8 @@ def in_words(operation: Operation) -> str:
     for action, key, value in steps:
         if action == "append":
             phrases.append(f"append {value!r} to {key}")
+        elif operation.outcome != "ok":
+            phrases.append(f"read {key} = ?")
         else:
             elements = list(value or ())
             phrases.append(f"read {key} = {shortened(elements)}")

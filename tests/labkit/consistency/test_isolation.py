@@ -66,6 +66,16 @@ def test_a_recorded_history_is_checked_from_its_file(known, tmp_path, capsys):
         assert main(call) == status, capsys.readouterr()
 
 
+def test_a_cycle_shows_no_value_for_a_read_without_a_response():
+    history = History()
+    history.invoke("c1", "txn", None, (("r", "z", None), ("append", "x", 1), ("append", "y", 2)))
+    reader = history.invoke("c2", "txn", None, (("r", "x", None), ("r", "y", None)))
+    history.ok(reader.id, (("r", "x", (1,)), ("r", "y", None)))
+    text = str(check_isolation(history).violation)
+    assert "T1 by c1: read z = ?, append 1 to x" in text
+    assert "T2 by c2: read x = [1], read y = []" in text
+
+
 # -- against brute force -----------------------------------------------------------------------
 
 
