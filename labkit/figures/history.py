@@ -125,7 +125,8 @@ class HistoryFigure(Figure):
         """Return a one-line count of the operations, processes and unknown outcomes."""
         unknown = sum(operation.outcome == "info" for operation in self.operations)
         in_violation = f", {len(self.core)} in the violation" if self.core else ""
-        count = f"{counted(len(self.operations), 'operation')} by {counted(len(self.rows), 'process')}"
+        processes = {operation.process for operation in self.operations}
+        count = f"{counted(len(self.operations), 'operation')} by {counted(len(processes), 'process')}"
         return f"{count}, {unknown} with unknown outcome{in_violation}."
 
     def text(self) -> str:

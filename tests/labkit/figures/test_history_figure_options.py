@@ -67,3 +67,7 @@ def test_the_short_label_of_a_write_is_its_value_even_if_that_is_falsy(value):
     history.info(history.invoke("c1", "write", "x", value).id)
     history.ok(history.invoke("c2", "read", "x").id, value)
     assert list(map(history_figure(history).short_label, history)) == [str(value)] * 3
+
+
+def test_the_summary_counts_processes_that_share_a_row(history: History) -> None:
+    assert "by 3 processes" in history_figure(history, names={"c5": "Singapore"}).summary()
