@@ -25,7 +25,7 @@ def without_calls(
     """Copy a statement, with ``pass`` in place of each line that only calls one of `functions`.
 
     A call stays if it has visible side effects, or if `must_evaluate` returns True for it. If such a call
-    prints, as in ``print(queue.pop())``, only its arguments stay.
+    prints, as in ``print(queue.pop())``, only its arguments stay (see ``_arguments_to_keep``).
 
     ``__name__`` becomes ``"__main__"``, its value in the notebook. Function and class bodies are unchanged.
     """
@@ -51,9 +51,22 @@ class _CallRemover(ast.NodeTransformer):
                 if not self._has_side_effects(node):
                     return ast.copy_location(ast.Pass(), node)
                 if function in OUTPUT_FUNCTIONS:  # evaluate only the arguments
-                    node.value = ast.copy_location(ast.Tuple(call.args, ast.Load()), call)
+                    node.value = ast.copy_location(ast.Tuple(_arguments_to_keep(call), ast.Load()), call)
         return self.generic_visit(node)
 
     def _has_side_effects(self, call: ast.Expr) -> bool:
         assigns = any(find_nodes(ast.NamedExpr, call))
         return assigns or bool(effects_of(call).changed) or self._must_evaluate(call)
+
+
+def _arguments_to_keep(call: ast.Call) -> list[ast.expr]:
+    """Return the positional arguments, and the keyword arguments that call or assign something.
+
+    ``file`` is left out, because opening a file is part of the output.
+    """
+    arguments = list(call.args)
+    for keyword in call.keywords:
+        may_have_effects = any(isinstance(part, ast.Call | ast.NamedExpr) for part in ast.walk(keyword))
+        if may_have_effects and keyword.arg != "file":
+            arguments.append(keyword.value)
+    return arguments
