@@ -63,7 +63,10 @@ def _through_first_send(statements: list[ast.stmt], senders: Collection[str]) ->
 
 
 def _can_move_after(moved: ast.stmt, statements: list[ast.stmt]) -> bool:
-    """Whether `moved` would still run after the statements, and would delay no update that they read."""
+    """Whether the last statement is not a ``return``, and none of them reads a name that `moved` assigns.
+
+    A nested exit, such as ``if done: return``, is allowed. On that path, the mutant skips the save.
+    """
     if isinstance(statements[-1], ast.Return):
         return False
     assigned = _accessed_names(moved, ast.Store)

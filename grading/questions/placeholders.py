@@ -1,6 +1,6 @@
 """Replace the placeholders in a protocol's file at random, so that the versions of an exam differ.
 
-in the file:    C1 writes "jam" with ballot 103, and C2 writes "tea" with ballot 200
+in the file:    C1 writes "jam" with ballot 100, and C2 writes "tea" with ballot 200
 in one exam:    C3 writes "cat" with ballot 7, and C8 writes "owl" with ballot 9
 """
 
@@ -27,7 +27,10 @@ def _rename_values(draw: Draw) -> dict[str, str]:
 
 
 def _rename_numbers(numbers: list[str], draw: Draw) -> dict[str, str]:
-    """Replace 100 and 200 with two small bases. If 100 becomes 4, then 103 becomes 7."""
+    """Replace 100 and 200 with two small bases. If 100 becomes 4, then 103 becomes 7.
+
+    The bases keep their order, but 103 may end up at or above 200.
+    """
     lower, higher = sorted(draw.sample(range(1, 10), 2))
     bases = {1: lower, 2: higher}
     renaming = {}

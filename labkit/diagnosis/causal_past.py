@@ -12,9 +12,11 @@ from labkit.diagnosis.run_step import RunStep
 
 
 def causal_past(last: RunStep) -> Iterator[RunStep]:
-    """Yield `last`, then the steps that precede it in Lamport's happens-before order, breadth first.
+    """Yield `last`, then steps that precede it in Lamport's happens-before order, breadth first.
 
     An earlier step is included only if it changed state, sent a message that was lost, or was a restart.
+    The search is incomplete: once it has skipped a step that changed no state, it never follows that step's
+    ``cause``, even if the step sent a message that led to `last`.
     """
     reached = [last]
     seen = {last}

@@ -58,7 +58,7 @@ class HistoryAxis(ABC):
 
     @abstractmethod
     def of_event_number(self, number: float) -> float:
-        """Return the position of a fractional event number, interpolating between the adjacent events."""
+        """Return the position of a fractional event number, which must lie after the first event."""
 
     @abstractmethod
     def of_time(self, time_us: int) -> float:

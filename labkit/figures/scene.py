@@ -139,7 +139,10 @@ class Scene:
         return ", ".join(parts)
 
     def between(self, first: int, last: int) -> Scene:
-        """Return a scene of ``moments[first:last]``, the messages they send and the spans they overlap."""
+        """Return a scene of ``moments[first:last]``, the messages they send and the spans they overlap.
+
+        A message that is delivered later has an ``end`` beyond the new scene's moments, instead of NO_MOMENT.
+        """
         part = Scene(self.title, self.unit, self.nodes, self.moments[first:last])
         if not part.moments:
             return part

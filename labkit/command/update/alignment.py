@@ -1,4 +1,4 @@
-"""Line up the cells of a learner's notebook with those of a new release, as the first step of ``merge``.
+"""Line up the cells of a learner's notebook with those of a new release, as the second step of ``merge``.
 
 For example::
 

@@ -41,7 +41,8 @@ GROUPED_NUMBER = re.compile(
     r"(?>(?:(?P=mark)\d{3})*)"  # further groups, with the same separator
     r"(?:(?!(?P=mark))[.,]\d+)?"  # a fraction, after a different mark
 )
-# An address such as 192.168.100.200, which GROUPED_NUMBER also matches.
+# An address such as 192.168.100.200, which GROUPED_NUMBER also matches. A cell with a shorter first group,
+# such as 10.100.100.200, is treated as a number with thousands separators.
 IPV4_ADDRESS = re.compile(r"(?:(?:25[0-5]|2[0-4]\d|1\d\d)(?:\.|$)){4}")
 
 
