@@ -8,6 +8,7 @@ True
 
 from __future__ import annotations
 
+import inspect
 import random
 from typing import Any
 
@@ -50,12 +51,14 @@ class Random(random.Random, metaclass=_AcceptsOriginalInstances):
 def watched_date_class(original: Any) -> type:
     """Return the substitute for ``date`` or ``datetime``. It records the methods that read the clock."""
 
-    def create_original(_cls: type, *args: Any, **kwargs: Any) -> Any:
-        return original(*args, **kwargs)
+    def create(cls: type, *args: Any, **kwargs: Any) -> Any:
+        is_substitute = cls.__base__ is original  # otherwise, it is a learner's subclass
+        return original.__new__(original if is_substitute else cls, *args, **kwargs)
 
-    members: dict[str, Any] = {"__new__": create_original, "__module__": "datetime"}
+    members: dict[str, Any] = {"__new__": create, "__module__": "datetime"}
     for name in ("now", "utcnow", "today"):
         if hasattr(original, name):
             label = f"datetime.{original.__name__}.{name}"
-            members[name] = staticmethod(watched_call(getattr(original, name), label, CLOCK))
+            unbound_method = inspect.getattr_static(original, name)
+            members[name] = classmethod(watched_call(unbound_method, label, CLOCK))
     return _AcceptsOriginalInstances(original.__name__, (original,), members)
