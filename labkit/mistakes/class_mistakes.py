@@ -179,6 +179,17 @@ def _keeps_meaning(name: str, statement: _Assignment) -> bool:
     """Whether assigning an attribute of ``Node`` is harmless, as ``self.peers = list(self.peers)`` is."""
     value = ast.unparse(statement.value) if statement.value else f"self.{name}"
     if name == "peers":
-        adds_own_id = "self.id]" in value  # as in ``[*self.peers, self.id]``
-        return "self.peers" in value and not adds_own_id
+        return "self.peers" in value and not _adds_own_id(statement)
     return name == "random" and "Random(" in value
+
+
+def _adds_own_id(node: ast.AST) -> bool:
+    """Whether code adds ``self.id`` to a collection, as ``[*self.peers, self.id]`` does."""
+    match node:
+        case ast.Compare() | ast.Lambda():  # a filter or a sort key
+            return False
+        case ast.BinOp(left=kept, op=ast.Sub()) | ast.Call(func=ast.Attribute(value=kept, attr="difference")):
+            return _adds_own_id(kept)
+        case ast.List(items) | ast.Tuple(items) | ast.Set(items) if "self.id" in map(ast.unparse, items):
+            return True
+    return any(map(_adds_own_id, ast.iter_child_nodes(node)))
