@@ -8,7 +8,7 @@ handler calls ``time.time()``, the finding reads:
 
     Raft.on_timer uses time (line 12). Use timers, or self.now_ms.
 
-Only definite problems are reported. The model checker finds others by running transitions twice.
+The analysis is incomplete. The model checker finds other problems by running transitions twice.
 """
 
 from __future__ import annotations
@@ -129,13 +129,31 @@ def _lint_class_attributes(cls: type) -> Iterator[LintFinding]:
 
 
 def _in_place_updates(cls: type) -> Iterator[tuple[str, int]]:
-    """Yield (attribute, line) for in-place updates such as ``self.log.append(x)`` or ``self.log[1] = x``."""
+    """Yield (attribute, line) for in-place updates such as ``self.log.append(x)`` or ``self.log[1] = x``.
+
+    Attributes that ``on_start`` assigns are skipped, because each node has its own.
+    """
+    per_node = set(_assigned_in_on_start(cls))
     for _, function in _methods(cls):
         tree, first_line = syntax_tree(function.__code__)
         for node in ast.walk(tree):
             target = _modified_collection(node)
-            if isinstance(target, ast.Attribute):
+            if isinstance(target, ast.Attribute) and ast.unparse(target) not in per_node:
                 yield target.attr, first_line + target.lineno - 1
+
+
+def _assigned_in_on_start(cls: type) -> Iterator[str]:
+    """Yield the attributes of ``self`` that ``on_start`` assigns, as source text such as "self.log"."""
+    on_start = getattr(cls, "on_start", None)
+    if not isinstance(on_start, types.FunctionType):
+        return
+    tree, _ = syntax_tree(on_start.__code__)
+    # ``self.log += [x]`` modifies the shared list instead of replacing it.
+    augmented = [node.target for node in ast.walk(tree) if isinstance(node, ast.AugAssign)]
+    for node in ast.walk(tree):
+        match node:
+            case ast.Attribute(value=ast.Name(id="self"), ctx=ast.Store()) if node not in augmented:
+                yield ast.unparse(node)
 
 
 def _modified_collection(node: ast.AST) -> ast.expr | None:

@@ -135,6 +135,21 @@ def test_a_read_only_table_is_not_shared_state():
     assert findings_in(HasATable) == []
 
 
+def test_a_default_that_on_start_replaces_is_shared_only_through_the_class():
+    class Server(Node):
+        log = []  # noqa: RUF012 - replaced in on_start
+        seen = []  # noqa: RUF012 - the mistake under test
+
+        def on_start(self):
+            self.log, self.seen = [], []
+
+        def on_message(self, source, message):
+            self.log.append(message)
+            Server.seen.append(message)
+
+    assert [finding.where for finding in findings_in(Server)] == ["Server.seen"]
+
+
 def test_an_answer_is_analyzed_when_it_is_defined(capsys):
     class Given(Node):
         pass
