@@ -14,10 +14,12 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field, fields, replace
+from enum import Enum
 from typing import Any, Literal
 
 from labkit.nodes.fast_init import fast_init
+from labkit.nodes.plain import is_message, words
 
 Outcome = Literal["ok", "fail", "info"]
 
@@ -170,7 +172,7 @@ class History:
     def to_lines(self) -> str:
         """Return the history as JSON Lines, with one event per line, for ``labkit check-history``."""
         events = sorted(self._events(), key=lambda numbered: numbered[0])
-        return "".join(json.dumps(event, default=sorted) + "\n" for _, event in events)
+        return "".join(json.dumps(event, default=_as_json_array) + "\n" for _, event in events)
 
     def _events(self) -> Iterator[tuple[int, dict[str, Any]]]:
         """Yield (position, JSON object) for each invocation and response."""
@@ -204,6 +206,20 @@ class History:
     def _next_position(self) -> int:
         self._position += 1
         return self._position
+
+
+def _as_json_array(value: Any) -> list[Any]:
+    """Convert plain data that has no JSON type: bytes, an enum member, a message or a set."""
+    if isinstance(value, bytes):
+        return list(value)
+    if isinstance(value, Enum):
+        return [type(value).__name__, value.value]
+    if is_message(value):
+        return [type(value).__name__, *(getattr(value, member.name) for member in fields(value))]
+    try:
+        return sorted(value)
+    except TypeError:  # the set's items cannot be compared
+        return sorted(value, key=words)
 
 
 def _response_value(operation: Operation) -> Any:

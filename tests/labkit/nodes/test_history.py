@@ -3,10 +3,22 @@
 from __future__ import annotations
 
 import json
+from enum import Enum
 
 import pytest
 
+from labkit import message
 from labkit.nodes.history import History
+
+
+class Vote(Enum):
+    YES = 1
+
+
+@message
+class Ballot:
+    number: int
+    vote: Vote
 
 
 def test_an_operation_runs_from_its_invocation_to_its_response():
@@ -70,6 +82,21 @@ def test_to_lines_writes_one_event_per_line_in_order():
     assert [(e["process"], e["type"], e["value"]) for e in events] == [
         ("c1", "invoke", 1), ("c2", "invoke", None), ("c2", "ok", 1), ("c1", "fail", 1),
     ]  # fmt: skip
+
+
+@pytest.mark.parametrize(
+    ("value", "exported"),
+    [
+        (b"ba", [98, 97]),
+        (frozenset({10, 9}), [9, 10]),
+        (frozenset({None, 1}), [1, None]),
+        (Ballot(2, Vote.YES), ["Ballot", 2, ["Vote", 1]]),
+    ],
+)
+def test_to_lines_exports_plain_data_that_has_no_json_type(value, exported):
+    history = History()
+    history.invoke("c1", "put", "x", value)
+    assert json.loads(history.to_lines())["value"] == exported
 
 
 def test_the_data_frame_has_one_row_per_operation():
