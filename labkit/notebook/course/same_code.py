@@ -14,7 +14,7 @@ from labkit.loading.statements import IMPORTS
 
 
 def is_same_code(first: bytes, second: bytes) -> bool:
-    """Whether two files differ at most in comments, whitespace and the order of their imports."""
+    """Whether two files differ at most in comments, formatting and the order of their imports."""
     return _normalized(first) == _normalized(second)
 
 
@@ -32,13 +32,13 @@ def _normalized(data: bytes, *, with_imports: bool = True) -> str:
     if not with_imports:
         tree.body = [statement for statement in tree.body if not _is_import(statement)]
     for node in ast.walk(tree):
+        match node:
+            case ast.Expr(ast.Constant(str(text)) as docstring):  # a formatter may indent it
+                docstring.value = "".join(text.split())
         for _, block in ast.iter_fields(node):
             if isinstance(block, list):
                 block[:] = _with_sorted_imports(block)
-
-    # Remove all whitespace, because a formatter may indent a docstring.
-    dump = ast.dump(tree).replace("\\n", " ")
-    return "".join(dump.split())
+    return ast.dump(tree)
 
 
 def _is_import(statement: ast.stmt) -> bool:
