@@ -25,6 +25,11 @@ def dataset(name: str) -> Any:
 def dataset_path(name: str) -> Path:
     """Verify a data set's checksum, and return the path of its CSV file."""
     folder = _folder_of(name)
+    remedy = f"run labkit lab (in a clone: git checkout datasets/{name})"
+    for file in ("README.md", f"{name}.csv"):
+        if not (folder / file).is_file():
+            raise CourseError(f"datasets/{name}/{file} is missing; {remedy}")
+
     readme = (folder / "README.md").read_text(encoding="utf-8")
     checksum_row = re.search(r"SHA-256 \| `(?P<checksum>[0-9a-f]{64})`", readme)
     if checksum_row is None:
@@ -34,10 +39,7 @@ def dataset_path(name: str) -> Path:
 
     path = folder / f"{name}.csv"
     if not _has_checksum(path, checksum_row["checksum"]):
-        raise CourseError(
-            f"{path.name} does not match the checksum in its README; delete it and run labkit lab "
-            f"(in a clone: git checkout datasets/{name})"
-        )
+        raise CourseError(f"{path.name} does not match the checksum in its README; delete it and {remedy}")
     return path
 
 

@@ -58,3 +58,13 @@ def test_a_changed_file_is_refused(tmp_path, monkeypatch):
     monkeypatch.setenv("LABKIT_ROOT", str(tmp_path))
     with pytest.raises(CourseError, match="does not match the checksum in its README"):
         dataset_path("cafe_orders")
+
+
+@pytest.mark.parametrize("file", ["cafe_orders.csv", "README.md"])
+def test_the_error_for_a_missing_file_says_how_to_restore_it(tmp_path, monkeypatch, file):
+    (tmp_path / "labs" / "01_x").mkdir(parents=True)
+    folder = shutil.copytree(ROOT / "datasets/cafe_orders", tmp_path / "datasets/cafe_orders")
+    (folder / file).unlink()
+    monkeypatch.setenv("LABKIT_ROOT", str(tmp_path))
+    with pytest.raises(CourseError, match=f"{file} is missing; run labkit lab"):
+        dataset_path("cafe_orders")
