@@ -54,10 +54,20 @@ def data_file_warnings(bundle: Bundle, folder: Path) -> Iterator[str]:
             )
 
 
-def _written_file(node: ast.AST) -> str:
-    """Return the file name in a call such as ``open("debug.txt", "a")``, or "" for any other node."""
-    match node:
-        case ast.Call(ast.Name("open"), [ast.Constant(str(name)), ast.Constant(str(mode))]):
+def _written_file(call: ast.Call) -> str:
+    """Return the file name in a call such as ``open("debug.txt", "a")``, or "" for any other call."""
+    match call.func:
+        case ast.Name("open"):
+            positional = call.args
+        case ast.Attribute(ast.Call(args=[path]), "open"):  # as in ``Path("debug.txt").open("a")``
+            positional = [path, *call.args]
+        case _:
+            return ""
+
+    arguments = {keyword.arg: keyword.value for keyword in call.keywords}
+    arguments.update(zip(("file", "mode"), positional, strict=False))
+    match arguments:
+        case {"file": ast.Constant(str(name)), "mode": ast.Constant(str(mode))}:
             return "" if "r" in mode else name
     return ""
 
