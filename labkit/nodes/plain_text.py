@@ -27,7 +27,10 @@ def words(value: Any) -> str:
 
 
 def counted(number: int, noun: str) -> str:
-    """Format a count with its noun: ``1 message``, ``2 messages``, ``3 crashes``."""
+    """Format a count with its noun: ``1 message``, ``2 messages``, ``3 crashes``.
+
+    The plural adds "es" after h or s, and otherwise "s", so it does not suit nouns like "epoch" or "entry".
+    """
     if number == 1:
         return f"{number} {noun}"
     plural_ending = "es" if noun[-1] in "hs" else "s"

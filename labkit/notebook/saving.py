@@ -3,7 +3,8 @@
 A widget's output may include a static picture or text as a fallback. If the widget's state is missing from
 the file, JupyterLab ignores the fallback and says "model not found". JupyterLab itself drops that state once
 the widget's kernel has ended (``get_state_sync`` in @jupyter-widgets/base-manager). References to widgets
-without state are therefore removed. So is state that no output refers to: the kit's placeholders need none.
+without state are therefore removed. If no output refers to any of the state, the state is removed too: the
+kit's placeholders need none.
 
 The extension also installs ``home_link``, which points an open notebook at the student's home page.
 """

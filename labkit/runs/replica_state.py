@@ -1,9 +1,10 @@
 """Compare the servers' state at the end of a failed run, for its report. The result is a table like this:
 
 Replicas at the end of the run
-        n1       n2       n3
-term    3        3        2
-role    leader   leader   follower
+  node  term  role
+  n1    3     leader
+  n2    3     leader
+  n3    2     follower
 """
 
 from __future__ import annotations

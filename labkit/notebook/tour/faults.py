@@ -119,7 +119,7 @@ def _restore_member(cluster: Cluster, member: NodeId, status: str) -> str:
     if cluster.is_paused(member):
         cluster.resume(member)
         return f"resumed {member}"
-    cluster.restart(member)
+    cluster.restart(member)  # does nothing if the member is running
     if status == "paused":
         cluster.pause(member)
         return f"paused {member}"
