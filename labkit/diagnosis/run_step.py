@@ -38,7 +38,7 @@ class Applied(NamedTuple):
     earlier: RunStep | None
     """The step in which the same group applied an equal entry at a lower index, if there is one."""
     keeps_state: bool = False
-    """Whether the entry is known to have left the state as it was."""
+    """Whether the entry is known to have left the node's attributes as they were."""
 
 
 @dataclass(eq=False, slots=True)
@@ -56,9 +56,9 @@ class RunStep:
     requested_effects: list[Effect]
     """All effects (sends, saves, ...) that the handler returned, even those that a crash prevented."""
     state_after: Snapshot
-    """Empty unless the step `has_state`."""
+    """A copy of the node's attributes, without its stable storage. Empty unless the step `has_state`."""
     has_state: bool = False
-    """Whether node states were recorded in this run."""
+    """Whether `state_after` was recorded in this run."""
     effects: list[Event] = field(default_factory=list)
     """The effects that took place."""
     is_tick: bool = False
@@ -97,7 +97,7 @@ class RunStep:
     is_background: bool = False
     """Whether the step consists of nothing but background."""
     snapshot_save: Event | None = None
-    """The save of the student's state, if the log takes or adopts a snapshot."""
+    """The save of the student's state, if the log compacts itself or installs another replica's snapshot."""
 
     def __post_init__(self) -> None:
         self.visible_event = self.event
@@ -186,13 +186,16 @@ class RunStep:
 
     @property
     def changes_only_numbers(self) -> bool:
-        """Whether every change of the state replaces a number by another."""
+        """Whether every change to the attributes replaces a number by another."""
         changes = differences(self.state_before, self.state_after)
         return all({type(change.old), type(change.new)} <= {int, float} for change in changes)
 
     @property
     def changes_state(self) -> bool:
-        """Whether this step changed an attribute or wrote to stable storage. Counting ticks is no change."""
+        """Whether this step changed an attribute or wrote to stable storage.
+
+        Unlike ``keeps_attributes`` and ``changed``, this includes storage and ignores ticks.
+        """
         if self.is_tick:
             return False
         return not self.keeps_attributes or any(effect.kind == "save" for effect in self.effects)
@@ -216,14 +219,14 @@ class RunStep:
 
     @property
     def arrivals(self) -> list[RunStep]:
-        """The steps in which the input first arrived: this one or, for log entries, their submissions."""
+        """The steps that submitted the ``main_entries``, or just this step if it applies no entries."""
         if not self.applied:
             return [self]
         return [applied.submitted for applied in self.main_entries if applied.submitted]
 
     @property
     def only_submits(self) -> bool:
-        """Whether the step does no more than to pass entries to a given log."""
+        """Whether the step does nothing but submit entries to a given log."""
         return {effect.kind for effect in self.effects} == {"submit"} and self.keeps_attributes
 
     def is_replica_of(self, other: RunStep) -> bool:

@@ -4,7 +4,12 @@ Each is an anywidget: ``_esm`` is its JavaScript, ``_css`` its styles, and the t
 shared with the browser.
 
 In JupyterLab, a cell outputs a *placeholder* with static HTML, into which the live widget renders. A saved
-notebook then still shows a picture when its kernel is gone.
+notebook then still shows a picture when its kernel is gone:
+
+    <div data-lk-widget="MODEL_ID"><img ...></div>
+
+A cell's output is a *MIME bundle*, a dict by format. ``placed(bundle, html, other_formats)`` adds the other
+formats to a widget's bundle and, in JupyterLab, replaces the widget with a placeholder that contains `html`.
 """
 
 from __future__ import annotations
@@ -52,8 +57,8 @@ class Drawable(Protocol):
 
     def svg(self) -> str: ...
     def text(self) -> str: ...
-    def still(self) -> str: ...
-    def html(self) -> str: ...
+    def still(self) -> str: ...  # HTML with a static image
+    def html(self) -> str: ...  # the same, plus a script that makes it interactive without a kernel
     def data(self) -> dict[str, Any]: ...
 
 
@@ -70,15 +75,16 @@ def source(scripts: tuple[str, ...]) -> str:
 
 
 class Linked(anywidget.AnyWidget):
-    """A widget that finds its placeholders on the page by its model id, which is synced as ``place``."""
+    """The base class of these widgets, which links each one to its placeholders on the page."""
 
     _esm = ""
     _css = stylesheet()
     place = traitlets.Unicode().tag(sync=True)
+    """The MODEL_ID by which the browser finds the placeholders."""
     saved = traitlets.Dict().tag(sync=True)
-    """A newer MIME bundle for the widget's outputs. The browser stores it in the notebook."""
+    """The MIME bundle from ``save_as``. The browser saves it in place of the cell's original output."""
     from_code: ClassVar[str] = ""
-    """A sentence, in HTML, on how to do without the widget."""
+    """A sentence, in HTML, on how to do the same from code if the widget does not appear."""
 
     def __init__(self, **given: Any) -> None:
         self._esm += module(("lifecycle",))
@@ -102,7 +108,7 @@ class Linked(anywidget.AnyWidget):
         return NO_CONTROLS.substitute(from_code=self.from_code)
 
     def _repr_mimebundle_(self, **options: Any) -> Any:
-        open_in_cell(self)
+        open_in_cell(self)  # connects to the browser, until the running cell is rerun or deleted
         return super()._repr_mimebundle_(**options)
 
 
@@ -116,10 +122,10 @@ class View(Linked):
 
     def _repr_mimebundle_(self, **options: Any) -> Any:
         picture = self.picture
-        beside = {"image/svg+xml": picture.svg(), "text/plain": picture.text()}
+        other_formats = {"image/svg+xml": picture.svg(), "text/plain": picture.text()}
         is_interactive = bool(picture.scripts)
-        still = picture.html() if is_interactive else picture.still()
-        return placed(super()._repr_mimebundle_(**options), still, beside)
+        fallback_html = picture.html() if is_interactive else picture.still()
+        return placed(super()._repr_mimebundle_(**options), fallback_html, other_formats)
 
 
 class PanelView(Linked):

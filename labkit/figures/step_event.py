@@ -1,8 +1,13 @@
 """Describe one step of a counterexample, a handler call, as an event of a space-time diagram.
 
-A ``FormattedStep`` has the call as ``step``, and its results as text. Some labs provide a replicated log
-for the learner's state machine. If the log applies entries in a step, the step's ``application`` describes
-them. The diagram then shows that text instead of the message or timer that the log handled.
+A ``FormattedStep`` has the call as ``step``, and its results as text. For a delivery:
+
+    str(formatted)           "n1 → n2  Ping(1), at 12 ms"     the line in a text report
+    formatted.step.sentence  "n2 receives Ping(1) from n1"
+    formatted.when           ", at 12 ms"
+
+Some labs provide a replicated log for the learner's state machine. If the log applies entries in a step,
+``formatted.application`` describes them. The diagram shows that text instead of the log's message or timer.
 """
 
 from __future__ import annotations
@@ -61,14 +66,16 @@ def _applied_entries(formatted: FormattedStep) -> _StepCause:
 
 
 def _handler_input(formatted: FormattedStep) -> _StepCause:
+    """Describe a boot or an operation as a text report does, and a message or a timer in a sentence."""
     step = formatted.step
     marker = "" if step.is_first_start else _STEP_MARKS.get(step.kind, "")
     if step.kind == "start":
         return _StepCause(str(formatted), "", marker)
     if step.kind == "invoke":
-        return _StepCause(str(formatted), INPUT.call(step.data), marker)
+        operation_label = INPUT.call(step.data)  # "put('x', 1)"
+        return _StepCause(str(formatted), operation_label, marker)
     crash = CRASHES_IN_HANDLER if _crashes_in_handler(formatted) else ""
-    timer_label = INPUT.firing(step.data) if step.kind == "timer" else ""
+    timer_label = INPUT.firing(step.data) if step.kind == "timer" else ""  # "timer 'election' fires"
     return _StepCause(f"{step.sentence}{crash}{formatted.when}", timer_label, marker)
 
 

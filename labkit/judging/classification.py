@@ -1,7 +1,13 @@
 """Call a check's function, and turn the way in which it ends into a ``Verdict``.
 
 A check passes by returning, and each exception that it can raise maps to a status. The parameter `current` is
-the state of the running check. A check can test several *requirements*, each with its own title and advice.
+the state of the running check.
+
+A failure is reported under a ``title``, with advice (``look_at``) and a citation (``source``). These are the
+check's own, unless a more specific ``Requirement`` was violated. Two attributes are called ``rule``:
+
+    violation.rule       the Requirement that a failed ``expect(..., rule=...)`` named, or None
+    counterexample.rule  a string: the violated invariant's name or, for a failed assertion, a title
 """
 
 from __future__ import annotations
@@ -64,9 +70,10 @@ def run_and_classify(current: Trial, program: Program) -> Verdict:
 
 
 def _with_violated_requirement(check: Check, violation: CheckViolation) -> Check:
-    """Return the check with the title, advice and reference of the violated requirement."""
-    invariant = violation.counterexample.rule if violation.counterexample else ""
-    violated = check.invariants.get(invariant) or violation.rule or check
+    """Return the check with the ``title``, ``source`` and ``look_at`` of the violated requirement."""
+    invariant_name = violation.counterexample.rule if violation.counterexample else ""
+    requirement_for_invariant = check.invariants.get(invariant_name)
+    violated = requirement_for_invariant or violation.rule or check
     return replace(
         check, title=violated.title, source=violated.source, look_at=violation.look_at or violated.look_at
     )
@@ -110,12 +117,16 @@ def _counterexample(current: Trial, violation: CheckViolation) -> Counterexample
         return _unit_test_counterexample(current, title, violation.what)
 
     setup = {"name": check.name, **example.setup}  # lets a replay find the check
+    # An invariant's name stays. Only the check's general title gives way to the requirement's.
     rule = title if example.rule == check.title else example.rule
     return replace(example, check=check.exercise, rule=rule, setup=setup)
 
 
 def _unit_test_counterexample(current: Trial, title: str, message: str) -> Counterexample | None:
-    """Build a counterexample from the handler calls that the check made through ``node_harness``, if any."""
+    """Build a counterexample from the handler calls that the check made through ``node_harness``, if any.
+
+    A check may run several test cases, each with new nodes. Only the last one, which failed, is shown.
+    """
     handler_calls = current.taken
     steps = last_case(handler_calls) if current.explains else []
     if not steps:

@@ -71,8 +71,11 @@ class Minimizer:
     def _run_controls(self) -> list[str]:
         """Make a *control run* without each whole group. Return the groups of which parts may be omitted.
 
-        Omitting a leader's crash makes even a correct program fail "a new leader is elected". So unless the
-        policy is ALWAYS, a group is minimized only if its control run passes.
+        Omitting a leader's crash makes even a correct program fail "a new leader is elected". So
+        ``omission_policy`` decides whether parts of a group may be omitted:
+
+        - ALWAYS after a safety violation, and for the faults of a reducible check.
+        - Otherwise, NEVER for operations, and IF_CONTROL_PASSES for faults.
         """
         omittable = []
         for group in candidate_groups(self.best, self._reducible):
@@ -83,7 +86,9 @@ class Minimizer:
             if policy is OmissionPolicy.ALWAYS or (control and control.has_passed):
                 omittable.append(group)
 
-            may_omit_all = policy is OmissionPolicy.ALWAYS or group == LATE_COPY  # late duplicates
+            # A control run that fails in the same way is itself a smaller failure, provided that the check
+            # does not rely on the group. A correct program needs no late duplicates of messages to pass.
+            may_omit_all = policy is OmissionPolicy.ALWAYS or group == LATE_COPY
             if may_omit_all and control and control.signature == self.best.signature:
                 self.best = control
         return omittable

@@ -1,7 +1,10 @@
 """Bounded model checking: explore every event interleaving in a small system, and fail on a violation.
 
 The search is in ``runs.search``. This module reports its result to the running check, whose state ``trial()``
-returns. If that check is replaying a saved counterexample, only the saved steps are run.
+returns.
+
+To replay a saved counterexample, the whole check is called again, and it may call ``model_check`` several
+times. The call that found the counterexample then runs the saved steps instead of searching.
 """
 
 from __future__ import annotations
@@ -35,7 +38,7 @@ def model_check(
     *,
     derive: Iterable[Derive] = (),
     stages: Sequence[Stage] = (),
-    unreached: str | None = "",
+    unreached: str | None = "",  # "" reports that the search was skipped, and why
 ) -> None:
     """Model-check `system`: fail if any order of events within `bounds` violates an invariant.
 
@@ -55,9 +58,11 @@ def model_check(
     if saved and _was_found_in(system, saved):
         _replay(experiment, saved)
         return
-    if saved and _may_be_from_another_check(saved):
+    if saved and _lacks_check_name(saved):
+        # The caller is replaying it on each check to see which one found it. A search could fail this check
+        # for an unrelated bug.
         return
-    # Any other counterexample is from another part of this check, so this part runs as usual.
+    # There is nothing to replay, or another part of this check will replay it, so search as usual.
 
     try:
         result = search(experiment, bounds, stages)
@@ -84,7 +89,7 @@ def _was_found_in(system: System, saved: Counterexample) -> bool:
     return all(saved.setup.get(key) == value for key, value in system.encoded().items())
 
 
-def _may_be_from_another_check(saved: Counterexample) -> bool:
+def _lacks_check_name(saved: Counterexample) -> bool:
     """Whether model checking found the counterexample, but its file does not name the check."""
     return saved.seed == SEED and "name" not in saved.setup
 

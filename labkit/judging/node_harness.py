@@ -61,7 +61,6 @@ class NodeHarness:
         self.system = (id, *peers, *clients)  # the ids of all members
         self._role = role
         self._peers = tuple(peers)
-        self._member_ids = self.system
         # The handle calls the node, which may be in another process. "by hand" is the node's random seed.
         self._handle = program.handle(role, id, tuple(peers), self.system, "by hand")
         # Attribute snapshots are only needed to explain a failure, so the grader's first run skips them.
@@ -79,12 +78,15 @@ class NodeHarness:
         self._snapshot = Snapshot()
         self._transcript = HarnessTranscript(id, self.storage, self._records_state)
 
-        # The step of a first boot has the initial storage as its data, and that of a restart has None.
+        # Besides calling ``restart``, a check can simulate a crash by creating a new harness with the id and
+        # the storage of an earlier one.
         is_restart = self._transcript.continues_earlier_node()
+        # The step of a first boot has the initial storage as its data, and that of a restart has None.
         initial_storage = None if is_restart else tuple(sorted(storage.items()))
         self._boot(ScheduleStep("start", id, data=initial_storage))
 
-        # Keep the handles alive, or the grader could reuse this node's process for its next incarnation.
+        # The grader reuses the process of a handle that nothing refers to. Keep the handles alive, so that
+        # such a new harness cannot inherit memory, such as globals, that the crash should have erased.
         reserved = trial().reserved
         earlier_incarnations = reserved.get(id, []) if is_restart else []
         reserved[id] = [*earlier_incarnations, self._handle]
@@ -179,7 +181,7 @@ class NodeHarness:
             step,
             self._role,
             self._peers,
-            self._member_ids,
+            self.system,
             self._incarnation,
             self.now_us,
             storage_before,

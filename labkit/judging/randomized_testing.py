@@ -8,8 +8,9 @@ A failure raises ``CheckViolation``. A pass adds a line to the *evidence* in ``t
 running check. Invariants are checked after every event, on the facts that nodes state and that the `derive`
 functions extract from events. `judge` examines each finished run, for example for linearizability.
 
-Each batch of runs is an *experiment*. The helpers from ``experiments`` skip runs if the check only replays a
-saved failure, or if this process has only a *share* of a check that runs in parallel.
+An ``Experiment`` says what to run: the program, the system, `derive` and `judge`. It serves several batches
+of runs. ``begin_experiment`` numbers each batch, and returns whether to run it: a replay runs only the batch
+that failed. If a check is split over parallel tasks, each task executes only its *share* of a batch.
 """
 
 from __future__ import annotations
@@ -63,15 +64,18 @@ MIXED_FAULTS_PERCENT = 30  # timed runs with a random subset of the fault types
 class Small:
     """A system that is small enough for random walks and model checking, with the limits for each.
 
-    The model checker first explores everything within ``bounds``. If there are ``stages``, it then searches
-    for each stage's goal in turn, within the bounds ``staged``. This reaches deeper states.
+    In these limits, ``cuts`` are crashes inside a handler: a walk has a maximum number of them, and a search
+    either allows them or not.
     """
 
     system: System
     walk: Walk = field(default_factory=lambda: Walk(restarts=2, cuts=1, duplicates=True))
     bounds: Bounds = field(default_factory=lambda: Bounds(restarts=1, cuts=True))
+    """The bounds of the first, exhaustive search."""
     stages: tuple[Stage, ...] = ()
+    """The goals of an optional second search, which goes from one to the next to reach deeper states."""
     staged: Bounds = field(default_factory=Bounds)
+    """The bounds of the second search."""
 
 
 def portfolio(
@@ -82,7 +86,7 @@ def portfolio(
     derive: Iterable[Derive] = (),
     judge: Judge | None = None,
     liveness: Liveness | None = None,
-    kinds: Sequence[str] = LINKS + NODES,
+    kinds: Sequence[str] = LINKS + NODES,  # link faults such as "partition", and node faults such as "crash"
     target: Target = busiest,
     until_ms: float = 1_500,
     events: int = EVENTS,
@@ -102,7 +106,7 @@ def portfolio(
 
     leader_faults = _scenario(partial(on_leaders, target=target), until_ms, liveness)
     mixed_faults = _scenario(partial(swarm, kinds=kinds, target=target), until_ms, liveness)
-    total_events = current.count(events)
+    total_events = current.count(events)  # scaled to the check's budget: a quarter for "small", say
     for fraction in ROUNDS:
         del current.evidence[earlier_evidence_count:]  # report only the last round
         round_events = round(total_events * fraction)
@@ -156,7 +160,8 @@ def _model_check(current: Trial, experiment: Experiment, small: Small, states: i
     """
     if not begin_experiment(current, experiment):
         return
-    if not share.get().owns(current.experiments):  # a search has no seeds, so one share runs all of it
+    batch_number = current.experiments
+    if not share.get().owns(batch_number):  # a search has no seeds, so one share runs all of it
         return
 
     phases: list[tuple[Bounds, tuple[Stage, ...]]] = [(small.bounds, ())]
@@ -179,6 +184,7 @@ def _run_timed(current: Trial, experiment: Experiment, play: Play, name: str, ev
     if not begin_experiment(current, experiment, is_timed=True):
         return
     first_seed = seed_of_run(current, 0)
+    # The runs are reducible: a correct program passes with any subset of their random faults.
     events_per_run, faults = play_one(current, experiment.seeded(first_seed), play, link=None, reducible=True)
     runs = 1 if current.replaying else max(1, events // (events_per_run + SETUP_EVENTS))
     for seed in seeds_to_run(current, runs):

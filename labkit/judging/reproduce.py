@@ -66,20 +66,22 @@ def reproduce(check: Check | None, program: Program, example: Counterexample) ->
     if check is None:
         with watched():  # interrupts a handler that hangs
             return _failing_run(replay_without_check(program, example), verdict=None, example=example)
+    # A Trial is one execution of a check. The check leaves what it ran there: a whole system's run in
+    # ``replayed``, or the handler calls of a single-node unit test in ``taken``.
     current = Trial(check, base_seed_of(example), replaying=example)
     verdict = run_trial(current, program)
     if current.replayed is not None:
         return _failing_run(current.replayed, verdict, verdict.counterexample or example)
-    if steps := last_case_steps(current.taken):  # the check is a unit test of single nodes
+    if steps := last_case_steps(current.taken):
         return _unit_test_run(steps, verdict)
     raise NotReproducible(verdict.what or "no node took a step when this counterexample was replayed")
 
 
 def reproduce_quickly(check: Check | None, program: Program, example: Counterexample) -> FailingRun:
-    """Like ``reproduce``, but if the run fails as it did before, its verdict has no counterexample.
+    """Like ``reproduce``, but do not build a new counterexample if `example` still describes the run.
 
-    Building a counterexample takes most of the time. One is needed only to minimize a timed run, or to find
-    the step to look at first in a run that has changed.
+    That saves most of the time, and leaves ``verdict.counterexample`` None. A new one is still built if the
+    run has changed, or if it is a timed run that has yet to be minimized.
     """
     unchanged = _reproduce_if_unchanged(check, program, example) if check else None
     return unchanged or reproduce(check, program, example)
@@ -89,15 +91,17 @@ def _reproduce_if_unchanged(check: Check, program: Program, example: Counterexam
     """Repeat the run without building a counterexample. Return None if `example` no longer describes it."""
     kind = example.setup.get("kind")
     is_untimed = kind == "schedule"
+    # Minimizing a timed run adds "omitted", the list of faults and operations that the failure does not need.
     is_minimized = kind == "run" and "omitted" in example.setup
     if not is_untimed and not is_minimized:
         return None
 
     current = Trial(check, base_seed_of(example), replaying=example, explains=False)
     verdict = run_trial(current, program)
-    replayed = current.replayed  # the check leaves the repeated run here
+    replayed = current.replayed
     if not replayed or verdict.what != example.what:
         return None
+    # An untimed replay follows the saved steps. A timed one starts from the seed, so its steps may differ.
     if is_minimized and replayed.run.events != example.events:
         return None
     return _failing_run(replayed, verdict, example)

@@ -22,27 +22,30 @@ from labkit.runs.world import World
 def replay_schedule(current: Trial, experiment: Experiment, saved: Counterexample, *, is_timed: bool) -> None:
     """Run a saved *schedule*, a list of steps without times, and end the check by raising its result.
 
+    `current` is the state of the running check. The run is left in ``current.replayed`` for the debugger.
+
     `is_timed` says that the schedule was extracted from a run with a clock. The result can then be
     inconclusive. In that case this returns, and the caller repeats the timed run from its seed.
     """
-    saved_pace = saved.setup.get("pace")  # the timed run's bounds on message delays and timers
+    saved_pace = saved.setup.get("pace")  # the timed run's timing bounds, and whether it was lossless
     pace = Pace(*saved_pace) if saved_pace else None
+    may_have_lost_messages = pace is not None and not pace.lossless
     experiment = replace(
         experiment,
         seed=saved.seed,
         pace=pace,
         duplicates=saved_duplicates(saved.setup),
-        gaps=pace is not None and not pace.lossless,  # whether a FIFO link may skip messages
+        gaps=may_have_lost_messages,  # lets a FIFO link skip the lost ones
     )
     world, steps_taken, violation = experiment.replay(saved.schedule)
     current.replayed = Replayed.of_schedule(experiment, saved.schedule)
     if violation is None:
         raise NoLongerFails
-    if not is_timed or _holds_with_time(violation, saved, world, pace):
+    if not is_timed or _is_conclusive(violation, saved, world, pace):
         fail(current, experiment, violation, steps_taken)
 
 
-def _holds_with_time(violation: Violation, saved: Counterexample, world: World, pace: Pace | None) -> bool:
+def _is_conclusive(violation: Violation, saved: Counterexample, world: World, pace: Pace | None) -> bool:
     """Whether to fail the check on `violation`, which was found by replaying a timed run without a clock.
 
     A violation that differs from the saved one may be the same bug with a different error message. It may
@@ -50,7 +53,10 @@ def _holds_with_time(violation: Violation, saved: Counterexample, world: World, 
     """
     if violation.reads_clock:  # a handler raised only because this replay has no ``now_ms``
         return False
-    if violation.is_unwritten or violation.rule == saved.rule or violation.what == saved.what:
+    if violation.is_unwritten:  # a handler needs an exercise that has no answer yet, with or without a clock
         return True
-    # Another invariant was violated. That counts if the steps are possible within the timing bounds.
-    return world.violation is not None and pace is not None and fits(world.trace, pace)
+    if violation.rule == saved.rule or violation.what == saved.what:
+        return True
+    # A different violation counts if a step caused it, and the steps are possible within the timing bounds.
+    occurred_in_step = world.violation is not None  # otherwise, the check's test of the finished run found it
+    return occurred_in_step and pace is not None and fits(world.trace, pace)

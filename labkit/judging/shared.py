@@ -2,7 +2,8 @@
 
 Simulated nodes are objects in one process, so they share default arguments, globals, closure variables and
 class attributes. In a real cluster, each node has its own copy. A program must therefore leave all of these
-unchanged during a check. Only the caches of pure functions are exempt.
+unchanged during a check. A pure function's cache may fill up, but its results must not be modified: if a
+function under ``lru_cache`` returns a list, every node gets the same list.
 
 ``Inspector`` uses it like this:
 
@@ -43,7 +44,8 @@ class SharedState:
         now = _Scan(self._namespace)
         self._last_scan = now
 
-        # Every function is asked, because that also sets its baseline for the next call.
+        # A ``CachedFunction`` compares its cached results with their snapshots, and then takes new ones.
+        # Ask them all, or the next call would report an old modification.
         modified_results = [name for name, function in now.lru_functions.items() if function.take_modified()]
         differences = chain(_added_or_changed(before, now), modified_results, _deleted(before, now))
         return next(differences, "")
@@ -80,7 +82,8 @@ class _Scan:
             else:
                 self.snapshots[description] = snapshot(variable.value)
                 self._compound[description] = variable.value
-        self._references = self._record_references(found.tables)
+        namespaces = found.tables  # the ``__dict__`` of each module, class and function
+        self._references = self._record_references(namespaces)
 
     def _record_references(self, namespaces: Iterable[Mapping[str, Any]]) -> References:
         """Record which object each variable refers to, so that an assignment is cheap to detect."""
@@ -97,7 +100,8 @@ class _Scan:
 
     def is_memo_table(self, variable: ProgramVariable) -> bool:
         """Whether the variable only memoizes a pure function."""
-        return is_memo(variable.value, variable.name, variable.users or self.functions)
+        functions_with_access = variable.users or self.functions  # ``users`` is empty if all have access
+        return is_memo(variable.value, variable.name, functions_with_access)
 
     def is_current(self) -> bool:
         """Whether it is certain that nothing has changed, so that no new scan is needed."""

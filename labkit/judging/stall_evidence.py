@@ -1,7 +1,13 @@
 """Gather the evidence on a *stall*: a simulation that failed because it stopped making progress.
 
-``diagnosis.stall`` finds the entries that the servers never removed, and the inputs that they keep ignoring.
-This module supplies what needs the learner's program, such as the conditions that made a handler ignore them.
+For a server that never releases a lock, the report gets rows such as:
+
+    left over   n1: locks['b'] = 'c1', since step 9
+    ignored     n1 receives Request('b') from c1: no effect (12 times, last in step 40)
+                  locks.py, line 18: `request.key not in self.locks` was false
+
+``diagnosis.stall`` finds the leftover state and the ignored inputs. This module supplies the parts that need
+the learner's program, such as the condition in the last line.
 """
 
 from __future__ import annotations
@@ -22,7 +28,10 @@ from labkit.runs.scripted import ScriptedSimulation
 def explain_stall(
     scenario: TimedScenario, outcome: FinishedRun, excerpt: Excerpt
 ) -> tuple[tuple[str, str], ...]:
-    """Return the report's rows of (label, text), and add the steps that they mention to `excerpt`."""
+    """Return the report's rows of (label, text).
+
+    `excerpt` has the steps that the report shows. It gains the one that added the oldest leftover (step 9).
+    """
     stall = Stall(outcome.run, excerpt, _nodes_with_lab_code(scenario, outcome.run))
     excerpt.add_key_steps(stall.oldest_leftover_steps)
     return tuple(stall.rows(_trace_ignored_inputs(scenario, outcome, stall)))
@@ -47,6 +56,7 @@ def _trace_ignored_inputs(scenario: TimedScenario, outcome: FinishedRun, stall: 
         return {}
     step_numbers = chain.from_iterable(ignored.numbers for ignored in stall.ignored)
     traced = ConditionTracingProgram(program, step_numbers)
+    # To get the same run, omit the same faults and operations that minimization removed from `outcome`.
     repeated = scenario.attempt(outcome.omitted, traced)
     if repeated.run.events != outcome.run.events:  # the program is nondeterministic
         return {}

@@ -1,9 +1,13 @@
 """Number the runs of a ``Sweep``, and execute them.
 
-A sweep has *cases*, such as "restart n1 after each step of phase 0". A case may have several *variants*, here
-one for each step, and only running them shows how many. If case 0 has three variants and case 1 has one:
+A sweep finds bugs that need a fault at one particular moment. It repeats a scenario, a list of *phases* such
+as [elect, replicate], with the fault at a different moment each time.
 
-    for number in runner.numbers(cases):  # 0, 1, 2 and 23
+A *case* is, for example, "restart n1 during elect". It may have several *variants*, such as "after n1's first
+step" and "after its second", and only running them shows how many. So each case reserves 23 run numbers
+(``VARIANTS_MAX``). If case 0 has three variants and case 1 has one:
+
+    for number in runner.numbers(cases):  # 0, 1, 2 for case 0, and 23 for case 1
         runner.run(driver, number, cases, phases)  # run 2 finds that case 0 has no further variants
 """
 
@@ -33,10 +37,11 @@ class SweepRunner:
 
     def numbers(self, cases: Sequence[Case]) -> Iterator[int]:
         """Yield a number for each run. The grader runs them all; a small budget runs a random sample."""
-        current = trial()
+        current = trial()  # the state of the running check
         is_grading = current.budget == "hidden"
         sampled_fraction = 1.0 if is_grading else BUDGETS[current.budget]
-        random = Stream(current.seed, f"{current.check.name}/{current.experiments}")
+        batch_number = current.experiments  # differs for each sweep of a check
+        random = Stream(current.seed, f"{current.check.name}/{batch_number}")
         self._finished_cases.clear()
         for case_index, case in enumerate(cases):
             # `each` is set if the case has variants, and `only` restricts it to one of them.
@@ -53,10 +58,10 @@ class SweepRunner:
         driver.random = Stream(seed=number, name="sweep")  # a case is the same under every seed
         sweep_run = SweepRun(driver, case, variant if case.only is None else case.only)
         self._current_run = sweep_run
-        sweep_run.disturb(phases)
+        sweep_run.disturb(phases)  # runs the scenario up to the variant's moment, and injects the fault
         if not sweep_run.has_more_variants:
             self._finished_cases.add(case_index)
-        case.ending(driver, case.target)
+        case.ending(driver, case.target)  # asserts that the system still makes progress
 
     def first_fault_row(self, run: Runtime) -> int:
         """Return the index in the run's trace at which the case's first fault struck, or 0 if unknown."""

@@ -4,7 +4,7 @@ The scenario is a list of *phases*, such as [elect, replicate, fail_over], and a
 This runs the first two phases, and then restarts n2:
 
     case = Case(SweepRun.restart, target="n2", phase=1, ending=require_progress)
-    SweepRun(driver, case, kind=0).disturb(phases)
+    SweepRun(driver, case, kind=0).disturb(phases)  # variant 0, the only one of this case
 
 The sweep then calls the case's ending, which tests whether the system has survived.
 """
@@ -29,11 +29,19 @@ from labkit.runs.interception import Rule
 Phase = Callable[[Any], object]
 """A function of the driver that takes a run one stage further."""
 Ending = Callable[[Any, str], object]
-"""A function of the driver and the fault's target. It ends the phases' faults, and requires progress."""
+"""A function of the driver and the fault's target, which asserts that the system still makes progress.
+
+It first repairs any faults that the phases themselves injected, such as a crash that forces a failover.
+"""
 
 
 class Each(StrEnum):
-    """The ways to divide a case into *variants*, which are numbered from 0 and get one run each."""
+    """The ways to divide a case into *variants*, which are numbered from 0 and get one run each.
+
+    Messages are *similar* if they have the same class, flags and empty fields: Vote(3, granted=True) is
+    similar to Vote(4, granted=True), but not to Vote(3, granted=False). A handler call is *distinct* unless
+    an earlier one received and sent similar messages and saved the same fields (see ``sweep_moments``).
+    """
 
     # These vary the moment of the fault.
     STEP = "step"  # right after each distinct handler call of the target in the phase
@@ -41,7 +49,7 @@ class Each(StrEnum):
 
     # These vary the messages that the fault duplicates.
     CLASS = "class"  # each class of message that was sent to the target
-    MESSAGE = "message"  # the last one of each group of similar messages
+    MESSAGE = "message"  # the last one of each group: the similar messages on one link in one phase
 
 
 @dataclass(frozen=True)
@@ -75,7 +83,7 @@ class SweepRun:
         self._phase_starts: list[int] = []  # the trace index at which each phase began
         self._lost_link_rules: list[Rule] = []  # until lifted, they drop the messages on ``case.lost``
 
-        # The results of ``disturb``, which ``Sweep`` reads.
+        # The results of ``disturb``, which ``SweepRunner`` reads.
         self.has_more_variants = False
         """Whether the case's next variant is worth running."""
         self.fault_row: int | None = None
@@ -116,17 +124,20 @@ class SweepRun:
         """Run one phase, with the lost links and the earlier fault that the case has for it."""
         case = self.case
         self._phase_starts.append(len(self.run.trace))
-        if number not in case.lost_in:
+        are_links_up = number not in case.lost_in
+        if are_links_up:
             self._lift(self._lost_link_rules)
         elif not self._lost_link_rules:
             self._lost_link_rules = [self.driver.drop(*link) for link in case.lost]
         phase(self.driver)
-        if case.first and case.first.phase == number:
-            self._inject_earlier_fault(case.first)
+        earlier_case = case.first
+        if earlier_case and earlier_case.phase == number:
+            self._inject_earlier_fault(earlier_case)
 
     def _inject_earlier_fault(self, case: Case) -> None:
         """Inject the fault of ``Case.first``, which has its own target and variant, into this simulation."""
-        earlier = SweepRun(self.driver, case, kind=case.only or 0)
+        variant = case.only or 0
+        earlier = SweepRun(self.driver, case, variant)
         earlier._phase_starts = self._phase_starts
         self._record_fault_row()
         case.fault(earlier)
@@ -145,7 +156,10 @@ class SweepRun:
     # A *late copy* is a duplicate of a message that was sent to the target earlier in the run.
 
     def deliver_newest_first(self) -> None:
-        """Deliver late copies to the target. In this order, none restores what an earlier one has undone."""
+        """Deliver late copies to the target, starting with the message that was sent last.
+
+        If a stale message wrongly rolls back the target's state, no newer one follows to hide the damage.
+        """
         self.driver.deliver_copies(self._choose_messages()[::-1])
 
     def deliver_oldest_first(self) -> None:

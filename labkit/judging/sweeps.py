@@ -10,8 +10,12 @@ the fault, an *ending* requires progress from the state that the run is in.
 A sweep knows only what nodes send and save, so it fits every design. A phase must not require anything, and
 must limit its waits, because an earlier fault may keep it from its goal.
 
+To save runs, a sweep groups messages and steps (handler calls) into *kinds*. Messages of one kind have the
+same class, flags and empty fields: a granted Vote and a refused Vote are one class, but two kinds. Steps of
+one kind receive and send the same kinds of messages and save the same fields, as repeated heartbeats do.
+
 A ``Case`` is one choice of fault, target and phase. With the phases [elect, replicate] and the target n1,
-``glitches()`` adds two cases. They have ``each=Each.STEP``, so each step of n1 gets a run of its own:
+``glitches()`` adds two cases. They have ``each=Each.STEP``, so there is a run for each kind of step:
 
     case 0: elect until n1's 1st (2nd, 3rd, ...) kind of step, cut n1 off, ending
     case 1: elect, replicate until n1's 1st (2nd, 3rd, ...) kind of step, cut n1 off, ending
@@ -113,7 +117,10 @@ class Sweep(Series):
         return self._with_cases(self._cases_for(self._glitch, self._rejoin_ending, each=Each.STEP))
 
     def held_links(self) -> Sweep:
-        """Let nothing through one link for a phase, and deliver its messages in order after the next one."""
+        """Drop a link's messages for a phase. After the next one, deliver late copies to its receiver.
+
+        The copies come from the run's trace, which also records the messages that were dropped.
+        """
         cases = []
         for phase, link in product(self._swept_phases, permutations(self.targets, 2)):
             ending = self.endings[phase % len(self.endings)]
@@ -195,7 +202,7 @@ class Sweep(Series):
         return self._runner.numbers(self.cases)
 
     def run(self, driver: Driver, number: int) -> None:
-        """Run the case with this number."""
+        """Execute one of the runs that ``numbers`` yields."""
         self._runner.run(driver, number, self.cases, self.phases)
 
     def context(self, run: Runtime) -> str:

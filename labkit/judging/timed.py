@@ -1,4 +1,4 @@
-"""Run one scenario of a check in the simulator, with one seed.
+"""Run one scenario of a check with one seed, as a *timed* run: a simulation with a clock.
 
 ``play_one`` returns if the run passes, and otherwise raises ``CheckViolation`` with a small counterexample.
 
@@ -59,7 +59,7 @@ def play_one(
             _replay_minimized(scenario, saved, signature)
     if violation:
         fail_early(current, violation)  # raises if no counterexample is needed
-        raise reduced_failure(scenario, run, violation, signature)
+        raise reduced_failure(scenario, run, violation, signature)  # searches for a small counterexample
     current.goals.update(run.goals)
     if not run.events:
         raise NotExercised("the scenario ran no events: advance time with run.run(until_ms)")
@@ -69,13 +69,15 @@ def play_one(
 def _replay_minimized(scenario: TimedScenario, saved: Counterexample, original_signature: object) -> None:
     """Replay the minimized run, and raise if it fails. `original_signature` is None if the original passed.
 
-    If only the original run fails, the caller reports the failure.
+    The minimized run replaces the original one in the debugger, unless only the original fails. In that case,
+    the caller reports the failure.
     """
     omitted = [OmittedPeriod(kind, first_us, last_us) for kind, first_us, last_us in saved.setup["omitted"]]
     outcome = scenario.attempt(omitted)
     violation = outcome.violation
     if not violation or not _shows_bug(scenario, outcome, original_signature):
-        if original_signature is None:
+        both_runs_pass = original_signature is None
+        if both_runs_pass:
             scenario.store_for_debugger(outcome.run, violation=None, omitted=omitted)
         return
 
@@ -84,6 +86,7 @@ def _replay_minimized(scenario: TimedScenario, saved: Counterexample, original_s
     if not scenario.current.explains:  # the caller wants no counterexample
         scenario.store_for_debugger(outcome.run, violation, omitted)
         raise failure_of(violation)
+    # The run is already small, so it only needs a report. This also stores it for the debugger.
     raise described_failure(scenario, saved, outcome)
 
 
@@ -91,6 +94,8 @@ def _shows_bug(scenario: TimedScenario, minimized: FinishedRun, original_signatu
     """Whether a minimized run's failure counts. Omissions can make even a correct program fail."""
     if not minimized.signature:  # the scenario itself raised an unexpected exception
         return False
-    if minimized.is_unsafe or minimized.signature == original_signature:
+    if minimized.is_unsafe:  # it violates a safety property, which must hold whatever is omitted
+        return True
+    if minimized.signature == original_signature:
         return True
     return scenario.reducible and all(group_of(kind) == FAULTS for kind, _, _ in minimized.omitted)

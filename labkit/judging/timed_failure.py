@@ -10,6 +10,8 @@ A minimized run must have the same *signature* as the original: it violates the 
 
 The counterexample's ``setup`` dict records the result for a later replay. Its "kind" is "schedule" in the
 first case, and "run" in the others. After minimization, "omitted" lists what was left out.
+
+Throughout, `outcome` is a simulation with its violation, and `example` is the report that is built from it.
 """
 
 from __future__ import annotations
@@ -52,6 +54,7 @@ def reduced_failure(
     """Return the exception that reports `violation`, with the smallest counterexample found."""
     schedule = schedule_of(run.trace)
     untimed = _with_network_of(run, scenario.experiment)
+    # This always returns a counterexample. If way 1 does not apply, its kind is "run" and it is not shrunk.
     example = shrunk_counterexample(scenario.current, untimed, violation, schedule)
     outcome = FinishedRun(run, violation, signature, omitted=())  # type: ignore[arg-type]
     is_storm = violation.rule == STORM
@@ -65,8 +68,8 @@ def reduced_failure(
         with suppress(Exception):  # a value that cannot be formatted must not change the verdict
             example = _described_storm(scenario, example, run, violation)
         return failure_of(violation, example)
-    example, outcome = _minimized(scenario, example, outcome)
-    return described_failure(scenario, example, outcome)
+    example, smallest = _minimized(scenario, example, outcome)
+    return described_failure(scenario, example, smallest)
 
 
 def described_failure(
@@ -115,6 +118,7 @@ def _minimized(
     else:
         smallest = Minimizer(scenario.attempt, original, event_budget, scenario.reducible).minimize()
     original_counts = {group: len(original.run.injected_of(group)) for group in (FAULTS, OPERATIONS)}
+    # "omitted" marks the run as minimized. ``with_report`` fills it in later, from ``smallest.omitted``.
     setup = {**example.setup, "omitted": [], "original": original_counts}
     return replace(example, setup=setup), smallest
 
@@ -126,7 +130,9 @@ def _is_known_minimal(saved: Counterexample | None) -> bool:
 
 def _is_local(scenario: TimedScenario) -> bool:
     """Whether the nodes run in this process, where events run several times as fast as in the sandbox."""
-    return isinstance(scenario.current.program or scenario.experiment.program, LocalProgram)
+    # The experiment's program may be a wrapper, such as one that makes nodes Byzantine.
+    unwrapped = scenario.current.program  # None outside a check
+    return isinstance(unwrapped or scenario.experiment.program, LocalProgram)
 
 
 def _recording_program(scenario: TimedScenario, events: int) -> RecordingProgram:

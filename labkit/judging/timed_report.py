@@ -63,8 +63,10 @@ def with_report(
         example, rule=violation.rule, what=violation.what, steps=shown_steps, events=run.events, setup=setup
     )
 
-    # The servers' state could reveal the operations of a grader's secret check, unless the script has them.
-    may_show_state = "script" in setup or scenario.current.budget == "public"
+    # The grader's checks are secret, and the servers' state could reveal their operations. A report with a
+    # script already lists those, so the state reveals nothing more.
+    is_public_check = scenario.current.budget == "public"  # a notebook's default; the grader uses "hidden"
+    may_show_state = is_public_check or "script" in setup
     if not may_show_state:
         return example
     replicas = _replica_table(scenario, run, violation, excerpt, recorder, shown_steps)
@@ -82,8 +84,10 @@ def _replica_table(
     """Compare the replicas' final states. If the last step violated an invariant, mark its changes."""
     all_steps = excerpt.run_steps  # including those that the report does not show
     failing_step = None
-    if all_steps[-1] is excerpt.invariant_violation:
+    violating_step = excerpt.invariant_violation
+    if all_steps[-1] is violating_step:
         failing_step = FailingStep(shown_steps[-1].step, all_steps[-1].state_before)
+    # The state of each step's node after that step. ``row`` is the step's index in the trace.
     history = (Moment(step.number, step.row, step.node, step.state_after) for step in all_steps)
     table = final_comparison(run, scenario.experiment.judge, violation, recorder.final, history, failing_step)
     if table and excerpt.cycle:
@@ -111,5 +115,7 @@ def _updated_setup(
 
 def _can_save_script(scenario: TimedScenario, run: ScriptedSimulation) -> bool:
     # A script cannot recreate a wrapper around the program, such as the one that makes nodes Byzantine.
-    is_wrapped = scenario.experiment.program is not scenario.current.program
+    program_given_to_check = scenario.current.program
+    simulated_program = scenario.experiment.program
+    is_wrapped = simulated_program is not program_given_to_check
     return not is_wrapped and run.calls <= SCRIPT_CALLS_MAX

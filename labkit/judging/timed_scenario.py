@@ -8,7 +8,12 @@
 
 A *signature* is equal for two runs that fail in the same way. For a failed assertion, it is the call stack.
 For any other violation, it is the invariant's name and the location of its exception, if any.
-The *judge* tests a finished run, for example for linearizability.
+
+Apart from the scenario's assertions, violations come from:
+
+    run.violation            an invariant that was violated during the run
+    experiment.judge(run)    the check's test of the finished run, for example for linearizability
+    experiment.verdict(run)  the former if there is one, and otherwise the latter
 """
 
 from __future__ import annotations
@@ -86,7 +91,9 @@ class TimedScenario:
             omitted=omitted,
             stop=stop,
         )
-        token = printing.sample.set(None)  # only the first run's printed output is reported
+        # Only the first run reports what handlers print (``printing.sample``) and which unanswered exercises
+        # they reach (``stops``), so turn both off.
+        token = printing.sample.set(None)
         try:
             with closing(run), stops.ignored():
                 violation, signature = self.run_and_check(run)
@@ -146,12 +153,14 @@ class TimedScenario:
         message = assertion_text(error) if self.current.is_own_test else str(error)
         if not isinstance(error, CheckViolation):
             return Violation(self.current.check.title, message)
+        requirement = error.rule  # from ``expect(..., rule=...)``, or None
+        title = requirement.title if requirement else self.current.check.title
         return Violation(
-            (error.rule or self.current.check).title,
+            title,
             message,
             about=error.about,
             remarks=error.remarks,
             safety=error.safety,
             look_at=error.look_at,
-            stated=error.rule,
+            stated=requirement,
         )

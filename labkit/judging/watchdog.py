@@ -48,7 +48,10 @@ BLOCKED_SAMPLES_MAX = 4
 
 HANDLER_ADVICE = "no message arrives while a handler runs. Store what you are waiting for in self, and return"
 ENTRY_POINTS = (handle.LocalHandle._run.__code__, LocalProgram.call.__code__)
-"""The kit's entry points into the learner's code."""
+"""The kit's functions that call the learner's code: one for handlers, and one for plain functions.
+
+Each call has its own frame of one of them, the *entry frame*, which identifies the call across samples.
+"""
 
 
 class NeverReturned(KeyboardInterrupt):
@@ -90,7 +93,7 @@ def watched() -> Iterator[None]:
         name, lines = _location(stop)
         raise Stopped(f"stopped while {name} was running\n{lines}" if name else "stopped") from None
     finally:
-        running.node = None  # an interrupt may arrive just before the handle resets it
+        running.node = None  # ``LocalHandle._run`` may have been interrupted before it could reset this
         if is_started:
             alarm.stop()
 
@@ -127,10 +130,10 @@ class _CallStatus(Enum):
 class _SampledCall:
     """A call into the learner's code that consecutive samples have found."""
 
-    frame: FrameType
+    entry_frame: FrameType
     first_sample_cpu_s: float = 0.0
     blocked_samples: int = 0
-    is_known_blocked: bool = False
+    is_known_blocked: bool = False  # Windows only: ``_WaitSampler`` has already counted enough samples
 
     def add_sample(self, cpu_s: float, looks_blocked: bool) -> _CallStatus:
         """Count a sample, at which the thread had used `cpu_s` in total, and classify the call."""
@@ -148,19 +151,19 @@ class _WaitSampler:
 
     def __init__(self, on_blocked: Callable[[FrameType], None]) -> None:
         self._on_blocked = on_blocked
-        self._frame: FrameType | None = None
+        self._waiting_frame: FrameType | None = None
         self._samples = 0
 
     def sample(self, frame: FrameType) -> bool:
         """On the alarm's thread, note that the main thread waits in `frame`. Return whether to wake it."""
-        call = _learner_call_at(frame)
-        if frame is not self._frame:
-            self._frame = frame
+        entry_frame = _find_entry_frame(frame)
+        if frame is not self._waiting_frame:
+            self._waiting_frame = frame
             self._samples = 0
         self._samples += 1
-        if call is None or self._samples <= BLOCKED_SAMPLES_MAX:
+        if entry_frame is None or self._samples <= BLOCKED_SAMPLES_MAX:
             return False
-        self._on_blocked(call)
+        self._on_blocked(entry_frame)
         return True
 
 
@@ -170,40 +173,41 @@ class _Watchdog:
     def __init__(self) -> None:
         self._sampled: _SampledCall | None = None
         self._last_usage = ThreadUsage()
-        self._interrupted_call: FrameType | None = None
+        self._interrupted_entry_frame: FrameType | None = None
         self.alarm = (
             SignalAlarm(self.on_alarm, SAMPLE_PERIOD_S)
             if HAS_SIGALRM
             else ThreadAlarm(self.on_alarm, SAMPLE_PERIOD_S, _WaitSampler(self._mark_blocked).sample)
         )
 
-    def _mark_blocked(self, call: FrameType) -> None:
-        self._sampled = _SampledCall(call, is_known_blocked=True)
+    def _mark_blocked(self, entry_frame: FrameType) -> None:
+        self._sampled = _SampledCall(entry_frame, is_known_blocked=True)
 
     def on_alarm(self, _signal: int, frame: FrameType | None) -> None:
-        """Handle an alarm: raise NeverReturned if the running call is blocked or over its CPU time limit."""
-        call = _learner_call_at(frame)
+        """Raise NeverReturned if the running call is stuck. `frame` is the stack's innermost frame."""
+        entry_frame = _find_entry_frame(frame)
         usage = thread_usage()
         was_blocked = usage.was_blocked_since(self._last_usage)
         self._last_usage = usage
         sampled = self._sampled
-        if sampled is None or sampled.frame is not call:  # the last sample's call has returned
-            self._sampled = _SampledCall(call, usage.cpu_s) if call else None
+        if sampled is None or sampled.entry_frame is not entry_frame:  # the last sample's call has returned
+            self._sampled = _SampledCall(entry_frame, usage.cpu_s) if entry_frame else None
             return
 
+        # A loop that polls with short sleeps can use too much CPU time for `was_blocked` to detect it.
         calls_sleep = frame is not None and "sleep" in frame.f_code.co_names
         status = sampled.add_sample(usage.cpu_s, looks_blocked=calls_sleep or was_blocked)
         if status is _CallStatus.OVER_CPU_LIMIT and _is_library(frame):
             self.alarm.ring_in(RETRY_S)  # this may be a callback whose exceptions Python ignores
         elif status is not _CallStatus.RUNNING:
-            if self._interrupted_call is call:  # the learner's code has caught the previous interrupt
-                _raise_on_next_line(frame, sampled.frame)
-            self._interrupted_call = call
+            if self._interrupted_entry_frame is entry_frame:  # the learner's code caught the last interrupt
+                _raise_on_next_line(frame, sampled.entry_frame)
+            self._interrupted_entry_frame = entry_frame
             raise NeverReturned
 
 
-def _learner_call_at(frame: FrameType | None) -> FrameType | None:
-    """Return the frame of the innermost call into the learner's code, if there is one.
+def _find_entry_frame(frame: FrameType | None) -> FrameType | None:
+    """Walk up the stack from `frame`, and return the nearest entry frame, if there is one.
 
     A call that is paused in a debugger does not count, so its time starts again when it continues.
     """
@@ -214,7 +218,7 @@ def _learner_call_at(frame: FrameType | None) -> FrameType | None:
     return frame
 
 
-def _raise_on_next_line(frame: FrameType | None, call: FrameType) -> None:
+def _raise_on_next_line(frame: FrameType | None, entry_frame: FrameType) -> None:
     """Raise NeverReturned on the next executed line, because a bare ``except`` swallowed the last one."""
 
     def trace(_frame: FrameType, event: str, _: object) -> Any:
@@ -222,7 +226,7 @@ def _raise_on_next_line(frame: FrameType | None, call: FrameType) -> None:
             raise NeverReturned
         return trace
 
-    while frame is not None and frame is not call:
+    while frame is not None and frame is not entry_frame:
         frame.f_trace = trace
         frame = frame.f_back
     sys.settrace(lambda *_: None)  # enables the f_trace hooks; Python stops tracing when a hook raises

@@ -5,6 +5,13 @@
 (['wait'], ['DEFAULT', 'FACTOR'], ['DEFAULT'])
 
 The analysis reads bytecode, in which the compiler has already told globals from local variables.
+
+It distinguishes statements by how the loader, which extracts a program from a notebook, treats them:
+
+                                        LOADED_BY_DEFAULT  is_always_loaded
+    import, def, class, ``SIZE = 3``    yes                yes
+    ``run = simulate(Server)``          yes                no (it calls a notebook function, or awaits)
+    loops, ``if``, ``with``, calls      no                 no
 """
 
 from __future__ import annotations
@@ -21,7 +28,7 @@ from labkit.loading.statement_kinds import IMPORTS, LOADED_BY_DEFAULT, is_always
 from labkit.loading.syntax import find_nodes, names_in
 
 ANNOTATION_GLOBALS = frozenset({"__annotations__", "__annotate__", "__conditional_annotations__"})
-"""Names that Python creates implicitly for annotations (the last two from 3.14). They are no dependencies."""
+"""Names that Python creates implicitly for annotations (the last two from 3.14). They are ignored."""
 GLOBAL_LOADS = ("LOAD_GLOBAL", "LOAD_NAME", "LOAD_FROM_DICT_OR_GLOBALS")
 """The instructions that read a global. From Python 3.14, the annotations in a class use the last one."""
 COMPREHENSIONS = ("<listcomp>", "<setcomp>", "<dictcomp>", "<genexpr>")
@@ -85,8 +92,9 @@ def _stored_names(statement: ast.stmt, instructions: list[dis.Instruction]) -> s
     """Return the globals that a statement stores or imports. "*" stands for any name."""
     names = {step.argval for step in instructions if step.opname in ("STORE_NAME", "STORE_GLOBAL")}
     if isinstance(statement, IMPORTS):
+        # This adds the names that no instruction stores: "*", and also "numpy" for ``import numpy as np``.
         names |= {alias.name for alias in statement.names}
-    elif not isinstance(statement, LOADED_BY_DEFAULT):
+    elif not isinstance(statement, LOADED_BY_DEFAULT):  # a block such as ``try`` may contain ``import *``
         names |= {alias.name for alias in find_nodes(ast.alias, statement) if alias.name == "*"}
     return names
 

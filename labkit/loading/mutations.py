@@ -9,7 +9,7 @@ The loader skips a notebook's loops and calls unless they affect an *answer*, a 
 {'table'}
 
 ``effects`` finds the direct effects of a statement. This module adds those that depend on the rest of the
-program.
+program. A statement that defines an answer counts as mutating the pseudo-variable ``ANSWER``.
 """
 
 from __future__ import annotations
@@ -34,14 +34,14 @@ __all__ = ["ANSWER", "Mutations", "effects_of"]
 
 
 class Mutations:
-    """Side-effect analysis of a whole program. `every` holds all of its top-level statements."""
+    """Side-effect analysis of a whole program, given `every` top-level statement in it."""
 
     def __init__(self, every: Iterable[TopLevelStatement]) -> None:
         self.symbols = GlobalSymbols(every)
 
-    def changed(self, use: TopLevelStatement) -> set[str]:
+    def changed(self, top_level: TopLevelStatement) -> set[str]:
         """Return the names that a statement changes without assigning to them at the top level."""
-        effects = effects_of(use.statement)
+        effects = effects_of(top_level.statement)
         names = self._changed_directly(effects)
         for call in self._calls_into_program(effects):
             names |= self._changed_by_call(call)
@@ -49,7 +49,8 @@ class Mutations:
 
         # Assume that mutating a container also mutates its contents, unless the statement only collects
         # results of labkit's notebook functions, as in ``runs[n] = simulate(...)``.
-        uses_notebook_api = bool(use.read_immediately & NOTEBOOK_API)
+        read_outside_functions = top_level.read_immediately
+        uses_notebook_api = bool(read_outside_functions & NOTEBOOK_API)
         return self._with_referents(names, include_contents=not uses_notebook_api)
 
     def _changed_directly(self, effects: Effects) -> set[str]:
@@ -88,11 +89,17 @@ class Mutations:
         return names
 
     def _changed_by_body(self, definition: ast.stmt, arguments: set[str]) -> frozenset[str]:
-        """Return the globals that a definition's own code mutates when it is called with `arguments`."""
-        effects = effects_of_call(definition)
-        changed = effects.changed.names(arguments & self.symbols.variables)
-        # Here, an unknown method counts as a mutation only on an instance of one of the program's classes.
-        receivers = effects.receivers.names(arguments)
+        """Return the globals that a definition's own code mutates when it is called with `arguments`.
+
+        For ``def add(row): table.append(1); row.clear()``, the call ``add(first)`` gives {"table", "first"}.
+        """
+        # Each target's ``names`` returns its globals, plus the arguments if the code acts on a parameter.
+        targets = effects_of_call(definition)
+        variable_arguments = arguments & self.symbols.variables  # not functions, classes or imports
+        changed = targets.changed.names(variable_arguments)
+        # An unknown method needs a stricter filter: it counts as a mutation only on an instance of one of the
+        # program's classes.
+        receivers = targets.receivers.names(arguments)
         return changed.union(filter(self.symbols.is_own_instance, receivers))
 
     def _with_referents(self, names: set[str], *, include_contents: bool) -> set[str]:
