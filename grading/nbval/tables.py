@@ -43,13 +43,14 @@ class StudentRow:
 def student_rows(
     plan: Plan, results: Iterable[Points], flags: dict[str, tuple[str, ...]]
 ) -> list[StudentRow]:
-    """Return one row for each student. `flags` has the flags from the test items, by student."""
+    """Return one row for each student. `flags` has the flags that arose during the run, by student."""
     earned: dict[str, dict[str, float]] = {}
     for result in results:
         if result.outcome != ERROR:
             earned.setdefault(result.student, {})[result.question] = result.points
     return [
-        _row(plan, work, earned.get(work.student, {}), flags.get(work.student, ())) for work in plan.students
+        _row(plan, submitter, earned.get(submitter.student, {}), flags.get(submitter.student, ()))
+        for submitter in plan.students
     ]
 
 
@@ -64,8 +65,8 @@ def _row(
     if not_run := [question for question, value in points.items() if value is None]:
         flags.append(f"no total, because these checks did not run: {listed(not_run)}")
     flags += student.problems + student.notes
-    for work in student.labs:
-        flags += [work.submission.doubt, _missing_notebooks_flag(work, earned)]
+    for lab_work in student.labs:
+        flags += [lab_work.submission.doubt, _missing_notebooks_flag(lab_work, earned)]
     flags += run_flags
 
     distinct_flags = list(dict.fromkeys(filter(None, flags)))
@@ -77,33 +78,34 @@ def _points_by_question(
 ) -> dict[str, float | None]:
     """Return each question's points: 0 if it was not submitted, and None if it was, but did not run."""
     points: dict[str, float | None] = {question: 0.0 for lab in labs for question in lab.public_points}
-    for work in student.labs:
-        for question in work.lab.public_points:
+    for lab_work in student.labs:
+        for question in lab_work.lab.public_points:
             if question in earned:
                 points[question] = earned[question]
-            elif work.notebook_for(question):
+            elif lab_work.notebook_for(question):
                 points[question] = None
     return points
 
 
-def _missing_notebooks_flag(work: LabWork, earned: Mapping[str, float]) -> str:
+def _missing_notebooks_flag(lab_work: LabWork, earned: Mapping[str, float]) -> str:
     """Return a flag that names the missing notebooks whose checks earned nothing, or "".
 
-    Skip those that the submission's own warning (`doubt`) already names. That warning omits a missing
-    notebook if the student put its answers in another one.
+    For example, a student pastes the answers of notebook b into notebook a, and submits only a. The check
+    cells of b then never run. (``--lab-judge`` needs no check cells, so b's questions may still be `earned`.)
     """
-    with_points = [question for question, points in work.lab.public_points.items() if points]
+    with_points = [question for question, points in lab_work.lab.public_points.items() if points]
     unchecked = [
-        question for question in with_points if question not in earned and not work.notebook_for(question)
+        question for question in with_points if question not in earned and not lab_work.notebook_for(question)
     ]
-    names = [name for name in map(work.file_name_for, unchecked) if name not in work.submission.doubt]
-    if not names or work.submission.problem:
+    existing_warnings = lab_work.submission.doubt
+    names = [name for name in map(lab_work.file_name_for, unchecked) if name not in existing_warnings]
+    if not names or lab_work.submission.problem:
         return ""
     return f"the checks of {listed(names)} earned nothing, because that file is missing"
 
 
 def _maximum(plan: Plan, lab: CourseLab) -> float:
-    if plan.judge:
+    if plan.judge:  # with --lab-judge, the grader awards the points instead of the notebooks' check cells
         return plan.judge.grading.settings.maximum(lab, public_only=True)
     return sum(lab.public_points.values())
 
@@ -123,7 +125,8 @@ def notebook_lines(results: Sequence[Points]) -> Iterator[str]:
         yield f"{earned:5g} of {max_points:3g}  {notebook}"
         for result in questions:
             cause = f"  (uses {result.uses_failing}, which also failed)" if result.uses_failing else ""
-            yield f"{result.points:5g} of {result.most:3g}    {result.question}{cause}"
+            question_max = result.most
+            yield f"{result.points:5g} of {question_max:3g}    {result.question}{cause}"
 
 
 def student_lines(rows: Sequence[StudentRow], labs: Sequence[CourseLab]) -> Iterator[str]:

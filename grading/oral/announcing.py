@@ -39,7 +39,8 @@ OPERAND_MAX = 70
 def announcing_with_values(source: str, mutant: Mutant) -> str:
     """Return the changed source, which prints its values, and TAKES_EFFECT if it departs from the original.
 
-    It evaluates a changed condition in both forms, which repeats the condition's side effects.
+    It evaluates a changed condition in both forms, which repeats the condition's side effects. If that alters
+    the run, the caller falls back to ``announcing``.
     """
     tree = ast.parse(source)
     function = function_around(tree, mutant.span)
@@ -53,7 +54,10 @@ def announcing_with_values(source: str, mutant: Mutant) -> str:
 
 
 def announcing(source: str, mutant: Mutant) -> str:
-    """Return the changed source, which only prints TAKES_EFFECT, each time that the changed code runs."""
+    """Return the changed source, which prints no values and does not compare a condition's two forms.
+
+    A changed expression prints TAKES_EFFECT each time that it is evaluated.
+    """
     tree = ast.parse(source)
     if mutant.trigger.is_statement:
         replace_statements(tree, mutant, _announcing_statements)
@@ -65,20 +69,23 @@ def announcing(source: str, mutant: Mutant) -> str:
 def _announcing_statements(old: list[ast.stmt], new: list[ast.stmt]) -> list[ast.stmt]:
     """Return `new` after a print. A print at the end would be lost if the node crashes partway through."""
     announcement: ast.stmt = ast.Expr(parse_expression(f"print({TAKES_EFFECT!r})"))
-    if isinstance(old[0], ast.If):  # a change to ``if c: ...`` matters only when c holds
+    if isinstance(old[0], ast.If):
+        # A change to ``if c: ...`` matters only when c holds, so the print gets an ``if c:`` of its own.
         announcement = ast.If(old[0].test, body=[announcement], orelse=[])
     return [announcement, *new]
 
 
 def _announcing_always(old: ast.expr, new: ast.expr) -> ast.expr:
-    """Return an expression that prints TAKES_EFFECT, and has the value of `new`."""
+    """Return ``new if not print(TAKES_EFFECT) else old``, which prints and then always evaluates `new`."""
     always_true = parse_expression(f"not print({TAKES_EFFECT!r})")
     return ast.IfExp(always_true, body=new, orelse=old)
 
 
 def _announcing_disagreement(old: ast.expr, new: ast.expr) -> ast.expr:
     """Return an expression that has the value of `new`, and prints TAKES_EFFECT if just one form is true."""
-    compare = f"lambda _, old, new: ((not new) == (not old) or print({TAKES_EFFECT!r}), new)[-1]"
+    both_agree = "(not new) == (not old)"
+    print_unless_both_agree = f"{both_agree} or print({TAKES_EFFECT!r})"
+    compare = f"lambda _, old, new: ({print_unless_both_agree}, new)[-1]"
     # The header is the unused first argument, so that it prints before the operands.
     header = parse_expression(f"print({EVALUATES!r})")
     return ast.Call(parse_expression(compare), args=[header, _printing_operands(old), new], keywords=[])

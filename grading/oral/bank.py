@@ -1,10 +1,19 @@
-"""A project's ``oral.toml``: its bank of questions, and the settings for the search for changes.
+"""Read a project's ``oral.toml``, which configures its oral checks.
 
-An oral check asks about small *changes* to the student's own program. General questions about the project's
-design, from the *bank*, fill the rest of the sheet.
+The examiner gets a *sheet* of questions for each student. ``search`` looks for small changes that break the
+student's own program, and each becomes a question. General questions from the file's *bank* fill the rest::
 
-A *milestone* is one graded stage of the project. The search runs changed programs in the simulator, so its
-*budget* is a number of simulated events.
+    grading_events = 390_000    # the simulated events in one grading, which sets the search's budget
+
+    [clients]
+    roles = ["StoreClient"]
+    key = "x0"
+    progress_ms = 8_000
+
+    [[question]]
+    milestone = "26.1"          # a graded stage of the project
+    text = "How does your controller rebalance when a group joins?"
+    answer = "..."
 """
 
 from __future__ import annotations
@@ -36,9 +45,11 @@ class BankQuestion:
 
 @dataclass(frozen=True, slots=True)
 class Clients:
-    """How to continue a failed run, to see whether the failure reaches a client.
+    """The ``[clients]`` settings.
 
-    Clients with these `roles` append to `key`, and wait up to `progress_ms` for a result.
+    When a changed program violates an invariant, the search continues the run to see if a client notices.
+    A client whose class is named in `roles` appends to `key`, reads it back, and waits up to `progress_ms`
+    for each result.
     """
 
     roles: Sequence[str] = ()

@@ -1,4 +1,4 @@
-"""Find the handler call from which on a change to a student's program makes a run fail.
+"""Find the handler call to blame when a small change to a student's program makes a run fail.
 
 Suppose that a removed save is skipped in 40 calls. The run is repeated with programs that return to the
 submitted code partway through. If it passes when only the first 16 calls skip the save, but fails when the
@@ -78,7 +78,11 @@ def _switch_points(run: Observation, indexes: Sequence[int]) -> dict[_CallIdenti
 
 
 def _switch_offs(on: Sequence[_CallIdentity], off: Sequence[_CallIdentity]) -> dict[str, SwitchOff]:
-    """Return where each node must switch, for the change to apply in the calls `on` but not in `off`."""
+    """Return when each node switches the change off, so that it applies in the calls `on` but not in `off`.
+
+    A node keeps the change through the instant of its last call in `on`, except in the calls of `off` at that
+    same instant. A node with no call in `on` gets no entry, and runs the submitted code throughout.
+    """
     last_times = {call.node: call.clock_us for call in on}
     switch_offs = {}
     for node, last_us in last_times.items():
@@ -105,20 +109,21 @@ def _blamed_index(run: Observation, indexes: Sequence[int]) -> int:
     """Return the index to blame for the failure, which is normally the last of `indexes`.
 
     The exception is a stall in which, say, the changed code ignores every retry. Answering even the last
-    retry would end that stall, so bisection blames the last one. Blame the first similar step instead, from
-    the last fault and the start of the stuck operation on.
+    retry would end that stall, so bisection blames the last one. Blame the first similar call of the stall
+    instead. The stall begins with the last fault or with the stuck operation, whichever is later.
     """
     if not (run.harm and run.harm.kind == NO_PROGRESS and run.simulation):
         return indexes[-1]
     faults = run.simulation.trace.of_kind("crash", "start", "net")
-    since_us = faults[-1].time_us or 0
+    stall_start_us = faults[-1].time_us or 0
     if run.harm.witness:  # the stuck operation
-        since_us = max(since_us, run.harm.witness.invoked_us or 0)
+        stall_start_us = max(stall_start_us, run.harm.witness.invoked_us or 0)
     last = run.calls[indexes[-1]].event
 
     def is_alike(index: int) -> bool:
         event = run.calls[index].event
-        is_during_stall = (run.calls[index].clock_us or 0) >= since_us
+        local_time_us = run.calls[index].clock_us or 0  # differs from the trace's time by any clock skew
+        is_during_stall = local_time_us >= stall_start_us
         return is_during_stall and (event.node, type(event.data)) == (last.node, type(last.data))
 
     return next(filter(is_alike, indexes), indexes[-1])
@@ -129,4 +134,5 @@ def _harm_identity(run: Observation) -> tuple[object, ...] | None:
     harm = run.harm
     if harm and harm.kind == WRONG_RESULT and harm.witness:
         return harm.witness.client, harm.witness.key, harm.witness.result
+    # The exact kind is ignored: a stale read and a lost write of the same value count as the same failure.
     return (harm.kind == NO_PROGRESS, harm.value) if harm else None

@@ -2,6 +2,12 @@
 
 A removed save may be skipped in 40 steps, of which only one loses a write. That is the *decisive* step. An
 examiner's sheet shows what the submitted and the changed code do there, with the same input and state.
+
+Three versions of the failed run are compared::
+
+    changed_run      has the change throughout
+    printing_run     is the same, but prints whenever the change takes effect
+    submitted_run    returns to the submitted code at the decisive step
 """
 
 from __future__ import annotations
@@ -29,10 +35,14 @@ LOOKAHEAD = 30
 
 @dataclass(frozen=True, slots=True)
 class DecisiveStep:
-    """The decisive step, which is ``run.calls[place]`` in the changed program's run."""
+    """The step that is blamed for the failure of the changed program's `run`."""
 
     run: Observation
     place: int
+    """The step's index in ``run.calls``.
+
+    If the call that bisection found shows no difference, this is the next affected call that does.
+    """
     contrast: Contrast
     """The effects of the submitted and of the changed code in this step."""
     values: list[str]
@@ -42,7 +52,7 @@ class DecisiveStep:
     first_affected_index: int
     """The index of the first call in which the change takes effect."""
     is_decisive: bool
-    """Whether the run passes if the change is switched off from this step on."""
+    """Whether the blame is confirmed: with the change off from here on, the run has no failure at all."""
     entries: Sequence[int] = ()
     """If the step applies entries of a replicated log, the indexes of those that the change affects."""
 
@@ -54,55 +64,56 @@ def find_cause(program: Bundle, candidate: Candidate, observe: Observe) -> Decis
     records the state after the calls at those indexes.
     """
     changed_program = candidate.applied_to(program)
-    run = observe(changed_program, NO_STATES)
-    if not run.fails:
+    changed_run = observe(changed_program, NO_STATES)
+    if not changed_run.fails:
         return None
 
     # 1. List the steps in which the change takes effect.
-    announced = _announced_run(program, candidate, observe, like=run)
-    if announced is None:
+    printing_run = _run_with_prints(program, candidate, observe, like=changed_run)
+    if printing_run is None:
         return None
-    affected = affected_calls(announced)
+    affected = affected_calls(printing_run)
     if not affected:
         return None
 
     # 2. Find the decisive one among them.
-    bisection = Bisection(program, candidate, observe, run, affected)
+    bisection = Bisection(program, candidate, observe, changed_run, affected)
     decisive = bisection.decisive_index()
 
-    # 3. Record that step with the submitted and with the changed code, and compare the two.
+    # 3. Run both versions again, this time recording the states around that step, and compare them.
     window = range(decisive, decisive + LOOKAHEAD)
     submitted_run = bisection.run_switched_off(decisive, states=window)
-    changed_run = observe(changed_program, _calls_to_record(run, decisive, affected[0]))
+    changed_run = observe(changed_program, _calls_to_record(changed_run, decisive, affected[0]))
     if not changed_run.fails:
         return None
-    return _first_difference(changed_run, submitted_run, announced, window)
+    return _first_difference(changed_run, submitted_run, printing_run, window)
 
 
-def _announced_run(
+def _run_with_prints(
     program: Bundle, candidate: Candidate, observe: Observe, like: Observation
 ) -> Observation | None:
     """Run a version that prints when the change takes effect. Return None if it differs from `like`."""
-    # Comparing evaluates a condition twice, which alters the run if the condition has side effects.
+    # With `compares`, a condition is evaluated in both forms, which alters the run if it has side effects.
     for compares in (True, False):
-        announced = observe(candidate.applied_with_reporting(program, compares=compares), NO_STATES)
-        if _behaviour(announced) == _behaviour(like):
-            return announced
+        printing_run = observe(candidate.applied_with_reporting(program, compares=compares), NO_STATES)
+        if _behaviour(printing_run) == _behaviour(like):
+            return printing_run
     return None
 
 
 def _behaviour(run: Observation) -> tuple[object, ...]:
     """Summarize a run without its prints, for a comparison."""
-    harm_text = run.harm.text if run.harm else None
+    harm_text = run.harm.text if run.harm else None  # the failure that a client saw, such as a lost write
     calls = [(call.event, call.effects) for call in run.calls]
     return run.fails, harm_text, calls
 
 
 def _first_difference(
-    changed_run: Observation, submitted_run: Observation, announced: Observation, window: range
+    changed_run: Observation, submitted_run: Observation, printing_run: Observation, window: range
 ) -> DecisiveStep | None:
     """Describe the first step in `window` that visibly differs. The runs are the same up to the window."""
-    affected = affected_calls(announced)
+    affected = affected_calls(printing_run)
+    # If the lab provides a replicated log, this recognizes the log's internal events. Otherwise it is None.
     background = changed_run.background()
     written_value = changed_run.harm.value if changed_run.harm else ""
     comparison = CallComparison(SheetWording(written_value), background)
@@ -119,7 +130,7 @@ def _first_difference(
         contrast["later"] = comparison.later_difference(
             changed_run.calls[index:], submitted_run.calls[index:]
         )
-        call = announced.calls[index]
+        call = printing_run.calls[index]
         entries = affected_entries(call, background) if background else {}
         already_shown = _input_texts(call, list(entries.values()))
         return DecisiveStep(

@@ -46,9 +46,9 @@ class ChangeQuestion(TypedDict):
     rows_min: int
     """The number of rows that must be printed."""
     is_about_history: bool
-    """Whether the check's own verdict was already about the clients' results."""
+    """Whether `invariant` is about the clients' results as a whole, as linearizability is."""
     report: str
-    """The check's message without its remarks, which could suggest a wrong cause."""
+    """The check's failure message, without its hints about the cause, which could be wrong."""
 
     # The decisive step
     contrast: Contrast
@@ -58,7 +58,7 @@ class ChangeQuestion(TypedDict):
     is_first: bool
     """Whether the change first takes effect in that step."""
     is_decisive: bool
-    """Whether the run passes if the change is switched off from that step on."""
+    """Whether the blame is confirmed: with the change off from there on, the run has no failure at all."""
     violates_at_once: bool
     """Whether that step itself violates the invariant."""
 
@@ -67,13 +67,16 @@ def question_about(finding: Finding) -> ChangeQuestion:
     """Convert a finding to the form that is saved and printed."""
     failure = finding.failure
     cause = finding.cause
-    story = finding.story
+    decisive_index = cause.place
+    story = finding.story  # the events that were chosen to explain the failure
     candidate = failure.candidate
     check = failure.outcome.scenario.check
     harm = cause.run.harm
     violation = failure.outcome.violation
     # A scenario's own assertion has no name, so its violation carries the check's title.
     named_violation = violation if violation and violation.rule != check.title else None
+    # ``at`` is the violating event's index in the trace, or 0 if no single event is the violation.
+    is_about_history = named_violation is not None and not named_violation.at
     return ChangeQuestion(
         place=candidate.section.name,
         function=candidate.mutant.function,
@@ -88,10 +91,10 @@ def question_about(finding: Finding) -> ChangeQuestion:
         rows_min=story.rows_min,
         contrast=cause.contrast,
         values=cause.values,
-        is_first=cause.place == cause.first_affected_index,
+        is_first=decisive_index == cause.first_affected_index,
         is_decisive=cause.is_decisive,
         violates_at_once=story.violates_at_once,
-        is_about_history=named_violation is not None and not named_violation.at,  # at no single event
+        is_about_history=is_about_history,
         report=_report(failure.outcome),
     )
 
@@ -106,7 +109,7 @@ def _harm_text(finding: Finding) -> str:
 
 def _report(outcome: ScenarioResult) -> str:
     if outcome.violation:
-        return outcome.violation.claim
+        return outcome.violation.claim  # the message's first line, without the hints
     return outcome.verdict.what if outcome.verdict else ""
 
 

@@ -18,8 +18,8 @@ from grading.oral.timeline import FailureTimeline, applying_step
 from labkit.diagnosis.run_step import RunStep
 from labkit.nodes.formatting import state_changes
 
-RARE_CHANGES_MAX = 3
-"""An attribute that changes at most this often between the cause and the failure marks a turning point."""
+RARE_UPDATES_MAX = 3
+"""An attribute with at most this many updates between the cause and the failure marks a turning point."""
 TURNING_POINTS_MAX = 8
 
 
@@ -42,9 +42,13 @@ def consequences(timeline: FailureTimeline, outline: Sequence[RunStep]) -> list[
 
 
 def _affected_deliveries(timeline: FailureTimeline, outline: Sequence[RunStep]) -> list[RunStep]:
-    """Return the steps that receive a message on which the change has a bearing.
+    """Return the steps that receive one of these messages:
 
-    Either only the changed code sends that message, or it is the first after a missing save or a restart.
+    - a message that the decisive step sends only in the changed program;
+    - the decisive step's first message, if that step skips a save;
+    - the first message of each restart in `outline`.
+
+    If a receiver only submits an entry to a replicated log, return the step that applies the entry instead.
     """
     deliveries = timeline.decisive.deliveries
     new_classes = timeline.new_message_classes
@@ -59,16 +63,16 @@ def _affected_deliveries(timeline: FailureTimeline, outline: Sequence[RunStep]) 
 
 
 def _next_update(timeline: FailureTimeline) -> list[RunStep]:
-    """Return the next step, if any, that updates an attribute that the change affected."""
+    """Return the node's next step, if any, that updates an attribute that the decisive step got wrong."""
     affected = set(timeline.affected_attributes)
     for step in timeline.later_steps_of_node():
-        if changed_attributes(step) & affected and _has_visible_changes(step):
+        if changed_attributes(step) & affected and _has_listed_updates(step):
             return [step]
     return []
 
 
 def turning_points(timeline: FailureTimeline, outline: Sequence[RunStep]) -> list[RunStep]:
-    """Return the steps that change an attribute that rarely changes, such as a role or a view."""
+    """Return the steps that update a rarely updated attribute, such as a role or a view."""
     steps = [
         step
         for step in timeline.after_decisive
@@ -76,14 +80,15 @@ def turning_points(timeline: FailureTimeline, outline: Sequence[RunStep]) -> lis
     ]
     counts = Counter((step.node, name) for step in steps for name in changed_attributes(step))
 
-    def rare_changes(step: RunStep) -> int:
-        return sum(counts[step.node, name] <= RARE_CHANGES_MAX for name in changed_attributes(step))
+    def rare_updates(step: RunStep) -> int:
+        return sum(counts[step.node, name] <= RARE_UPDATES_MAX for name in changed_attributes(step))
 
     outline_nodes = {step.node for step in outline}
-    points = [step for step in steps if rare_changes(step) and _has_visible_changes(step)]
-    points.sort(key=lambda step: (step.node in outline_nodes, rare_changes(step)), reverse=True)
+    points = [step for step in steps if rare_updates(step) and _has_listed_updates(step)]
+    points.sort(key=lambda step: (step.node in outline_nodes, rare_updates(step)), reverse=True)
     return points[:TURNING_POINTS_MAX]
 
 
-def _has_visible_changes(step: RunStep) -> bool:
+def _has_listed_updates(step: RunStep) -> bool:
+    """Whether a sheet would list any of the step's updates. It only counts those of private attributes."""
     return bool(changed_attributes(step) and state_changes(step.state_before, step.state_after).listed)

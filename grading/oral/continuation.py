@@ -81,6 +81,7 @@ class FailedSchedule:
     experiment: Experiment
     script: Mapping[str, Any]
     clients: Clients
+    """The settings for a continuation: which clients it uses, their key, and how long they wait."""
 
     def observe(self, program: MeteredProgram, continuation: Continuation) -> Observation:
         """Follow the script and the continuation, and judge what the clients saw."""
@@ -88,12 +89,13 @@ class FailedSchedule:
             run.follow(self.script, program.classes)
             stuck = run.continue_with(continuation)
             harm = wrong_read(run.history) or self._wrong_result(run)
-            if stuck and continuation.requires_progress and not harm and not run.violation:
+            has_raised = bool(run.violation)  # without invariants, only an exception is a violation
+            if stuck and continuation.requires_progress and not harm and not has_raised:
                 harm = no_progress(stuck, run.now_us, self.clients.progress_ms, continuation.servers)
             mark_crashes(program.calls, run)
             if harm:
                 return Observation(program.calls, run, RerunResult.FAILS, harm)
-            result = RerunResult.INCONCLUSIVE if run.violation or stuck else RerunResult.PASSES
+            result = RerunResult.INCONCLUSIVE if has_raised or stuck else RerunResult.PASSES
             return Observation(program.calls, run, result)
         return Observation(program.calls)  # the run stopped at its limit
 
@@ -123,7 +125,7 @@ class _ContinuedRun(ScriptedSimulation):
 
     def __init__(self, program: MeteredProgram, schedule: FailedSchedule) -> None:
         experiment = schedule.experiment
-        self._clients = schedule.clients
+        self._client_settings = schedule.clients
         super().__init__(program, experiment.system, seed=experiment.seed, link=link_of(schedule.script))
         self.events_max = EVENTS_MAX
         self._writes = 0
@@ -138,6 +140,7 @@ class _ContinuedRun(ScriptedSimulation):
             case Fault.NONE:
                 self._repair()
             case Fault.PROLONGED:
+                # A check's rules, such as "drop every Ack", end with its script. Partitions and crashes stay.
                 self._log("note", "", "no rule drops or holds back messages from here on")
                 self._write_during_outage()
                 self._repair()
@@ -174,27 +177,28 @@ class _ContinuedRun(ScriptedSimulation):
         for node, member in self._members.items():
             self.crash_within(node, None)  # cancel any crash that is planned within a handler
             self.resume(node)
-            if member.drift_ppm:  # correct the rate without a jump
-                self.set_clock(node, skew_ms=(member.clock_us(self.now_us) - self.now_us + 1) / 1000)
+            if member.drift_ppm:  # end the drift; the clock resumes 1 microsecond past its current reading
+                ahead_us = member.clock_us(self.now_us) - self.now_us
+                self.set_clock(node, skew_ms=(ahead_us + 1) / 1000)
             is_server = node in self.system.node_ids
             if is_server and node not in down:
                 self.restart(node)
 
     def _usable_clients(self) -> list[NodeId]:
-        roles = self._clients.roles
+        roles = self._client_settings.roles
         return [client for client, role in self.system.clients if role in roles and self.is_up(client)]
 
     def _append_unique_value(self) -> None:
         """Let a client append a unique value."""
         if clients := self._usable_clients():
             self._writes += 1
-            self.invoke(clients[-1], "append", self._clients.key, f"new{self._writes}. ")
+            self.invoke(clients[-1], "append", self._client_settings.key, f"new{self._writes}. ")
 
     def _read_back(self) -> Operation | None:
         """Write once, and read the keys twice, so that a lost write can be told from a stale read."""
         self._append_unique_value()
         recent_keys = keys_of(self.history)[:KEYS_MAX]
-        keys = dict.fromkeys([*recent_keys, self._clients.key])
+        keys = dict.fromkeys([*recent_keys, self._client_settings.key])
         if clients := self._usable_clients():
             for key in (*keys, *keys):
                 self.invoke(clients[-1], "get", key)
@@ -209,7 +213,9 @@ class _ContinuedRun(ScriptedSimulation):
             return sum(len(client.calls) - client.waiting + client.busy for client in clients.values())
 
         while pending_before := pending():
-            self.run_until(lambda: pending() < pending_before, self.now_ms + self._clients.progress_ms)
+            self.run_until(
+                lambda: pending() < pending_before, self.now_ms + self._client_settings.progress_ms
+            )
             if pending() == pending_before:
                 unanswered = (operation for operation in self.history if not operation.returned_us)
                 return next((operation for operation in unanswered if operation.client in clients), None)

@@ -41,7 +41,7 @@ class Contrast(TypedDict):
     new_messages: list[str]
     """The classes of the messages that only the changed code sends."""
     later: str
-    """If the step sends the same messages in both versions, a later step that does not."""
+    """The first later step whose sends differ, or "". ``cause`` fills this in from ``later_difference``."""
 
 
 class _Endings(NamedTuple):
@@ -73,7 +73,8 @@ class CallComparison:
         changed_effects = self._effects(changed)
         submitted_effects = self._effects(submitted)
         if not differences and changed_effects == submitted_effects:
-            # The change may be in the student's snapshot(), which shows only in what the log saves.
+            # Look again, this time including the replicated log's own saves. The log saves the result of the
+            # student's snapshot() method, so a change to that method shows nowhere else.
             changed_effects = self._effects(changed, log_saves=saved_differently(changed, submitted))
             submitted_effects = self._effects(submitted, log_saves=saved_differently(submitted, changed))
         if not differences and _are_equivalent(changed_effects, submitted_effects, storage):
@@ -152,7 +153,10 @@ class CallComparison:
         return Foreground(call.event, effects, hidden=0)
 
     def _effects(self, call: HandlerCall, log_saves: Sequence[str] = ()) -> list[Event]:
-        """Return the effects that a sheet lists for a call."""
+        """Return the effects that a sheet lists for a call.
+
+        It omits prints, crashes, reports of the node's state, and an "apply" that only repeats the input.
+        """
         foreground = self._foreground(call, log_saves)
         return list(filter(is_action, without_repeated_input(foreground.input, foreground.effects)))
 
@@ -182,8 +186,12 @@ def _are_equivalent(changed: list[Event], submitted: list[Event], storage: Mappi
 def _with_same_crash(submitted: HandlerCall, changed: HandlerCall) -> HandlerCall:
     """Return the submitted call, crashing before the same effects as the changed call if that is possible.
 
-    The simulator crashes a node after a number of effects. If that number is 1, [save, send]
-    crashes before the send but [send] after it, so removing the save would seem to add a message.
+    The simulator crashes a node after a number of effects. Suppose that it does so after one::
+
+        submitted:  save, CRASH, send
+        changed:    send, CRASH
+
+    Removing the save would seem to add a message, so the submitted call's crash is moved after its send.
     """
     if changed.crash_after_effects is None:
         return submitted

@@ -1,7 +1,8 @@
 """Record the failures that small changes to a student's program cause, and rate them as oral questions.
 
-A good question needs a fault to go wrong, ends in *harm* that a client sees (such as a lost write), has a
-short explanation, and differs from the other questions. Each shortcoming adds to a failure's *weakness*.
+A failure makes a good question if it occurs only under a fault (such as a crash), ends in *harm* that a
+client sees (such as a lost write), and has a short explanation. It should also differ from the others on the
+*sheet*, the examiner's list of questions for one student. Each shortcoming adds to its *weakness*.
 """
 
 from __future__ import annotations
@@ -18,13 +19,17 @@ from grading.oral.runs import ScenarioResult
 
 
 class Weakness(IntEnum):
-    """Penalties for a poor question. A failure with a total of 45 waits while 45 changes are tried."""
+    """The penalty for each shortcoming.
+
+    ``search`` looks for better questions first: it accepts a total of 45 only once it has tried 45 changes,
+    or when it ends.
+    """
 
     ONLY_A_STALL = 20  # a client waits forever, but gets no wrong result
     SAME_TOPIC = 25
     NEEDS_NO_FAULT = 30
     LONG_STORY = 40  # the explanation needs many events, or cannot blame a single step
-    UNSAFE_BUT_ONLY_A_STALL = 40  # a student would rarely think of a stall after a violation of safety
+    UNSAFE_BUT_ONLY_A_STALL = 40  # replaces ONLY_A_STALL if safety was violated: few would predict a stall
     SAME_FAILURE = 45
     NO_HARM = 100
 
@@ -50,7 +55,7 @@ class MutantFailure:
     """The sum of the weaknesses that do not depend on the other questions."""
     harm: Harm | None = None
     sequel: HarmReproduction | None = None
-    """How to reproduce `harm`."""
+    """How to extend the failed run until `harm` occurs. None if no harm was found."""
 
     def weakened(self, weakness: int) -> MutantFailure:
         """Return this failure with an additional weakness."""

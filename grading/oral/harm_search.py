@@ -1,13 +1,14 @@
 """Find out whether a violated invariant leads to *harm*: a failure that a client sees.
 
-``search`` calls this when a changed version of a student's program fails a check. "Two leaders in one term"
-makes a better oral question if it ends in a lost write. So the failed run is repeated and extended with
-several *continuations*, such as "crash n1, restart it, and read the keys back".
+``search`` makes small changes to a student's program, so that an examiner can ask what they break. "Two
+leaders in one term" makes a better question if it ends in a lost write. So this module repeats the failed
+run's *schedule* (its faults and operations), and adds a *continuation*, such as "crash n1, restart it, and
+read the keys back". A schedule and a continuation that cause harm form a ``HarmReproduction``.
 
-A failure that clients barely see is a weaker question, and gets a penalty. In a *stall* (NO_PROGRESS), a
-client waits forever::
+A failure that clients barely see gets a ``Weakness``, which lowers its rank as a question. In a *stall*
+(NO_PROGRESS), a client waits forever::
 
-    best harm found    the check saw         penalty
+    best harm found    the check saw         weakness
     a wrong result     any violation         none
     a stall            no safety violation   ONLY_A_STALL
     a stall            a safety violation    UNSAFE_BUT_ONLY_A_STALL
@@ -53,12 +54,12 @@ class HarmSearch:
     def investigate(
         self, changed: MeteredProgram, failure: MutantFailure, *, is_retry: bool = False
     ) -> MutantFailure:
-        """Return `failure` with its harm and the way to reproduce it (the sequel), and with any penalty."""
+        """Return `failure` with its harm and the way to reproduce it, and with any weakness added."""
         violation = failure.outcome.violation
         violates_safety = violation is not None and violation.safety
         first_stall = None
-        for harm, sequel in self._harms(changed, failure):
-            harmful = replace(failure, harm=harm, sequel=sequel)
+        for harm, reproduction in self._harms(changed, failure):
+            harmful = replace(failure, harm=harm, sequel=reproduction)
             if harm.kind != NO_PROGRESS:
                 return harmful
             if not violates_safety:
@@ -97,16 +98,21 @@ class HarmSearch:
 
     def _schedule_of(self, changed: MeteredProgram, outcome: ScenarioResult) -> FailedSchedule | None:
         """Repeat a failed run with clients, and return its faults and operations if it is reproducible."""
-        if outcome.failed_run and outcome.has_clients:
-            with changed.stopping_at_limit(self.rerun_events_max):
-                run = outcome.failed_run.rerun(changed)
-                if isinstance(run, ScriptedSimulation) and run.events == outcome.failed_run.run.events:
-                    return FailedSchedule(outcome.failed_run.experiment, run.script(), self.clients)
+        failed = outcome.failed_run
+        if failed and outcome.has_clients:
+            with changed.stopping_at_limit(self.rerun_events_max):  # leaves the block silently at the limit
+                rerun = failed.rerun(changed)
+                # A faithful repetition has as many events as the check's own run.
+                if isinstance(rerun, ScriptedSimulation) and rerun.events == failed.run.events:
+                    return FailedSchedule(failed.experiment, rerun.script(), self.clients)
         return None
 
 
 def _suspects(outcome: ScenarioResult) -> list[NodeId]:
-    """Return the servers that a continuation may crash, starting with those that the violation names."""
+    """Return the servers that a continuation may crash, starting with those that the violation names.
+
+    They all have the most common role. With three replicas and one view server, only replicas may crash.
+    """
     if not (outcome.failed_run and outcome.violation):
         return []
     run = outcome.failed_run.run

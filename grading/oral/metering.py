@@ -45,10 +45,13 @@ class Loader:
     _classes: Mapping[str, type] | None = None
 
     @contextmanager
-    def loaded(self, program: Bundle, states: Container[int] | None = None) -> Iterator[MeteredProgram]:
+    def loaded(
+        self, program: Bundle, state_indexes: Container[int] | None = None
+    ) -> Iterator[MeteredProgram]:
         """Load a version. Raises ProgramError if it cannot be loaded.
 
-        Pass `states` to record the handler calls, with the node's state after the calls at those indexes.
+        Handler calls are recorded only if `state_indexes` is given. The calls at those indexes are recorded
+        with the node's state.
         """
         self.budget.spent += min(LOAD_EVENTS, self.budget.left)
         with closing(self.judge.load(program)) as remote:
@@ -58,7 +61,7 @@ class Loader:
                 self._classes = remote.classes
             remote.classes = self._classes
             remote.codec = Codec(remote.classes)
-            recorder = None if states is None else CallRecorder(states)
+            recorder = None if state_indexes is None else CallRecorder(state_indexes)
             yield MeteredProgram(remote, self.budget, recorder)
 
 
@@ -74,7 +77,7 @@ class MeteredProgram:
         self.classes = remote.classes
         self._event_meter = EventMeter(budget)
         self._recorder = recorder
-        remote.records_state = False
+        remote.records_state = False  # checks need not record states: `recorder` takes its own snapshots
 
     @property
     def calls(self) -> list[HandlerCall]:
@@ -101,20 +104,27 @@ class MeteredProgram:
         """Run a scenario up to its first failure. Raises SearchTimeout."""
         spent_before = self._budget.spent
         verdict = None  # stays None if the run stops at its limit
+        # A check has many scenarios. Asking it to replay one makes it skip the others.
         trial = Trial(scenario.check, scenario.seed, replaying=scenario.as_replay(), explains=False)
         with self.stopping_at_limit(events_max):
             verdict = run_trial(trial, self)
 
         outcome = ScenarioResult(scenario, verdict=None, events=self._budget.spent - spent_before)
-        if verdict is None or self._remote.meter.exceeded:
+        if verdict is None or self._remote.meter.exceeded:  # out of events or time: only the cost is known
             return outcome
-        outcome = replace(
-            outcome, verdict=verdict, probes=self._event_meter.probes, scenario_count=trial.experiments
-        )
 
+        # The check finished.
+        outcome = replace(
+            outcome,
+            verdict=verdict,
+            probes=self._event_meter.probes,  # how often each print that the search added was reached
+            scenario_count=trial.experiments,  # includes the scenarios that the check skipped
+        )
         replayed = trial.replayed
-        if replayed is None:
+        if replayed is None:  # no scenario was replayed, as in a test of one node
             return outcome
+
+        # The check simulated the scenario, so the details of that run are known too.
         return replace(
             outcome,
             violation=replayed.violation,

@@ -26,8 +26,11 @@ FAULT_FREE_RUNS = 2
 NOT_PROPERTIES = (RAISED, STORM, UNWRITTEN)
 """Violations that are unsuitable for a question: an exception, a message storm, and an unwritten exercise."""
 SAFETY_ASSERTION = "a safety assertion"
-OTHER_ASSERTION = "another assertion"
-"""A scenario's own assertions do not name their property, so they count as only these two properties."""
+NON_SAFETY_ASSERTION = "another assertion"
+"""A scenario's own assertions name no property, so they count as one of these two.
+
+An assertion that is not marked as safety typically demands progress, such as a reply within a deadline.
+"""
 
 
 def first_failure(program: MeteredProgram, runs: Sequence[ScenarioResult]) -> ScenarioResult | None:
@@ -46,9 +49,10 @@ def simplest_failure(
     baseline: BaselineRuns,
     synonyms: Mapping[str, str],
 ) -> MutantFailure | None:
-    """Return the failure that a student would name: one without faults if there is one, or else `outcome`.
+    """Return a failure that needs no fault if there is one, or else the failure in `outcome`.
 
-    Return None if that failure is unsuitable for a question.
+    `candidate` is the change that produced the program `changed`. `baseline` has the runs that the original
+    passed. Return None if the failure is unsuitable for a question.
     """
     violated = violated_property(outcome, synonyms)
     if not violated:
@@ -58,7 +62,7 @@ def simplest_failure(
         return MutantFailure(candidate, outcome, violated)
 
     violated = violated_property(simpler, synonyms)
-    if not violated or violated == OTHER_ASSERTION:  # a program that just stops is too obvious
+    if not violated or violated == NON_SAFETY_ASSERTION:  # a stall without any fault is too obvious
         return None
     return MutantFailure(candidate, simpler, violated, Weakness.NEEDS_NO_FAULT)
 
@@ -76,6 +80,7 @@ def _failure_without_fault(
     if outcome := first_failure(changed, fault_free_runs[:FAULT_FREE_RUNS]):
         return outcome
 
+    # This runs the scenario twice: with its faults, and then without them.
     repeated = changed.run(replace(scenario, tries_without_faults=True), DOUBLE_RUN_EVENTS_MAX)
     return repeated if repeated.violation and not repeated.faults else None
 
@@ -87,7 +92,10 @@ def violated_property(outcome: ScenarioResult, synonyms: Mapping[str, str]) -> s
     check = outcome.scenario.check
     if verdict is None or not verdict.rejects:
         return None
-    if verdict.causes or origin(verdict.what):  # a known kind of mistake, or an exception
+    if verdict.causes:  # the grader recognized a known kind of mistake
+        return None
+    exception_location = origin(verdict.what)  # "" unless the failure message has a traceback
+    if exception_location:
         return None
     if outcome.scenario.is_whole_check:
         return check.title
@@ -95,5 +103,5 @@ def violated_property(outcome: ScenarioResult, synonyms: Mapping[str, str]) -> s
         return None
     is_scenario_assertion = violation.rule == check.title
     if is_scenario_assertion:
-        return SAFETY_ASSERTION if violation.safety else OTHER_ASSERTION
+        return SAFETY_ASSERTION if violation.safety else NON_SAFETY_ASSERTION
     return synonyms.get(violation.rule, violation.rule)

@@ -21,22 +21,29 @@ UNFINISHED_STEPS = 10
 def outline_of(timeline: FailureTimeline) -> list[RunStep]:
     """Return the outline's steps, with the decisive one first."""
     outline = [timeline.decisive]
-    outline += _replying_step(timeline.witness)  # the witness is the step in which a client sees the harm
-    if timeline.invariant_violation and timeline.invariant_violation.number <= timeline.last.number:
-        outline.append(timeline.invariant_violation)
+    step_that_sees_harm = timeline.witness
+    outline += _replying_step(step_that_sees_harm)
+
+    violation = timeline.invariant_violation
+    end_of_explanation = timeline.last  # the run itself may continue past this step
+    if violation and violation.number <= end_of_explanation.number:
+        outline.append(violation)
     if timeline.harm:
-        outline += _replying_step(timeline.end_of(timeline.harm.write))
-    if timeline.unsaved:  # a missing save shows only after a restart
+        lost_or_repeated_write = timeline.harm.write
+        outline += _replying_step(timeline.end_of(lost_or_repeated_write))
+
+    skips_save = bool(timeline.unsaved)
+    if skips_save:  # a missing save shows only after a restart
         restarts = [step for step in timeline.later_steps_of_node() if step.is_restart]
         outline += restarts[:1]
     outline += stalled_attempts(timeline)[:2]
-    if not timeline.harm and not timeline.invariant_violation:
-        outline.append(timeline.last)
+    if not timeline.harm and not violation:
+        outline.append(end_of_explanation)
     return outline
 
 
 def _replying_step(end: RunStep | None) -> list[RunStep]:
-    """Return the server's step, if any, that sent the reply with which an operation ended."""
+    """Given the client's step in which an operation ends, return the step that sent the reply, if any."""
     return [end.cause] if end and end.cause else []
 
 
@@ -47,7 +54,8 @@ def stalled_attempts(timeline: FailureTimeline) -> list[RunStep]:
     """
     if timeline.harm is None or not timeline.is_stalled:
         return []
-    client = timeline.harm.witness.client if timeline.harm.witness else ""
+    stuck_operation = timeline.harm.witness
+    client = stuck_operation.client if stuck_operation else ""
     last_quarter = timeline.steps[len(timeline.steps) * 3 // 4 : -UNFINISHED_STEPS]
     latest_by_kind = {_kind_of_reaction(step): step for step in last_quarter if step.event.peer == client}
 

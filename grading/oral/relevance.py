@@ -1,10 +1,13 @@
-"""Choose which events of a failed run appear on the examiner's sheet of an oral check. ``story`` calls this.
+"""Choose which events of a failed run appear on the examiner's sheet of an oral check.
 
-A run has thousands of steps (handler calls), and a sheet has room for about ten. If a save was removed from
-the student's program and a write is lost, the rows could come from these lists::
+A run has thousands of steps (handler calls), and a sheet has room for about ten. It always shows the
+*outline*: the few steps that cause and reveal the failure. Several other lists of events compete for the
+remaining rows. If a removed save in the student's program loses a write, the sheet could show::
+
+    row                              the list that it comes from
 
     n2 sends Append('x') to n1       senders: they send the inputs of the outline's steps
-    n1 skips the save of 'x'         outline: the *decisive* step, which causes the failure
+    n1 skips the save of 'x'         outline (this is the *decisive* step, which causes the failure)
     n2 counts n1's Ack               consequences: they receive the decisive step's messages
     n2 acknowledges the write        outline
     crash of n1                      faults
@@ -13,7 +16,7 @@ the student's program and a write is lost, the rows could come from these lists:
     n2 drops 'x' from its log        losses and gains of the written value
     n1 answers a read without 'x'    outline
 
-Each list starts with its best proposal. This module merges the lists.
+Each list starts with its most relevant event. This module merges the lists into one ranking.
 """
 
 from __future__ import annotations
@@ -57,7 +60,7 @@ class EventRanking:
         return len(steps) + min(1, len(self.faults))
 
     def _by_relevance(self) -> Iterator[StepOrFaults]:
-        """Yield all proposed events in three tiers. An item may occur more than once."""
+        """Yield the events of all lists in three tiers. An item may occur more than once."""
         timeline = self._timeline
         turning_steps = turning_points(timeline, self.outline)
         senders = sending_steps(timeline, self.outline)
@@ -69,6 +72,7 @@ class EventRanking:
         # 2. The best one or two of each list in turn, so that no single list fills the sheet.
         yield from senders[:1]
         yield from self.faults[1:2]
+        # The change to the program may take effect harmlessly, long before the decisive step.
         first_step_with_change = timeline.first_affected
         if not first_step_with_change.is_first_boot:
             yield first_step_with_change
@@ -93,8 +97,9 @@ class EventRanking:
         yield from earlier_arrivals(timeline, timeline.decisive)[:1]
         for step in self.losses_and_gains[:1] + consequences(timeline, self.outline)[:1]:
             yield step
-            if original := first_step_with_same_reply(timeline, step):
-                yield original
+            # A step that updates the state and repeats a reply may be executing a request again.
+            if first_execution := first_step_with_same_reply(timeline, step):
+                yield first_execution
 
     def _without_noise(self, items: Iterable[StepOrFaults]) -> Iterator[StepOrFaults]:
         """Leave out duplicates, a log's internal steps, and replicas that only repeat a chosen step."""

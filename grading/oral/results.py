@@ -5,7 +5,8 @@ The results are the step's effects (sends, saves, ...), its lost messages, and i
     ["sends n2 Ack(1)", "its Ack to n2 is lost", "state: log gains 'x1'"]
 
 A failure is often about one lost or repeated write, here 'x1'. Changes that add or remove that value are
-listed before the other changes.
+listed before the other changes. A ``SheetWording`` holds the value, so that it can find it in other values
+and keep it visible when it shortens them.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ from collections.abc import Container, Iterator, Sequence
 from grading.oral.effect_wording import ranked_lines
 from grading.oral.observed_steps import has_states
 from grading.oral.wording import SheetWording, is_action
-from grading.oral.write_tracking import changes_to_write, describe_write_change
+from grading.oral.write_tracking import describe_write_change, written_value_changes
 from labkit.diagnosis.run_step import RunStep
 from labkit.nodes.background import without_repeated_input
 from labkit.nodes.effect_lines import shortened
@@ -29,7 +30,7 @@ RESULTS_MAX = 140
 WANTED_MAX = 3
 """Up to this many effects that concern the failure are shown even if they do not fit."""
 CHANGE_MAX = 60
-"""A longer change is only counted, if the step has effects to show."""
+"""In a step that has effects, a change that needs more characters than this is left out."""
 SIZES = (4, 2), (3, 2), (3, 1), (2, 1), (1, 1)
 """The numbers of effects and of changes to try, until they fit."""
 
@@ -50,13 +51,13 @@ def results_of(
     effects = list(filter(is_action, without_repeated_input(step.visible_event, step.effects)))
     wanted = list(_wanted_effects(effects, clients, entries, wording))
     lines = ranked_lines(wording, effects, wanted)
-    changes, unlisted = _ranked_changes(step, attributes, wording)
+    changes, undescribed_count = _ranked_changes(step, attributes, wording)
     effects_min = min(WANTED_MAX, sum(effect in wanted for effect in effects))
 
     for effect_count, change_count in SIZES:
         texts = [line.text for line in shortened(lines, max(effect_count, effects_min))]
         texts += _describe_faults(step)
-        texts += _describe_state(changes, change_count, unlisted)
+        texts += _describe_state(changes, change_count, undescribed_count)
         if len("; ".join(texts)) <= RESULTS_MAX:
             break
 
@@ -87,29 +88,30 @@ def _wanted_effects(
 def _ranked_changes(
     step: RunStep, attributes: Container[str], wording: SheetWording
 ) -> tuple[list[str], int]:
-    """Return the descriptions of a step's changes by relevance, and the number of the other changes."""
+    """Return the descriptions of a step's changes by relevance, and how many changes have none."""
     if not has_states(step):
         return [], 0
-    write_changes = changes_to_write(step, wording)
+    write_texts = [describe_write_change(change, wording) for change in written_value_changes(step, wording)]
 
     def affects_write(change: StateChange) -> bool:
         return wording.occurrences_gained(change) != 0
 
+    # Describe the remaining changes. Hide those of the written value, so that they do not appear twice.
     summary = state_changes(step.state_before, step.state_after, is_hidden=affects_write)
     too_long = [change for change in summary.listed if step.effects and len(as_words(change)) > CHANGE_MAX]
-    listed = [change for change in summary.listed if change not in too_long]
+    short_enough = [change for change in summary.listed if change not in too_long]
     preferred = []
     others = []
-    for change in listed:
+    for change in short_enough:
         path, _, _ = change
         if attribute_of(path) in attributes:
             preferred.append(as_words(change))
         else:
             others.append(as_words(change))
 
-    texts = [describe_write_change(change, wording) for change in write_changes] + preferred + others
-    change_count = len(summary.listed) + summary.hidden
-    return texts, change_count - len(texts)
+    texts = write_texts + preferred + others
+    all_changes_count = len(summary.listed) + summary.hidden
+    return texts, all_changes_count - len(texts)
 
 
 def _describe_faults(step: RunStep) -> Iterator[str]:
@@ -124,9 +126,9 @@ def _describe_faults(step: RunStep) -> Iterator[str]:
         yield f"its {message_class} to {names} is lost"
 
 
-def _describe_state(changes: Sequence[str], limit: int, unlisted: int) -> list[str]:
-    """List up to `limit` changes in one text, and count the rest together with the `unlisted` ones."""
-    omitted = unlisted + len(changes[limit:])
+def _describe_state(changes: Sequence[str], limit: int, undescribed_count: int) -> list[str]:
+    """List up to `limit` changes in one text, and say how many more the step made."""
+    omitted = undescribed_count + len(changes[limit:])
     if not changes:
         return [changes_left_out(omitted)] if omitted else []
     text = "state: " + ", ".join(changes[:limit])

@@ -3,13 +3,14 @@
 ``preparation`` runs one ``MutantSearch`` for each submission. A typical *finding* is "without this save, a
 restart loses an acknowledged write", with the events that show it.
 
-1. Run the original on a sample of the public scenarios. Those that it passes are the *baseline*.
-2. Run each *candidate* change on the few scenarios that exercise it most, up to its first failure.
-3. Continue that run until a client sees *harm*, such as a lost write.
-4. Put the failure in a *reserve*, and take the best ones from there, with an explanation.
+1. Run the original on a sample of the public scenarios, and keep those that it passes (the baseline).
+2. Run each candidate change on the few scenarios that exercise it most, up to its first failure.
+3. Continue that run until a client sees harm, such as a lost write.
+4. Hold the failure in reserve, in case better ones turn up. Explain the best ones.
 
-The search demands less as it goes. A failure's *weakness* is its penalty as a question, and the highest
-acceptable weakness is the number of candidates tried so far. At the end, any is acceptable.
+Failures are rated by ``Weakness``: 0 for a lost write after a crash, 20 if a client only waits forever, 100
+if no client notices. The search demands less as it goes: after trying 20 candidates, it accepts a weakness of
+up to 20. At the end, it accepts any.
 
 All runs are sandboxed. Limits count events (handler calls), so the result depends only on program and seed.
 """
@@ -39,7 +40,7 @@ from labkit.loading.bundle import Bundle
 from labkit.nodes.program import ProgramError
 
 WANTED = 3
-"""The number of changes on a sheet."""
+"""The number of changes that a student is asked about."""
 ROUNDS = (0, 2_500, 15_000, math.inf)
 """Each candidate first gets about 2,500 events' worth of scenarios. If it passes, later rounds add more."""
 SEARCH_SHARE = 0.7
@@ -58,6 +59,7 @@ class MutantSearch:
     budget: EventBudget
     synonyms: Mapping[str, str] = field(default_factory=dict)
     clients: Clients = field(default_factory=Clients)
+    """The settings for the clients that continue a failed run in step 3."""
     avoided: Collection[FunctionLine] = ()
     """The lines that were changed for the student's earlier attempts."""
     found: list[Finding] = field(default_factory=list)
@@ -86,6 +88,7 @@ class MutantSearch:
         return self.budget.spent > SEARCH_SHARE * self.budget.events
 
     def _run_baseline(self, candidates: Sequence[Candidate]) -> BaselineRuns:
+        """Run the original with *probes*: added prints that show which candidates a scenario exercises."""
         runs: list[ScenarioResult] = []
         try:
             with self._loader.loaded(with_probes(self.program, candidates)) as probed:
@@ -131,18 +134,19 @@ class MutantSearch:
 
         A scenario can hide the harm: no client notices that an empty string was appended twice.
         """
-        investigated = self._harm_search.investigate(changed, failure)
-        if investigated.harm or not failure.outcome.faults:  # a failure without faults is the one to show
-            return investigated
+        first = self._harm_search.investigate(changed, failure)
+        if first.harm or not failure.outcome.faults:  # a failure without faults is the one to show
+            return first
 
-        from_failed = list(dropwhile(lambda run: run.scenario != failure.outcome.scenario, runs))
-        outcome = first_failure(changed, from_failed[1:])
-        if outcome is None or violated_property(outcome, self.synonyms) != failure.property:
-            return investigated
-        if not outcome.faults:
-            failure = failure.weakened(Weakness.NEEDS_NO_FAULT)
-        alternative = self._harm_search.investigate(changed, replace(failure, outcome=outcome), is_retry=True)
-        return alternative if alternative.harm else investigated
+        later_runs = list(dropwhile(lambda run: run.scenario != failure.outcome.scenario, runs))[1:]
+        second_outcome = first_failure(changed, later_runs)
+        if second_outcome is None or violated_property(second_outcome, self.synonyms) != failure.property:
+            return first
+        second = replace(failure, outcome=second_outcome)
+        if not second_outcome.faults:
+            second = second.weakened(Weakness.NEEDS_NO_FAULT)
+        second = self._harm_search.investigate(changed, second, is_retry=True)
+        return second if second.harm else first
 
     def _use_reserve(self, weakness_max: float) -> None:
         """Turn the best failures in the reserve into findings, as long as they are good enough."""

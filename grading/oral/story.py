@@ -1,7 +1,14 @@
 """Assemble the *story* that shows an examiner how a change to a student's program leads to a failure.
 
-A *step* is one handler call, and the *decisive* step causes the failure. A ``FailureTimeline``
-locates such steps, an ``EventRanking`` chooses the steps and faults to show, and each of those becomes a row.
+The story is a table with a row for each chosen *step* (handler call) or group of faults::
+
+    n1 skips the save of 'x'         the *decisive* step, which causes the failure
+    crash of n1                      a fault
+    n1 restarts without 'x'
+    n1 answers a read without 'x'    a client sees that its write is lost
+
+A ``FailureTimeline`` locates such steps. An ``EventRanking`` chooses the rows, starting with the *outline*:
+the steps that are always shown.
 """
 
 from __future__ import annotations
@@ -21,7 +28,7 @@ from labkit.nodes.formatting import state_changes
 
 ROWS_MAX = 25
 SERVERS_LISTED_MAX = 6
-"""The largest number of servers that an answer lists."""
+"""The largest number of servers that ``describe_servers`` names."""
 FINAL_VALUES_MAX = 2
 """The largest number of attributes that describe the end of a run in which a client waits forever."""
 
@@ -79,7 +86,9 @@ class Story:
         if isinstance(item, FaultGroup):
             return fault_row(item, rank)
         if item is self._timeline.decisive:
-            return decisive_row(self._timeline, rank, affected_entry_count=len(self._cause.entries))
+            affected_log_entries = self._cause.entries  # empty unless the program runs on a replicated log
+            return decisive_row(self._timeline, rank, affected_entry_count=len(affected_log_entries))
+        # The ranking lists a restart among the faults too, unless the outline already shows it.
         has_fault_row = item.is_restart and item not in self._ranking.outline
         # A note on a late or duplicate input would suggest a wrong cause where that input is harmless.
         return step_row(
@@ -87,7 +96,10 @@ class Story:
         )
 
     def _does_harm(self, step: RunStep) -> bool:
-        """Whether a step violates the invariant, or loses or repeats the write after the decisive step."""
+        """Whether a step violates the invariant, or helps to lose or repeat a client's write.
+
+        The latter means that a server's state loses or gains the written value after the decisive step.
+        """
         if step is self._timeline.invariant_violation:
             return True
         return step in self._ranking.losses_and_gains and step.number > self._timeline.decisive.number
@@ -95,7 +107,8 @@ class Story:
 
 def _position(item: StepOrFaults) -> tuple[int, bool]:
     """Return a key for the order of the trace. A restart is both a fault and a step, in that order."""
-    return item.row, isinstance(item, RunStep)
+    trace_index = item.row
+    return trace_index, isinstance(item, RunStep)
 
 
 def _formatted(step: RunStep) -> FormattedStep:

@@ -8,7 +8,11 @@ Each row is a step (one handler call) or a group of faults::
     90    400   n1 receives Get('x') from c2    sends c2 Value(None)
 
 The *decisive* step is the one in which a change to the student's program causes the failure.
-In a project that builds on a replicated log, a step may apply log *entries* instead of handling a message.
+A ``FailureTimeline`` holds the run's steps, and knows which one is decisive. If the failure is a lost or
+repeated write, ``timeline.wording`` holds the written value, and can find it in a message.
+
+In a project that builds on a replicated log, a step may apply log *entries* (``step.applied``). Its ``event``
+is then typically internal to the log, so rows show its ``visible_event``: the application of the entries.
 """
 
 from __future__ import annotations
@@ -87,7 +91,14 @@ def _mark(timeline: FailureTimeline, step: RunStep) -> str:
 
 
 def _decisive_input(timeline: FailureTimeline, affected_entry_count: int) -> str:
-    """Name the message that the changed code received or, on a replicated log, the entries."""
+    """Describe the input that the changed code received, in one of three forms::
+
+        a message            n1 receives Put('x') from c1
+        a single entry       n1 applies A
+        some of several      n1 applies 9 log entries; the changed code runs for A, then D
+
+    The changed code ran for `affected_entry_count` entries. ``timeline.entries_of`` selects a few to name.
+    """
     step = timeline.decisive
     wording = replace(timeline.wording, limit=RECEIVED_MAX)
     entries = timeline.entries_of(step)
@@ -115,6 +126,7 @@ def _results(timeline: FailureTimeline, step: RunStep) -> list[str]:
     # The lost or repeated write, and the operation that got a wrong result or none.
     operations = (timeline.harm.write, timeline.harm.witness) if timeline.harm else ()
     clients = {operation.client for operation in operations if operation}
+    # The attributes that the decisive step gets wrong, or fails to save.
     attributes = [*timeline.affected_attributes, *timeline.unsaved]
     entries = [applied.entry for applied in timeline.entries_of(timeline.decisive)]
     return results_of(step, clients, attributes, timeline.wording.written, entries)

@@ -33,7 +33,11 @@ ENTRIES_MAX = 3
 
 
 class FailureTimeline:
-    """The steps of a failed run. `violation` is the first one that the check saw in the same run."""
+    """The steps of a failed run.
+
+    `cause` has the recorded run, the index of its decisive step, and what the change does in that step.
+    `violation` is the first one that the check saw in the same run.
+    """
 
     def __init__(self, cause: DecisiveStep, violation: Violation | None) -> None:
         self._cause = cause
@@ -43,11 +47,16 @@ class FailureTimeline:
         self.background = cause.run.background()
         """Identifies a given log's internal messages and timers, if there is such a log."""
         self.wording = SheetWording(written=self.harm.value if self.harm else "")
+        """Formats events. If a client's write is lost or repeated, it can also find that write's value."""
 
         self.steps = observed_steps(cause.run)
-        self.decisive = self.steps[cause.place]
+        """All steps, in order. A step's ``number`` is its index here plus 1."""
+        decisive_index = cause.place
+        self.decisive = self.steps[decisive_index]
         self.first_affected = self.steps[cause.first_affected_index]
-        self.invariant_violation = self._step_at(violation.at) if violation and violation.at else None
+        self.invariant_violation = (
+            self._step_at_trace_row(violation.at) if violation and violation.at else None
+        )
         self.witness = self.end_of(self.harm.witness) if self.harm else None
 
         self.unsaved = cause.contrast["unsaved"]
@@ -92,14 +101,19 @@ class FailureTimeline:
 
     def steps_before(self, step: RunStep) -> list[RunStep]:
         """Return all nodes' steps before `step`."""
-        return self.steps[: step.number - 1]  # step numbers start at 1
+        return self.steps[: step.number - 1]
 
     def entries_of(self, step: RunStep) -> list[Applied]:
-        """Return a step's log entries or, for the decisive step, a few that the changed code received."""
+        """Return the log entries that a step applies.
+
+        For the decisive step, return only entries in which the change takes effect, and at most ENTRIES_MAX.
+        """
         if step is not self.decisive:
             return step.applied
-        indexes = [index for index in self._cause.entries if index < len(step.applied)]
-        # Prefer the entries that contain the affected write.
+        affected_indexes = self._cause.entries
+        # A crash within the step can keep its last entries from being applied.
+        indexes = [index for index in affected_indexes if index < len(step.applied)]
+        # Prefer the entries that contain the lost or repeated write.
         indexes.sort(key=lambda index: not self.wording.occurrences_in(step.applied[index].entry))
         return [step.applied[index] for index in sorted(indexes[:ENTRIES_MAX])]
 
@@ -112,8 +126,11 @@ class FailureTimeline:
                 return step
         return None
 
-    def _step_at(self, trace_row: int) -> RunStep:
-        """Return the step that contains the event at this index of the trace."""
+    def _step_at_trace_row(self, trace_row: int) -> RunStep:
+        """Return the step that contains the event at this row of the trace.
+
+        The trace has a row for every input and every effect. ``step.row`` is the row of the step's input.
+        """
         index = bisect_right(self.steps, trace_row, key=lambda step: step.row) - 1
         return self.steps[max(0, index)]
 

@@ -1,7 +1,8 @@
 """Follow the value of a lost or repeated write through the servers' states, for an oral check's sheet.
 
 If the write of 'x1' is lost, one step (handler call) may have "log gains 'x1'", and a later one "log loses
-'x1'". A ``SheetWording`` holds that value as ``written``, and counts its occurrences in other values.
+'x1'". The sheet's formatter, ``SheetWording``, must keep that value visible when it shortens a text. It
+therefore holds the value (``written``), and has the methods that count its occurrences.
 """
 
 from __future__ import annotations
@@ -23,11 +24,11 @@ def losses_and_gains(timeline: FailureTimeline) -> list[RunStep]:
     key = timeline.harm.key if timeline.harm else ""
     losses = []
     gains = []
-    under_key = set()  # the steps that store the value under the write's key, and not just in a queue
+    under_key = set()  # the steps that change the write's own key, rather than another key or a queue
     for step in timeline.up_to_failure:
         if step.node not in timeline.servers:
             continue
-        changes = changes_to_write(step, timeline.wording)
+        changes = written_value_changes(step, timeline.wording)
         changes_at_key = [change for change in changes if key in change.path]
         if changes_at_key:
             under_key.add(step)
@@ -42,20 +43,16 @@ def losses_and_gains(timeline: FailureTimeline) -> list[RunStep]:
     return losses[:LOSSES_MAX] + gains[:GAINS_MAX]
 
 
-def changes_to_write(step: RunStep, wording: SheetWording) -> list[StateChange]:
-    """Return the changes in which a step adds or removes the written value.
-
-    If some are in the key-value store itself, only those count. Other changes count unless the node has the
-    value both before and after: a request that only moves from one queue to another has not been lost.
-    """
+def written_value_changes(step: RunStep, wording: SheetWording) -> list[StateChange]:
+    """Return the changes in which a step adds or removes the written value."""
     if not (wording.written and has_states(step)):
         return []
     changes = filter(wording.occurrences_gained, differences(step.state_before, step.state_after))
     write_changes = [change for change in changes if not is_private(step.attributes_after, change.path)]
     stored = [change for change in write_changes if _is_stored_string(change, step)]
-    if stored:
+    if stored:  # the key-value store itself changed, so ignore the copies in logs and queues
         return stored
-    if write_changes and _keeps_write(step, wording):
+    if write_changes and _keeps_write(step, wording):  # for example, it only moved from one queue to another
         return []
     return write_changes
 
@@ -69,7 +66,7 @@ def _keeps_write(step: RunStep, wording: SheetWording) -> bool:
 
 
 def _is_stored_string(change: StateChange, step: RunStep) -> bool:
-    """Whether a change is to a string in a dict, as the values of a key-value store are."""
+    """Whether a change seems to be in the key-value store, under any key: it is to a string in a dict."""
     is_in_map = type(lookup(step.attributes_after, change.path[:-1])) is dict
     return is_in_map and str in (type(change.old), type(change.new))
 

@@ -1,7 +1,11 @@
 """Generate a random PBFT cluster of seven replicas, two of them faulty, and the messages of one request.
 
 ``pbft`` builds an exam question from them. The primary proposes a request in a *pre-prepare*, and each backup
-votes for it with a *Prepare*. `draw.variant_*` gives each version of an exam its own names and values.
+votes for it with a *Prepare*.
+
+All versions of an exam make the same random draws, and so get the same scenario. Only `draw.variant_*`
+differs: ``draw.pick(draw.variant_order(items))`` picks the same position in every version, but each version
+has shuffled the items differently.
 """
 
 from __future__ import annotations
@@ -41,6 +45,7 @@ def draw_cluster(draw: Draw) -> PbftCluster:
     """
     primary_position = draw.between(1, 6)
     number = draw.pick(draw.variant_order(range(2, 10)))
+    # With the replicas in order, the view equals the primary's position. A version substitutes its own view.
     (view,) = draw.variant_values([primary_position], range(1, 7))
     primary = f"n{view + 1}"
     replicas = draw.variant_order(f"n{i}" for i in range(1, 8) if i != view + 1)
