@@ -1,10 +1,11 @@
 """``python -m grading try``: check the answers in a file, and compare actual and expected verdicts.
 
-A wrong answer must fail the check named in its ``rejected_by``. A right answer must pass every check of its
-exercises. It must also pass the integration checks (such as 9.E), which test a notebook's exercises together.
+A right answer must pass every check of its exercises. It must also pass the integration checks (such as 9.E),
+which test a notebook's exercises together.
 
-An ``Answer`` is right if its `rejected_by` is empty. Its `rejecting` has the function names of all checks
-that must reject it.
+A wrong answer must fail one or more checks, which its author lists by function name or title.
+``answer.rejecting`` has the function names of them all. ``answer.rejected_by`` is only the first entry, as
+the author wrote it, and is "" for a right answer.
 """
 
 from __future__ import annotations
@@ -23,20 +24,20 @@ from labkit.judging.verdict import Check, Verdict
 
 @dataclass(frozen=True, slots=True)
 class Tried:
-    """One check's verdict on one answer.
-
-    `check` and `title` are the check's function name and title, and `what` is its failure message. `expected`
-    names the check that must reject a wrong answer. `ok` says whether this is the expected verdict.
-    """
+    """One check's verdict on one answer."""
 
     answer: str
     exercise: str
     check: str
+    """The check's function name."""
     title: str
     status: str
     what: str
+    """The failure message."""
     expected: str
+    """A check that must reject the answer: `title` if this one must, or else ``answer.rejected_by``."""
     ok: bool
+    """Whether this is the expected verdict."""
 
 
 def try_answers(
@@ -51,13 +52,13 @@ def try_answers(
     """Run the checks on each answer in the file. Raises AnswersError if the file is invalid.
 
     `host` says where the answers' code runs, and `budget` scales the number of runs per check.
-    With `only_named`, a wrong answer is run only against the check that must reject it.
+    With `only_named`, a wrong answer is run only against the checks that must reject it.
     """
     answers = answers_in(lab, path)
     with judging(lab, host) as judge:
         for answer in answers:
             checks = [check for check in lab.checks if _is_relevant(lab, answer, check)]
-            if only_named and answer.rejected_by:
+            if only_named and _is_wrong(answer):
                 checks = [check for check in checks if check.name in answer.rejecting]
             names = {check.name for check in checks}
             for verdict in judge.verdicts(answer.bundle(lab), names, seed=lambda _: seed, budget=budget):
@@ -71,19 +72,24 @@ def as_json(tried: Iterable[Tried]) -> str:
 
 def as_line(one: Tried) -> str:
     """Format one verdict for the terminal. An unexpected verdict is marked with "!"."""
-    expectation = " (must reject it)" if one.expected == one.title else ""
+    must_reject = one.expected == one.title
+    expectation = " (must reject it)" if must_reject else ""
     failure = f": {one.what.splitlines()[0]}" if one.what else ""
     mark = " " if one.ok else "!"
     return f"{mark} {one.answer}: {one.exercise} {one.title}{expectation}: {one.status}{failure}"
 
 
+def _is_wrong(answer: Answer) -> bool:
+    return bool(answer.rejected_by)
+
+
 def _is_relevant(lab: CourseLab, answer: Answer, check: Check) -> bool:
     """Whether to run `check` on `answer`.
 
-    The checks of the answer's own exercises always run. For a wrong answer, its ``rejected_by`` check also
-    runs. For a right answer, the notebook's integration checks also run.
+    The checks of the answer's own exercises always run. For a wrong answer, so do the checks that must
+    reject it. For a right answer, the notebook's integration checks also run.
     """
-    if answer.rejected_by:
+    if _is_wrong(answer):
         return check.exercise in answer.exercises or check.name in answer.rejecting
     tested_exercises = lab.exercises_of(check.exercise)
     return bool(tested_exercises & set(answer.exercises))
@@ -93,8 +99,8 @@ def _compare_with_expected(answer: Answer, verdict: Verdict) -> Tried:
     check = verdict.check
     must_reject = check.name in answer.rejecting
     if must_reject:
-        ok = verdict.rejects
-    elif answer.rejected_by:
+        ok = verdict.rejects  # it failed, and not merely because of a malformed result
+    elif _is_wrong(answer):
         ok = True  # a wrong answer may pass or fail the other checks
     else:
         ok = verdict.passed

@@ -1,8 +1,13 @@
-"""Metamorphic tests of a lab's checks: a harmless change of a correct program must not change its verdicts.
+"""Metamorphic tests of a lab's checks: a correct program must still be judged correct after harmless changes.
 
-Each of a lab's correct programs is called a *design*. The lab lists the changes that are ``Allowed``.
-A *variant* is a design with some of those changes, such as "reference+replies_twice+fast_pings". This module
-generates its source code, on which ``python -m grading variant`` and the soak test then run the checks.
+Each of a lab's correct programs is called a *design*. A *variant* is a design with some of the changes that
+the lab allows, such as "reference+replies_twice+fast_pings". This module generates its source code, on which
+``python -m grading variant`` and the soak test then run the checks.
+
+A ``Change`` can work in two ways:
+
+- Its `rewrite` wraps the handlers of any design at run time, for example to send each reply twice.
+- Its `edits` and `constants` alter the source text of particular designs, for example to set PING_MS to 20.
 """
 
 from __future__ import annotations
@@ -83,7 +88,8 @@ class Variants:
         names = self.applicable_changes(design)
         shuffled = generator.sample(names, len(names))
 
-        # Toss a coin for each change. In a group, the last one chosen wins, and the shuffle makes that fair.
+        # Toss a coin for each change. Changes with the same `group` exclude each other: the last one chosen
+        # wins, and the shuffle makes that fair.
         chosen_by_group = {}
         for name in shuffled:
             if generator.random() < 0.5:
@@ -100,7 +106,11 @@ class Variants:
         return [check for check in checks if exercises & self.lab.exercises_of(check.exercise)]
 
     def checks_allowed_to_fail(self, variant: Variant) -> tuple[str, ...]:
-        """Return the names of the checks that may reject the variant. It must pass all others."""
+        """Return the names of the checks that may reject the variant. It must pass all others.
+
+        A variant that the lab lists as `costly` is correct but wasteful. It may fail the `cost_checks`, such
+        as a limit on the number of messages.
+        """
         is_costly = any(variant.includes(Variant.parse(name)) for name in self.allowed.costly)
         return tuple(self.allowed.cost_checks) if is_costly else ()
 
@@ -119,6 +129,7 @@ class Variants:
         """Return a variant as a loadable program, which includes the code that the lab provides."""
         if is_project(self.lab):
             return bundle_of(self.lab, Section(f"{variant.design}.py", self.source(variant)))
+        # Outside a project, only rewrites are applied. Edits and constants are ignored.
         code = self._rewriting_code(self._validated_changes(variant))
         bundle = self._exercise_answers[variant.design].bundle(self.lab)
         return replace(bundle, sections=(*bundle.sections, Section("variant", code)))

@@ -17,7 +17,7 @@ from functools import lru_cache
 from grading.classroom.written_answers import Answer, answers_in
 from labkit.loading.bundle import Section
 from labkit.loading.selection import closure
-from labkit.loading.statements import parsed, rewritten, uses
+from labkit.loading.statements import parsed, rewritten
 from labkit.notebook.course.cells import answered_in
 
 
@@ -33,8 +33,8 @@ def attempted_exercises(sections: Iterable[Section]) -> set[str]:
     for section in sections:
         answers = answers_in(section.source)
         attempted |= {answer.exercise for answer in answers if not answer.is_stub}
-        may_be_unparsable = not answers and not uses(section.source)  # no definition, import or assignment
-        if may_be_unparsable:
+        # A cell with a syntax error seems to define nothing, so search its text instead.
+        if not answers and not _definitions(section):
             attempted |= _mentioned_exercises(section)
     return attempted
 
@@ -85,6 +85,15 @@ def with_only_answers(section: Section, exercises: set[str], written: Collection
     return Section(section.name, rewritten(section.source, dict.fromkeys(dropped, "pass")))
 
 
+def names_used_while_loading(sections: Iterable[Section]) -> set[str]:
+    """Return the global names that top-level code reads, directly or through the functions it calls."""
+    top_level = [code for section in sections for code in parsed(section.source).statements]
+    names = set().union(*(code.read_immediately for code in top_level))
+    functions = (code for code in top_level if isinstance(code.statement, ast.FunctionDef))
+    # Add the names that each needed function reads, until no more are found.
+    return closure(functions, names, lambda code, needed: code.defined_names & needed)
+
+
 def _mentioned_exercises(section: Section) -> set[str]:
     """Return the exercises that a section's text or name mentions. The section need not be valid Python."""
     in_decorators = answered_in(section.source)
@@ -96,12 +105,12 @@ def _names_used_by_graded_code(
     sections: Sequence[Section], answers: Sequence[Answer], graded: set[str]
 ) -> set[str]:
     """Return the names used by the `graded` answers, and by code that is no answer, such as helpers."""
-    names = names_used_while_loading(sections)
+    names = names_used_while_loading(sections)  # covers top-level calls and loops, which are not definitions
     other_answers = {answer.function for answer in answers if answer.exercise not in graded}
     for section in sections:
-        for use in uses(section.source):
-            if use.statement not in other_answers:
-                names |= _names_in(use.statement)
+        for definition in _definitions(section):
+            if definition not in other_answers:
+                names |= _names_in(definition)
 
     # Add the graded answers explicitly, because they may be nested in another statement.
     for answer in answers:
@@ -110,14 +119,9 @@ def _names_used_by_graded_code(
     return names
 
 
-def names_used_while_loading(sections: Iterable[Section]) -> set[str]:
-    """Return the global names that top-level code reads, directly or through the functions it calls."""
-    # Each `use` is a statement, with the names that it defines and reads as it runs.
-    top_level = [use for section in sections for use in parsed(section.source).statements]
-    names = set().union(*(use.read_immediately for use in top_level))
-    functions = (use for use in top_level if isinstance(use.statement, ast.FunctionDef))
-    # Add the names that each needed function reads, until no more are found.
-    return closure(functions, names, lambda use, needed: use.defined_names & needed)
+def _definitions(section: Section) -> list[ast.stmt]:
+    """Return the top-level functions, classes, imports and assignments that the grader always loads."""
+    return [code.statement for code in parsed(section.source).always_loaded]
 
 
 @lru_cache(maxsize=1024)

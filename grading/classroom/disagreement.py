@@ -8,7 +8,7 @@ The *local results*, the statuses of the checks on the student's machine, are ha
 A *verdict* is the grader's result for one check, and ``verdict.what`` is its message. ``cause_of(verdict)``
 is "" for an ordinary wrong answer, and otherwise names a problem such as a missing module.
 
-A bug that only the grader's hidden checks find is no disagreement, because the student could not run them.
+The student cannot run the grader's hidden checks, so a wrong answer that only those find is no disagreement.
 """
 
 from __future__ import annotations
@@ -83,11 +83,20 @@ class _StudentRun(NamedTuple):
 
 
 def _surprising(failures: Sequence[Verdict], student: _StudentRun, *, all_failed: bool) -> list[Verdict]:
-    """Return the failures that the local results make surprising, the most informative first."""
+    """Return the failures that the local results make surprising, the most informative first.
+
+    A failure is *contradicted* if the same check passed locally. The first row that applies decides:
+
+        locally          in the grader   surprising if
+        all passed       some failed     contradicted, or it has a ``cause_of`` or a sandbox error
+        several passed   all failed      contradicted
+        otherwise        some failed     contradicted, and it has a ``cause_of`` or a version error
+    """
     contradicted = list(filter(student.passed, failures))
     if student.passed_all:
-        return list(filter(_has_known_cause, failures)) + contradicted
-    # If nothing passes here although several checks passed there, a rare bug is an unlikely explanation.
+        # Hidden checks count here too: a missing module or the sandbox can fail them for a correct answer.
+        return list(filter(_has_cause_or_sandbox_error, failures)) + contradicted
+    # A rare bug would hardly fail every check.
     if all_failed and len(contradicted) > 1:
         return contradicted
     # A program that already failed locally may fail more checks with the grader's random seeds. That is
@@ -114,7 +123,7 @@ def _flag(failure: Verdict, student: _StudentRun, cause: str) -> Disagreement:
 
 def _likely_cause(failure: Verdict, student: _StudentRun) -> str:
     cause = cause_of(failure) or f"{failure.check.title}: {_first_line(failure)}"
-    if student.passed(failure) and not _has_known_cause(failure):
+    if student.passed(failure) and not _has_cause_or_sandbox_error(failure):
         return f"{cause.rstrip('.')}; the grader's runs may have found a rare bug, or {EDITED_GIVEN}"
     return cause
 
@@ -123,8 +132,8 @@ def _first_line(verdict: Verdict) -> str:
     return verdict.what.partition("\n")[0][:FLAG_CHARS_MAX]
 
 
-def _has_known_cause(verdict: Verdict) -> bool:
-    """Whether the failure needs review in any case, or may come from the sandbox."""
+def _has_cause_or_sandbox_error(verdict: Verdict) -> bool:
+    """Whether the failure shows a problem other than a wrong answer, such as a PermissionError."""
     return bool(cause_of(verdict) or SANDBOX_ERROR.search(verdict.what))
 
 

@@ -28,7 +28,11 @@ __all__ = ["FORMULA_ERROR", "Marks"]
 
 
 class Marks:
-    """The marks of a class. `ids` has every ``student_id``, and `students` their other identifiers too."""
+    """The marks of a class.
+
+    A row's student is looked up in `ids`, the ``student_id`` column of ``summary.csv``, and then in
+    `students`, which also knows names and email addresses.
+    """
 
     def __init__(self, settings: Settings, sheets: Sheets, ids: Iterable[str], students: Directory) -> None:
         self._settings = settings
@@ -49,16 +53,18 @@ class Marks:
 
         Call this after ``Policy.apply``, which removes the old marks. `previous` is the last stored version.
         """
-        if not record["max_score"]:
+        if not record["max_score"]:  # the record of a stray file, or of a lab that is worth no points
             return record
 
         for item in self._settings.items(lab_of(record)):
             key = MarkKey(item.id, record["student"])
             self._applied.add(key)
             result, flags = combine_rows(item, self._index.filled_rows.get(key, []))
-            if key in self._index.listed:
+            is_on_sheet = key in self._index.listed  # even if the row is still blank
+            if is_on_sheet:
                 basis = marked_work_digest(item, result, record, previous)
-                # Without a mark, the basis is needed only once the work differs from what the marker got.
+                # If Ada resubmits while her row is blank, remember which work the marker got, so that the
+                # mark is flagged when it arrives.
                 if "points" in result or basis != work_digest(record):
                     result["basis"] = basis
             if "points" in result:

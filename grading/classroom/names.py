@@ -25,9 +25,9 @@ class Strength(IntEnum):
 
     NONE = 0
     GUESS = 1
-    """The same words in another order, as in Li Wei and Wei Li."""
-    UNORDERED = 2
-    """The words match, but it is unclear which is the family name, as in ``okaforada`` and Ada Okafor."""
+    """The names match only if the words are reordered, as in "Li Wei" and "Wei Li"."""
+    FAMILY_NAME_UNCLEAR = 2
+    """The words match, but either may be the family name, as in "okaforada" and "Ada Okafor"."""
     SPELLING = 3
     """The names differ only in accents, punctuation or format ("Family, Given" versus "Given Family")."""
     NAME = 4
@@ -88,8 +88,13 @@ def keys(texts: Iterable[str]) -> set[str]:
 def compare_names(one: str, other: str) -> Strength:
     """Return the strength of the match between two names.
 
-    >>> [compare_names("Wei, Li", name).name for name in ("Li Wei", "weili", "Wei Li", "liwei", "Li")]
-    ['SPELLING', 'SPELLING', 'UNORDERED', 'GUESS', 'NONE']
+    >>> for name in ("Li Wei", "weili", "Wei Li", "liwei", "Li"):
+    ...     print(name, "->", compare_names("Wei, Li", name).name)
+    Li Wei -> SPELLING
+    weili -> SPELLING
+    Wei Li -> FAMILY_NAME_UNCLEAR
+    liwei -> GUESS
+    Li -> NONE
     """
     if folded(one) == folded(other):
         return Strength.NAME if folded(one) else Strength.NONE
@@ -97,16 +102,17 @@ def compare_names(one: str, other: str) -> Strength:
         return Strength.NONE
 
     is_same_order = "".join(words(one)) == "".join(words(other))
-    # A single word may come from a Canvas file name, which concatenates the family name and the given name.
+    # A single word may come from a Canvas file name, which puts the family name first: "weili".
     if len(words(one)) == 1 or len(words(other)) == 1:
-        # A comma shows that the family name comes first there too, so the order must be the same.
+        # "Wei, Li" also puts the family name first, so it should match without reordering.
         if "," in one + other:
             return Strength.SPELLING if is_same_order else Strength.GUESS
         are_both_single_words = len(words(one)) == len(words(other))
-        return Strength.SPELLING if are_both_single_words else Strength.UNORDERED
-    if _given_name_first(one) == _given_name_first(other):
+        return Strength.SPELLING if are_both_single_words else Strength.FAMILY_NAME_UNCLEAR
+    if _given_name_first(one) == _given_name_first(other):  # "Wei, Li" and "Li Wei"
         return Strength.SPELLING
-    return Strength.UNORDERED if is_same_order else Strength.GUESS
+    # "Wei, Li" and "Wei Li" are in the same order, but the second does not show which is the family name.
+    return Strength.FAMILY_NAME_UNCLEAR if is_same_order else Strength.GUESS
 
 
 def overlap(one: str, other: str) -> bool:

@@ -87,8 +87,8 @@ class Scorer:
             "title": check.title,
             "public": check.name in lab.public,
             "status": verdict.status,
-            "what": verdict.what,
-            "source": check.source,
+            "what": verdict.what,  # the verdict's message
+            "source": check.source,  # a citation for the rule that is checked
             "points": maximum if verdict.passed else 0.0,
             "max": maximum,
             "column": lab.column(check),
@@ -109,11 +109,16 @@ class Scorer:
 
 
 def _add_explanation(result: CheckResult, verdict: Verdict) -> None:
-    """Add a failure's explanation and advice to `result`. ``CheckResult`` describes the keys."""
-    result["source"] = reference(verdict)
-    if why_not_judged := problem(verdict):
-        result["problem"] = why_not_judged
-    elif verdict.check.title != result["title"]:
-        result["rule"] = verdict.check.title
+    """Add what went wrong, a citation, and advice on where to look for the bug to a failure's `result`."""
+    citation = reference(verdict)
+    result["source"] = citation
+
+    # A check may test several rules. A failed verdict has a copy of the check, titled with the violated one.
+    violated_rule = verdict.check.title
+    if why_check_stopped := problem(verdict):  # such as "an exception was raised"
+        result["problem"] = why_check_stopped
+    elif violated_rule != result["title"]:
+        result["rule"] = violated_rule
+
     if advice := look_at(verdict):
         result["look_at"] = advice

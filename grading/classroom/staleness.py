@@ -5,6 +5,14 @@ A record is one student's result for one lab. If the instructor doubles a lab's 
 
 A lab's *weights* are its optional notebooks and the questions whose points the instructor has changed.
 A submission is *waived*, and not graded, if the weights leave its lab no points.
+
+A record from an earlier release of the grader may lack some keys:
+
+    missing key             consequence
+    "checks_digest"         the checks count as unchanged
+    "settings_digest"       the settings count as unchanged, and only changed points block the export
+    "scale"                 a change of scale is inferred from "max_score"
+    "scale" and "inputs"    the scale counts as unchanged
 """
 
 from __future__ import annotations
@@ -58,7 +66,7 @@ class Staleness:
         weights = self.settings.weights(lab)
         if maximum is None:  # the course has no such lab
             return record
-        if maximum == 0 and not weights:
+        if maximum == 0 and not weights:  # the lab has no points of its own, or its scale is 0
             return record
 
         result = record | {"max_score": maximum, "scale": self.settings.scale(lab)}
@@ -85,9 +93,9 @@ class Staleness:
         add_policy_flags(record, [f"it was graded with {CAUSES[causes[0]]}; grade it again"])
 
         # A changed scale or weight always blocks the export. Other changes only warn if the submission is
-        # known to be gone, or if the record is from a release that stored no "settings_digest".
-        can_be_regraded = is_present or lab_of(record) not in self.checks
-        if points_cause or (can_be_regraded and "settings_digest" in record):
+        # gone, because it cannot be regraded.
+        is_gone = not is_present and lab_of(record) in self.checks  # this run searched only its own labs
+        if points_cause or (not is_gone and "settings_digest" in record):
             record["outdated"] = causes
 
     def _settings_changed(self, record: Record) -> bool:
@@ -118,7 +126,8 @@ class Staleness:
             return False
         if "scale" in record:
             return record["scale"] != self.settings.scale(lab)
-        if "inputs" not in record:  # written by an early release, whose labs may have had different points
+        is_from_early_release = "inputs" not in record  # later releases store this digest of what was graded
+        if is_from_early_release:  # its labs may have had different points, so "max_score" proves nothing
             return False
         maximum = self._maximum(lab)
         return maximum is not None and maximum != record["max_score"]

@@ -1,4 +1,7 @@
-"""Select the student's code that one *question*, such as exercise 1.2, is graded on.
+"""Select the student's code that one question is graded on.
+
+A *question* is what gets points: one exercise (1.2), or all the exercises of a notebook together (1.A).
+The caller, ``Work.program``, adds the lab's setup cells and reference solutions to the selected code.
 
 The code consists of *sections*, each the name and source of one cell. Three filters apply, in this order:
 
@@ -54,11 +57,16 @@ class StudentNotebooks:
         }
         """For each notebook, the analysis of what its checks see when it is run from top to bottom."""
         self._written_answers = {answer.key for answer in all_answers(self.sections) if not answer.is_stub}
+        """(exercise, function name) for each answer that the student has filled in."""
 
     def sections_for(
-        self, question: str, solved: Collection[str], *, keep_later_changes: bool
+        self, question: str, from_reference: Collection[str], *, keep_later_changes: bool
     ) -> list[Section]:
-        """Apply the three filters. `solved` has the exercises whose reference solutions are used instead."""
+        """Apply the three filters.
+
+        `from_reference` has the exercises for which the caller loads reference solutions, so that a mistake
+        in them costs points only once. The student's answers to those are dropped even if they are called.
+        """
         notebooks = (
             self._sections_by_notebook if keep_later_changes else self._without_later_changes(question)
         )
@@ -67,8 +75,9 @@ class StudentNotebooks:
         number = self._notebook_of(question)
         sections = self._visible_sections(notebooks, number, graded)
 
-        without_solution = self.lab.parts[number].of_kind("exercise").keys() - set(solved)
-        needed = graded | called_exercises(sections, graded, among=without_solution)
+        from_student = self.lab.parts[number].of_kind("exercise").keys() - set(from_reference)
+        needed = graded | called_exercises(sections, graded, among=from_student)
+        # This also drops a leftover stub of a written answer, which would otherwise override that answer.
         return [with_only_answers(section, needed, self._written_answers) for section in sections]
 
     def order(self, question: str) -> RunOrder:
@@ -128,7 +137,7 @@ class StudentNotebooks:
         return self.lab.parts.index(self.lab.part_of(question))
 
     def _to_sections(self, number: int, cells: Sequence[Cell]) -> list[Section]:
-        """Convert a notebook's cells to sections, omitting unedited setup cells, which ``Work`` adds.
+        """Convert a notebook's cells to sections, omitting unedited setup cells.
 
         If the lab has several notebooks, names get a suffix such as " of 05b". An exercise's name needs none.
         """

@@ -7,7 +7,8 @@
     lab.checks              # the tests that award points
     lab.notebooks()         # the generated notebooks, by file name
 
-A *part* is one notebook of a lab. The checks with a part id, such as 9.E, test its exercises together.
+A *part* is one notebook of a lab. A *question* is what gets points: one exercise (9.1), or all the exercises
+of a notebook together (9.E).
 """
 
 from __future__ import annotations
@@ -53,10 +54,12 @@ ROOT = GRADING.parent if is_course(GRADING.parent) else PACKED
 
 @dataclass(frozen=True)
 class CourseLab:
-    """One lab. `lab` gives access to its folder in ``labs/``, and `own` is its folder in ``grading/``."""
+    """One lab, with its notebooks, solutions and checks."""
 
     lab: Lab
+    """The students' view of the lab: its folder in ``labs/``, with the public checks."""
     own: Path
+    """The instructor's own folder for the lab, in ``grading/``."""
 
     @property
     def id(self) -> str:
@@ -114,20 +117,21 @@ class CourseLab:
         """Return the author's assertions about a notebook's outputs, by the id of the cell that they test."""
         by_cell: dict[str, list[Claim]] = {}
         for claim in self.parts[self.number_of(notebook)].claims:
-            if claim.about and (solved or not claim.needs_solutions):
-                by_cell.setdefault(self.ids[claim.about], []).append(claim)
+            tested_cell = claim.about
+            if tested_cell and (solved or not claim.needs_solutions):
+                by_cell.setdefault(self.ids[tested_cell], []).append(claim)
         return by_cell
 
     # -- cells and their ids ------------------------------------------------------------------
 
     @cached_property
     def ids(self) -> dict[SourceCell, str]:
-        """A map from each source cell to its notebook cell id."""
+        """A map from each source cell to its id in the generated notebook, such as "ex-01-3"."""
         return assign_ids(self.id, self.cells_by_notebook, self.lab.folder)
 
     @cached_property
     def released(self) -> dict[str, str]:
-        """The text of each cell as it is handed out, by id."""
+        """A map from each cell's id to its text as it is released to students, without solutions."""
         return {self.ids[cell]: cell.released for cell in self._cells()}
 
     @cached_property
@@ -186,18 +190,18 @@ class CourseLab:
                 by_function.setdefault(name, []).append(exercise)
         return by_function
 
-    def part_of(self, exercise: str) -> Part:
-        """Return the notebook that contains the check cell for an exercise or part."""
+    def part_of(self, question: str) -> Part:
+        """Return the notebook that contains the check cell for a question."""
         for part in self.parts:
-            if exercise in part.of_kind("check"):
+            if question in part.of_kind("check"):
                 return part
-        raise CourseError(f"no notebook of lab {self.id} has a cell check={exercise}")
+        raise CourseError(f"no notebook of lab {self.id} has a cell check={question}")
 
     def exercises_of(self, question: str) -> set[str]:
-        """Return the exercises that are graded by `question`, which is an exercise id or a part id.
+        """Return the exercises that are graded by `question`.
 
-        An exercise id (9.1) gives that exercise, and a part id (9.E) gives all exercises of its notebook. A
-        project's milestone gives all milestones, because they share one program.
+        "9.1" gives only that exercise, and "9.E" gives all exercises of its notebook. A project's milestone
+        gives all milestones, because they share one program.
         """
         if question in self.exercises and not self.project:
             return {question}
@@ -214,12 +218,13 @@ class CourseLab:
         """The *given code*, loaded as a module: the classes and helpers that the lab provides to students."""
         return Bundle(self.lab.given_source, sections=(), bases=self.bases).load().given
 
-    def program(self, own: Iterable[Section], exercises: Iterable[str]) -> Bundle:
+    def program(self, student_code: Iterable[Section], exercises: Iterable[str]) -> Bundle:
         """Combine a student's answers to `exercises` with the reference solutions of all other exercises.
 
-        `own` is the student's code, with a ``Section`` (a name and source text) for each cell. The result is
+        `student_code` has one ``Section`` (a name and source text) for each cell. The result is
         a ``Bundle``: the source of a whole program, including the given code. With ``exercises=["9.1"]``, the
-        student's cell for 9.2 is replaced, so that a mistake there costs no points in 9.1.
+        student's cell for 9.2 is replaced, so that a mistake there costs no points in 9.1. With
+        ``exercises=[]``, every answer is replaced, which gives the reference program.
 
         The reference solutions come last, so that the student's cells cannot override them. The solutions are
         left out if the answers are whole node classes. Such answers are self-contained, and the solutions'
@@ -227,7 +232,7 @@ class CourseLab:
         """
         answered = set(exercises)
         sections = []
-        for section in own:
+        for section in student_code:
             exercise = _exercise_id(section)
             if exercise is None or exercise in answered:
                 sections.append(section)
@@ -261,7 +266,7 @@ class CourseLab:
         return tuple((lab.id, lab._reference_program()) for lab in earlier)
 
     def _reference_program(self) -> Bundle:
-        setup_sections = self.submitted(cells=())
+        setup_sections = self.submitted(cells=())  # an empty notebook gets all its setup cells restored
         return self.program(setup_sections, exercises=[])
 
     def release_answers(self, course: Path, *, before: str = "") -> Path:
@@ -303,17 +308,17 @@ class CourseLab:
 
     @cached_property
     def public(self) -> frozenset[str]:
-        """The names of the public checks."""
+        """The function names of the public checks, which students can run themselves."""
         return frozenset(check.name for check in self.lab.load_checks(self.given))
 
     @cached_property
     def points(self) -> dict[str, float]:
-        """The points of each exercise and part: the sum of its checks' points."""
+        """The points of each question: the sum of its checks' points."""
         return _points_by_exercise(self.checks)
 
     @cached_property
     def public_points(self) -> dict[str, float]:
-        """The points of each exercise and part, counting only the public checks."""
+        """The points of each question, counting only the public checks."""
         return _points_by_exercise(check for check in self.checks if check.name in self.public)
 
     @cached_property

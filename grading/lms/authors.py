@@ -1,7 +1,16 @@
 """Identify the submitters in a *download*, an archive or folder of submissions, by the class roster.
 
 1. ``ClassList.members`` expands a submitter such as "Group 3" into an ``Author`` for each member.
-2. ``ClassList.identify`` finds each author's roster row, and renames "Ada Lovelace" to an ID such as "S001".
+2. ``ClassList.identify`` finds each author's roster row, and updates the author from it:
+
+    field              before, from the download    after
+    student            "lovelaceada"                "S001", the proposed name of her folder
+    row                None                         4, the index of her roster row
+    origin.name        "lovelaceada"                "Ada Lovelace", as on the roster
+    origin.known_as    ()                           ("student:S001", "name:lovelaceada", ...)
+    doubts             []                           warnings, if the match is uncertain
+
+An ``Author`` is one submitter, and their `origin` is the metadata that is saved with the submission.
 
 An *identifier* is a (kind, text) pair, such as ("email", "ada@example.edu"). A ``Person`` holds someone's
 identifiers. Two people *conflict* if both have identifiers of some kind, but share none of that kind.
@@ -25,7 +34,7 @@ from grading.lms.student_folders import StudentFolders
 __all__ = ["Author", "ClassList", "assign_folders"]
 
 STABLE_KINDS = ("student", "id", "login", "email", "name")
-"""Identifier kinds, in order of preference for naming a student's folder. Only a unique value is used."""
+"""Identifier kinds, in order of preference for naming a student's folder. "student" is the student ID."""
 
 
 class ClassList:
@@ -53,21 +62,22 @@ class ClassList:
 
     def members(self, author: Author) -> list[Author]:
         """Expand a group into one author per member. For an individual, return ``[author]``."""
-        rows = self._rows_by_group.get(_group_key(author.origin.name or author.student), [])
-        # Drop the group's identifiers. ``identify`` fills in each member's own from their row.
+        row_indexes = self._rows_by_group.get(_group_key(author.origin.name or author.student), [])
+        # Drop the group's identifiers, and its file name for feedback (`return_as`). ``identify`` fills in
+        # each member's own identifiers from their row.
         origin = replace(author.origin, id="", email="", return_as="", known_as=())
         members = [
-            Author(student="", origin=origin, assignment=author.assignment, group=author, row=row)
-            for row in rows
+            Author(student="", origin=origin, assignment=author.assignment, group=author, row=index)
+            for index in row_indexes
         ]
         return members or [author]
 
     def identify(self, authors: Sequence[Author], folders: StudentFolders) -> None:
         """Update each author in place with their roster row, its identifiers and a proposed folder name."""
         individuals = [author for author in authors if not author.group]  # a group's members have their rows
-        for author, row in zip(individuals, find_rows(individuals, self._roster), strict=True):
-            author.row = row.index
-            author.doubts += row.warnings
+        for author, found in zip(individuals, find_rows(individuals, self._roster), strict=True):
+            author.row = found.index
+            author.doubts += found.warnings
 
         for assignment in dict.fromkeys(author.assignment for author in authors):
             folders_by_row = self._folders_by_row(folders, assignment)
@@ -79,8 +89,8 @@ class ClassList:
     def absent(self, folders: StudentFolders, assignment: str) -> list[str]:
         """Return the names of the students on the roster who have no folder for `assignment`."""
         present = [
-            (student, origins[assignment])
-            for student, origins in folders.origins.items()
+            (folder, origins[assignment])
+            for folder, origins in folders.origins.items()
             if assignment in origins
         ]
         present_rows = {index for match in self._roster.match(present) for index in match.rows}
@@ -93,9 +103,9 @@ class ClassList:
         origins = {folder: folders.origin(folder, assignment) for folder in folders.origins}
         by_row: dict[int, dict[str, Origin]] = {}
         for folder, match in zip(origins, self._roster.match(origins.items()), strict=True):
-            row = reliable_row(match)
-            if row is not None:
-                by_row.setdefault(row, {})[folder] = origins[folder]
+            row_index = reliable_row(match)
+            if row_index is not None:
+                by_row.setdefault(row_index, {})[folder] = origins[folder]
         return by_row
 
     def _person_in(self, row_index: int) -> Person:

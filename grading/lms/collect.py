@@ -6,12 +6,12 @@ system, LMS) as a list of ``Upload``s, one for each file. For example, Canvas's
 
 ``Collection.add`` has these steps:
 
-1. Identify the notebooks by their content.
+1. Identify the notebooks by their content. Each download becomes a *batch*: its uploads and their lab.
 2. Decide which student's folder each file belongs in.
-3. Look up each student's *listing* (``Listed``): their entry in the table of submission times.
-4. Choose the files to grade: one ``Choice`` for each student and lab in a download. Its `used` lists the
+3. Look up each student's row in the table of submission times (``--times``).
+4. Choose the files to grade: one ``Choice`` for each student and lab in a batch. Its `used` lists the
    notebooks, and its `latest` is the upload that gives the submission its student and time.
-5. Deliver each choice, which moves its files into the student's folder.
+5. Move the chosen files into the student's folder.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ class Collection:
     labs: Mapping[str, CourseLab]
     only: str = ""
     times: Roster | None = None
-    """The times file (``--times``): a table with each student's submission time."""
+    """The file of submission times (``--times``). ``Roster`` reads any table with a row per student."""
     student: str = ""
     """The student who owns all the files, if the instructor passed ``--student``."""
     problems: list[str] = field(default_factory=list)
@@ -80,10 +80,10 @@ class Collection:
             batches = read_batches((uploads, *more), self.labs, self.only, Path(scratch))
             folders = StudentFolders(self.target)
             batches = self._assign_owners(batches, folders)
-            listings = self._match_times(batches, folders)
+            time_rows = self._match_times(batches, folders)
             self.target.mkdir(parents=True, exist_ok=True)
-            for choice in self._choose_files(batches, listings):
-                self._deliver(choice, listings.get(choice.latest.student, Listed()))
+            for choice in self._choose_files(batches, time_rows):
+                self._deliver(choice, time_rows.get(choice.latest.student, Listed()))
 
     def record_skipped(self, download: Download) -> None:
         """Add a download's hidden files and empty folders to the report."""
@@ -110,35 +110,37 @@ class Collection:
 
         assignment = next((self.labs[batch.lab_id].name for batch in batches if batch.lab_id), "")
         uploads = [upload for batch in batches for upload in batch.uploads]
-        listings, unused = look_up_listings(self.times, uploads, folders, assignment)
+        time_rows, unused = look_up_listings(self.times, uploads, folders, assignment)
 
         if self._unused_times is not None:  # an earlier call of ``add`` may have used some of these rows
             unused = [name for name in unused if name in self._unused_times]
         self._unused_times = unused
-        return listings
+        return time_rows
 
-    def _choose_files(self, batches: Sequence[UploadBatch], listings: Mapping[str, Listed]) -> list[Choice]:
+    def _choose_files(self, batches: Sequence[UploadBatch], time_rows: Mapping[str, Listed]) -> list[Choice]:
         choices = []
         for batch in batches:
             chooser = Chooser(self.labs, batch.lab_id, self.ledger, self.zone)
             for uploads in batch.by_student().values():
                 choices += chooser.choices(uploads)
-        _warn_if_ambiguous(choices, listings)
+        _warn_if_ambiguous(choices, time_rows)
         return choices
 
-    def _deliver(self, choice: Choice, listing: Listed) -> None:
+    def _deliver(self, choice: Choice, time_row: Listed) -> None:
         """Assemble a submission in a temporary folder, then move it into the student's folder."""
         folder = self.target / choice.latest.student / choice.lab.name
         with TemporaryDirectory(prefix=".collecting-", dir=self.target) as stage:
             staged = Path(stage, choice.lab.name)
             choice.write(staged)
-            write_metadata(staged, choice, listing, self.times, self.zone)
+            write_metadata(staged, choice, time_row, self.times, self.zone)
             delivery = Delivery(
                 choice.lab,
                 staged,
                 folder,
-                # A file in a home directory is dated by its last save, unless the times file has a time.
-                is_home=choice.latest.file.is_in_home and not listing.time,
+                # Files from students' home directories, as on a JupyterHub, have no upload time. Their last
+                # save counts, unless the times file has a time.
+                is_home=choice.latest.file.is_in_home and not time_row.time,
+                # With --student, as after an appeal, the instructor may replace even a newer submission.
                 is_correction=bool(self.student),
                 has_times=bool(self.times),
             )
@@ -159,11 +161,11 @@ class Collection:
         self.ledger.enter([*choice.used, *choice.programs], Fate.COLLECTED)
         self.delivered.append(folder)
         if choice.used:
-            for doubt in read_origin(folder).doubts:
-                self.ledger.say(f"{folder.parent.name} will be flagged: {doubt}")
+            for warning in read_origin(folder).doubts:
+                self.ledger.say(f"{folder.parent.name} will be flagged: {warning}")
 
 
-def _warn_if_ambiguous(choices: Sequence[Choice], listings: Mapping[str, Listed]) -> None:
+def _warn_if_ambiguous(choices: Sequence[Choice], time_rows: Mapping[str, Listed]) -> None:
     """Add a warning to each submission whose version or time is ambiguous.
 
     The version is ambiguous if several downloads contain the submission and nothing shows which is newest.
@@ -179,5 +181,5 @@ def _warn_if_ambiguous(choices: Sequence[Choice], listings: Mapping[str, Listed]
             choice.notes.append(
                 "several downloads have a submission under this name, and the last one counts"
             )
-        if lab_counts[student] > 1 and listings.get(student, Listed()).time:
+        if lab_counts[student] > 1 and time_rows.get(student, Listed()).time:
             choice.notes.append("one time was applied to several labs; collect each of them with --lab")

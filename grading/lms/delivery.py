@@ -7,7 +7,8 @@ The new submission is *staged*: it has been assembled in a temporary folder. If 
 - Any other replaces it, and the old one moves to a backup such as ``ada/.previous/09_raft-1/``. The new one
   first inherits the notebooks and identifiers that it lacks.
 
-The replacement gets this submission time:
+A submission from a student's home directory, as on a JupyterHub, was never uploaded. Its only time is that of
+the *last save* of its files, which is unreliable. A replacement gets this submission time:
 
     its own time              graded answers    --student    time used
     reliable                  any               any          its own
@@ -81,11 +82,15 @@ class Delivery:
         return "replaced"
 
     def note_unreadable(self) -> None:
-        """Warn in the existing submission's metadata that a newer upload had no usable notebook."""
+        """Warn in the existing submission's metadata that a newer upload had no usable notebook.
+
+        ``collect`` calls this instead of `run`, so that such an upload never replaces a submission.
+        """
         old = self._read(self.folder)
         new = self._read(self.staged)
-        # An unusable upload may have been collected once and replaced since, which leaves a backup without
-        # notebooks. Unless Canvas's upload number shows its age, assume that this is that upload again.
+        # Suppose that Ada's broken file was collected, and then replaced by a good one. Collecting the broken
+        # file again should not warn. Its backup, which has no notebooks, is the sign of this case. Canvas
+        # needs no such guess, because it numbers its uploads in order.
         was_seen_before = not new.origin.upload_number and self._has_backup_without_notebooks()
 
         if is_outdated(self.lab, old, new, self._replaced()):
@@ -171,10 +176,11 @@ class Delivery:
         if has_old_time:
             shutil.copyfile(self.folder / TIME, self.staged / TIME)
 
-        # A times file clears old warnings about a missing time, and its own warnings replace any old ones.
-        if self.has_times and (not has_old_time or new.time_notes):
-            return new.time_notes
-        return old.time_notes
+        if not self.has_times:
+            return old.time_notes
+        if has_old_time:  # its warnings stay, unless the times file led to new ones
+            return new.time_notes or old.time_notes
+        return new.time_notes  # the old warnings about a missing time no longer apply
 
 
 def write_origin(folder: Path, origin: Origin) -> None:

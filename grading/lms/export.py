@@ -4,7 +4,9 @@ A *record* holds one student's results for one lab. The Canvas and Moodle export
 find each record's row, and ``Export.new_grade`` for the number to write there. For example, 15 of 20 points
 become 75 in an assignment that is out of 100, and the instructor gets a note that the lab was scaled.
 
-An *item* is a part of a lab that is marked by hand. It has its own records, which have the key "item".
+An *item* is a part of a lab that is marked by hand. A lab's record lists its items under "items". To export
+one (``--item``), the caller turns it into a separate record, in which "item" is its title.
+
 An *adjustment* is points that the instructor awards manually for a lab, even without a submission.
 
 The *roster* is the downloaded gradebook.
@@ -47,7 +49,75 @@ class Export:
     keep_existing: bool = False
     """If True, a grade that is already in the gradebook is never replaced."""
 
-    def usable(self, records: Iterable[Record]) -> list[Record]:
+    def match(self, records: Sequence[Record], roster: Roster) -> dict[int, Record]:
+        """Map roster row indexes to one lab's records. Each has a grade, a comment or an excuse."""
+        matcher = RowMatcher(roster)
+        matched = matcher.match(
+            records,
+            usable=self._drop_failed_and_warn(records),
+            manual=list(self._adjustments_without_submission(records)),
+        )
+        self.notes += matcher.notes
+        self.problems += matcher.problems
+        return matched
+
+    def new_grade(
+        self, record: Record, student_name: str, existing: str, maximum: float | None
+    ) -> float | None:
+        """Return the grade to write, or None to keep the `existing` one. Add a note if the two differ."""
+        if not has_grade(record) or not self._check_item_maximum(record, maximum):
+            return None
+        points = self._scale_and_note(record, maximum)
+        return points if self.replaces(record, student_name, existing, points_text(points)) else None
+
+    def replaces(self, record: Record, student_name: str, existing: str, new: str) -> bool:
+        """Return True if the `new` grade is to be written. Note if it differs from the `existing` one."""
+        old = number(existing)
+        is_blank = existing in ("", "-")
+        if is_blank or (old is not None and points_text(old) == new):
+            return True
+
+        student_and_subject = f"{student_name}, {subject_of(record)}"
+        old_text = existing if old is None else f"{old:g}"
+        if self.keep_existing:
+            self.notes.append(f"Kept the existing grade of {student_and_subject}: {old_text}, not {new}")
+            return False
+        self.notes.append(f"Changed the existing grade of {student_and_subject}: {old_text} -> {new}")
+        return True
+
+    def note_missing(self, roster: Roster, matched: dict[int, Record], lab: str, item: str = "") -> None:
+        """Add a note that lists the students who have no new grade for a lab, or for one of its items."""
+        graded = {index for index, record in matched.items() if has_grade(record) or "excused" in record}
+        names = [roster.name(row) for index, row in enumerate(roster.rows) if index not in graded]
+        if names:
+            subject = item or f"lab {lab}"
+            self.notes.append(f"No grade for {subject}, so left unchanged: {'; '.join(names)}")
+
+    def without_roster(self, records: Sequence[Record]) -> list[Record]:
+        """Return the records to export in a format that has no roster, and report those left out.
+
+        An adjustment that matches no submission is left out, because its student's name may be a typo, and
+        there is no roster to check it against. Creating the student's folder confirms the name.
+        """
+        for record in self._adjustments_without_submission(records):
+            self.problems.append(
+                f"the adjustment of {label(record)}: there is no submission; "
+                "correct the name, or create the student's folder and run grade --lab"
+            )
+
+        excused = [record for record in records if "excused" in record]
+        for record in excused:
+            self.notes.append(
+                f"! {record['student']} is excused from {record['item']}. This format cannot say so, and has "
+                "no grade for it. Excuse the student in your gradebook."
+            )
+        return [
+            record
+            for record in self._drop_failed_and_warn(records)
+            if not is_item(record) or has_grade(record)
+        ]
+
+    def _drop_failed_and_warn(self, records: Iterable[Record]) -> list[Record]:
         """Return the records that can be exported, and report those where the grader itself failed."""
         usable = []
         for record in records:
@@ -66,59 +136,7 @@ class Export:
             self.notes.append(f"Warning: lab {lab} was graded with different budgets: {groups}.")
         return usable
 
-    def without_roster(self, records: Sequence[Record]) -> list[Record]:
-        """Return the records to export in a format that has no roster.
-
-        A student with no submission may still have manually awarded points. Exporting those points requires a
-        roster, so they are reported in `problems` instead.
-        """
-        for record in self._manual_records(records):
-            self.problems.append(
-                f"the adjustment of {label(record)}: there is no submission; "
-                "correct the name, or create the student's folder and run grade --lab"
-            )
-
-        excused = [record for record in records if "excused" in record]
-        for record in excused:
-            self.notes.append(
-                f"! {record['student']} is excused from {record['item']}. This format cannot say so, and has "
-                "no grade for it. Excuse the student in your gradebook."
-            )
-        return [record for record in self.usable(records) if not is_item(record) or has_grade(record)]
-
-    def match(self, records: Sequence[Record], roster: Roster) -> dict[int, Record]:
-        """Map roster row indexes to one lab's records. Each has a grade, a comment or an excuse."""
-        matcher = RowMatcher(roster)
-        matched = matcher.match(
-            records, usable=self.usable(records), manual=list(self._manual_records(records))
-        )
-        self.notes += matcher.notes
-        self.problems += matcher.problems
-        return matched
-
-    def new_grade(self, record: Record, name: str, existing: str, maximum: float | None) -> float | None:
-        """Return the grade to write, or None to keep the `existing` one. Add a note if the two differ."""
-        if not has_grade(record) or not self.fits(record, maximum):
-            return None
-        points = self.score(record, maximum)
-        return points if self.replaces(record, name, existing, points_text(points)) else None
-
-    def replaces(self, record: Record, name: str, existing: str, new: str) -> bool:
-        """Return True if the `new` grade is to be written. Note if it differs from the `existing` one."""
-        old = number(existing)
-        is_blank = existing in ("", "-")
-        if is_blank or (old is not None and points_text(old) == new):
-            return True
-
-        student_and_subject = f"{name}, {subject_of(record)}"
-        old_text = existing if old is None else f"{old:g}"
-        if self.keep_existing:
-            self.notes.append(f"Kept the existing grade of {student_and_subject}: {old_text}, not {new}")
-            return False
-        self.notes.append(f"Changed the existing grade of {student_and_subject}: {old_text} -> {new}")
-        return True
-
-    def score(self, record: Record, maximum: float | None) -> float:
+    def _scale_and_note(self, record: Record, maximum: float | None) -> float:
         """Return the final score, scaled to `maximum`, the assignment's maximum points in the LMS."""
         if not maximum or maximum == record["max_score"]:
             return final_score(record)
@@ -133,7 +151,7 @@ class Export:
                 )
         return final_score(record) * maximum / record["max_score"]
 
-    def fits(self, record: Record, maximum: float | None) -> bool:
+    def _check_item_maximum(self, record: Record, maximum: float | None) -> bool:
         """Return False, and report it, if an item has another maximum in the LMS. Items are never scaled."""
         if not is_item(record) or not maximum or maximum == record["max_score"]:
             return True
@@ -145,19 +163,11 @@ class Export:
             self.problems.append(problem)
         return False
 
-    def note_missing(self, roster: Roster, matched: dict[int, Record], lab: str, item: str = "") -> None:
-        """Add a note that lists the students who have no new grade for a lab, or for one of its items."""
-        graded = {index for index, record in matched.items() if has_grade(record) or "excused" in record}
-        names = [roster.name(row) for index, row in enumerate(roster.rows) if index not in graded]
-        if names:
-            subject = item or f"lab {lab}"
-            self.notes.append(f"No grade for {subject}, so left unchanged: {'; '.join(names)}")
-
     def _note_once(self, note: str) -> None:
         if note not in self.notes:
             self.notes.append(note)
 
-    def _manual_records(self, records: Sequence[Record]) -> Iterator[Record]:
+    def _adjustments_without_submission(self, records: Sequence[Record]) -> Iterator[Record]:
         """Yield the manually awarded points of students without a submission, for the labs in `records`."""
         labs = {lab_of(record) for record in records if not is_item(record)}
         return (record for record in self.without_submission if lab_of(record) in labs and has_grade(record))

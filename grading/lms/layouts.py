@@ -14,7 +14,8 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 
 from grading.lms.files import File
-from grading.lms.named_folders import COPY_SUFFIX, LAYOUT, NamedFolders, Parts
+from grading.lms.named_folders import COPY_SUFFIX, NamedFolders, Parts
+from grading.lms.named_folders import LAYOUT as NAMED_AFTER_STUDENTS
 from grading.lms.namesakes import with_distinct_names, without_shared_ids
 from grading.lms.pattern import Pattern
 from grading.lms.services import AMBIGUOUS_CANVAS, CANVAS, GRADESCOPE_METADATA, MOODLE, Services
@@ -47,7 +48,7 @@ def attribute(
         return pattern.text, with_distinct_names(pattern.uploads(files))
 
     services = Services(files, source)
-    files = [_without_guessed_time(file, services) for file in files]
+    files = [_undo_wrong_home_guess(file, services) for file in files]
     in_homes = [file for file in files if file.is_in_home]
     outside_homes = [file for file in files if not file.is_in_home]
 
@@ -56,8 +57,12 @@ def attribute(
     return _layout_names(uploads), with_distinct_names(without_shared_ids(uploads))
 
 
-def _without_guessed_time(file: File, services: Services) -> File:
-    """Undo the guess that a file is in a copied home directory, if a service generated its path."""
+def _undo_wrong_home_guess(file: File, services: Services) -> File:
+    """Stop treating a file as part of a home directory, if that was a guess and a service named the file.
+
+    A file counts as `is_in_home` while it has a time of last save (`changed`), and as `is_home_guessed` while
+    it has a warning about that time (`doubt`).
+    """
     if file.is_home_guessed and services.read(file).uploads:
         return replace(file, changed=None, doubt="")
     return file
@@ -79,6 +84,7 @@ def _attribute_by_name(
             unattributed.append(file)
             continue
         uploads += match.uploads
+        # For a/b/NAME, where the service generated NAME, the depth is 2: record the root, a and a/b.
         for length in range(match.depth + 1):
             layouts_by_folder.setdefault(file.parts[:length], set()).add(match.uploads[0].layout)
 
@@ -95,4 +101,4 @@ def _attribute_by_name(
 
 def _layout_names(uploads: Sequence[Upload]) -> str:
     layouts = [upload.layout for upload in uploads if upload.layout and upload.file.is_notebook]
-    return ", ".join(dict.fromkeys(layouts)) or LAYOUT
+    return ", ".join(dict.fromkeys(layouts)) or NAMED_AFTER_STUDENTS

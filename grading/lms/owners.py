@@ -1,11 +1,13 @@
 """Decide whose folder each submitted file goes to. This is a step of ``collect``.
 
-On input, each ``Upload`` (a submitted file) names its submitter as the download does, such as "Group 3". On
-output, there is an upload for each person behind that name, and its `student` is that person's folder, such
-as "ada" or "ben". Files whose owner is unknown are reported and left out.
+An ``Upload`` is a submitted file, and a *batch* has the uploads of one downloaded archive or folder.
+For a file from a group of two:
 
-A *batch* has the uploads from one *download*, an archive or folder of submissions.
-An ``Author`` holds one person's identifiers while their folder is chosen.
+1. On input, ``upload.student`` is "Group 3". That is the *submitter*, as the download names them.
+2. The roster expands the submitter into its *authors*, Ada and Ben. An individual is their own only author.
+3. On output, each author has a copy of the upload. ``upload.student`` is now a folder, "ada" or "ben".
+
+Files without a known submitter are reported and left out.
 """
 
 from __future__ import annotations
@@ -52,8 +54,9 @@ class OwnerAssignment:
     ledger: Ledger
     """Records the files that are left out, for the report that ``collect`` prints."""
     roster: ClassList | None
+    """The students and groups of the class (``--roster``)."""
     times: Roster | None
-    """The table of submission times (``--times``). Here it only shows which students share a name."""
+    """The ``--times`` file, which also has a row per student. Here it only shows who shares a name."""
     student: str
     """The student who owns all the files (``--student``), or ""."""
     rejected_notebooks: int = 0
@@ -64,9 +67,9 @@ class OwnerAssignment:
         batches = [
             UploadBatch(drop_unowned(uploads, self.student, self.ledger), lab) for uploads, lab in batches
         ]
-        members = self._members_by_submitter(batches)
-        self._fill_in_folders([author for group in members.values() for author in group], folders)
-        return [UploadBatch(self._credit_members(uploads, members), lab) for uploads, lab in batches]
+        authors = self._authors_by_submitter(batches)
+        self._fill_in_folders([author for group in authors.values() for author in group], folders)
+        return [UploadBatch(self._credit_authors(uploads, authors), lab) for uploads, lab in batches]
 
     def _fill_in_folders(self, authors: Sequence[Author], folders: StudentFolders) -> None:
         """Update the authors in place, so that each has a `folder`, or a `problem` that says why not."""
@@ -76,26 +79,26 @@ class OwnerAssignment:
             self._assign_named_folder(authors, folders)
         assign_folders(authors, folders)  # for those who have none yet
 
-    def _members_by_submitter(self, batches: Sequence[UploadBatch]) -> dict[_Submitter, list[Author]]:
+    def _authors_by_submitter(self, batches: Sequence[UploadBatch]) -> dict[_Submitter, list[Author]]:
         """Return the people behind each submitter: a group's members, or else just the submitter."""
-        members: dict[_Submitter, list[Author]] = {}
-        for download, lab in batches:
+        authors: dict[_Submitter, list[Author]] = {}
+        for uploads, lab in batches:
             # Course notebooks come first, because a submitter's first upload determines their lab.
-            for upload in sorted(download, key=lambda upload: not self._is_course_notebook(upload)):
+            for upload in sorted(uploads, key=lambda upload: not self._is_course_notebook(upload)):
                 key = _Submitter.of(upload)
-                if key not in members:
+                if key not in authors:
                     author = self._author(upload, lab or content(upload).lab)
-                    members[key] = self.roster.members(author) if self.roster else [author]
-        return members
+                    authors[key] = self.roster.members(author) if self.roster else [author]
+        return authors
 
     def _author(self, upload: Upload, lab: str | None) -> Author:
-        student, origin = _Submitter.of(upload)
-        if self.times and origin.service == "moodle" and self.times.has_namesakes(student):
+        name, origin = _Submitter.of(upload)
+        if self.times and origin.service == "moodle" and self.times.has_namesakes(name):
             # Moodle's worksheet lists several students with this name. Append the participant number to keep
             # their folders distinct, even if only one of them has submitted so far.
-            student = f"{student}_{origin.id}"
+            name = f"{name}_{origin.id}"
         assignment = self.labs[lab].name if lab and lab in self.labs else ""
-        return Author(student, origin, assignment)
+        return Author(name, origin, assignment)
 
     def _assign_named_folder(self, authors: Sequence[Author], folders: StudentFolders) -> None:
         """Give authors without a roster row the ``--student`` folder. Warn if it is new (a likely typo)."""
@@ -105,7 +108,7 @@ class OwnerAssignment:
                 continue
             author.folder = folders.named(self.student)
             if folders.is_known(self.student):
-                author.doubts.clear()
+                author.doubts.clear()  # the instructor named a known student, so drop the roster warnings
             elif folders.origins:  # other students were collected before
                 self.ledger.say(
                     f"{self.student} matches nobody in {self.target} so far, so a new student was added. "
@@ -113,22 +116,22 @@ class OwnerAssignment:
                     "folder, or pass --roster."
                 )
 
-    def _credit_members(
-        self, download: Sequence[Upload], members: Mapping[_Submitter, list[Author]]
+    def _credit_authors(
+        self, uploads: Sequence[Upload], authors: Mapping[_Submitter, list[Author]]
     ) -> list[Upload]:
         """Return a copy of each upload for each of its authors. Report those whose author got no folder."""
         assigned = []
         rejected: dict[str, list[Upload]] = {}
-        for upload in download:
-            for author in members[_Submitter.of(upload)]:
+        for upload in uploads:
+            for author in authors[_Submitter.of(upload)]:
                 if author.problem:
                     rejected.setdefault(author.problem, []).append(upload)
                 if author.folder:
                     assigned.append(_credited_to(upload, author))
 
-        for problem, uploads in rejected.items():
-            self.rejected_notebooks += sum(map(self._is_course_notebook, uploads))
-            self.ledger.reject(uploads, problem)
+        for problem, left_out in rejected.items():
+            self.rejected_notebooks += sum(map(self._is_course_notebook, left_out))
+            self.ledger.reject(left_out, problem)
         return assigned
 
     def _is_course_notebook(self, upload: Upload) -> bool:
@@ -141,6 +144,7 @@ def _credited_to(upload: Upload, author: Author) -> Upload:
         author.origin,
         marked_late=upload.origin.marked_late,
         upload_number=upload.origin.upload_number,
+        # The file name for returning feedback identifies the submitter, so it does not fit a group's member.
         return_as="" if author.group else upload.origin.return_as,
         notes=upload.origin.notes,
     )

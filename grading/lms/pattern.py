@@ -1,4 +1,15 @@
-"""``collect --pattern``: identify students by matching paths to a template like ``{section}/{name}_{id}``."""
+"""``collect --pattern``: identify students by matching paths to a template.
+
+With ``{section}/{name}_{id}``, the file ``monday/Ada_s123/lab.ipynb`` gives an ``Upload`` with these fields:
+
+    student    "s123", the proposed name of her folder
+    origin     her metadata: the name "Ada", the section "monday", and known_as=("id:s123",)
+    layout     "{section}/{name}_{id}", the naming scheme that ``collect`` reports
+    entry      "monday/Ada_s123/", the part of the path that matched
+
+``{name}`` is a personal name, whereas ``{student}`` may be a name or an ID of any kind. ``{group}`` only
+stands in for the student. A later step finds the group's members on the roster.
+"""
 
 from __future__ import annotations
 
@@ -53,6 +64,7 @@ class Pattern:
         captured = match.groupdict()
         fields = {name: captured.get(name, "").strip() for name in PLACEHOLDERS}
         student = next((fields[name] for name in IDENTITIES if fields[name]), "")
+        # The kind of {student} is unknown, so it is stored as a "name", a kind that need not be unique.
         identifiers = {"id": fields["id"], "login": fields["login"], "name": fields["student"]}
         known_as = tuple(f"{kind}:{text}" for kind, text in identifiers.items() if text)
         origin = Origin(fields["name"], fields["email"], known_as=known_as, section=fields["section"])

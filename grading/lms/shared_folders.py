@@ -1,7 +1,11 @@
 """Detect that a downloaded folder, which was taken to be one student's, may hold other people's work.
 
-For example, ``x/`` is suspicious if ``x/ada.ipynb`` and ``x/ben.ipynb`` are the same course notebook
-(``has_copies``). So is ``x/ada.ipynb`` alone, if x is next to sections of the class such as ``monday/``.
+For example, ``x/`` is suspicious in these cases:
+
+- ``x/ada.ipynb`` and ``x/ben.ipynb`` are copies of the same course notebook (``has_copies``).
+- It holds ``ada.ipynb``, and is next to sections of the class such as ``monday/``. Then x is probably a
+  section too, and Ada is its student.
+- All its notebooks are in ``x/ada/``, so it may be a section with one student.
 """
 
 from __future__ import annotations
@@ -21,7 +25,8 @@ def may_be_shared(
     """Return True if a folder that was taken to be `student`'s may hold other people's work."""
     # ``x/ada.ipynb`` and ``x/ben/lab.ipynb`` give "ada" and "ben", each with a list of their notebooks.
     students = classifier.possible_students(folder)
-    # Check the roster first, because a student group may have a name that looks like a section name.
+    # The roster confirms that x is a student or a group, even if it looks like a section. Only strong
+    # evidence outweighs that: copies of a notebook under two names that are on the roster as well.
     if classifier.is_on_roster(student):
         return has_copies(files for name, files in students.items() if classifier.is_on_roster(name))
     if is_among_sections and students:

@@ -43,19 +43,19 @@ class StudentFolders:
         self._earlier_students = Directory((folder, identifiers(folder, origin)) for folder, origin in known)
         self._students_from_services = {folder for folder, origin in known if origin.service}
 
-    def reserve(self, student: str, origin: Origin, assignment: str) -> None:
-        """Register the existing or planned folder `student` as belonging to the person in `origin`."""
-        self.origins.setdefault(student, {}).setdefault(assignment, origin)
-        for key in _ids(Person.submitting(student, origin)):
-            self._folders_by_id.setdefault(key, set()).add(student)
+    def reserve(self, folder: str, origin: Origin, assignment: str) -> None:
+        """Register the existing or planned `folder` as belonging to the person in `origin`."""
+        self.origins.setdefault(folder, {}).setdefault(assignment, origin)
+        for key in _ids(Person.submitting(folder, origin)):
+            self._folders_by_id.setdefault(key, set()).add(folder)
 
-    def origin(self, student: str, assignment: str) -> Origin:
-        """Return the metadata of the student's submission for `assignment`.
+    def origin(self, folder: str, assignment: str) -> Origin:
+        """Return the metadata of the submission for `assignment` in a student's `folder`.
 
         If there is no such submission, use another of the student's submissions, preferably one from a
         service. In that case, drop the Moodle participant number, which is valid for only one assignment.
         """
-        origins = self.origins[student]
+        origins = self.origins[folder]
         if assignment in origins:
             return origins[assignment]
         origin = max(origins.values(), key=lambda origin: bool(origin.service))
@@ -69,40 +69,46 @@ class StudentFolders:
         """Return the folder for a name typed by the instructor. An ambiguous name raises CourseError."""
         return one_student(self._earlier_students, text) if self.is_known(text) else self._folder_name(text)
 
-    def choose_folder(self, student: str, origin: Origin, assignment: str) -> str:
+    def choose_folder(self, submitter: str, origin: Origin, assignment: str) -> str:
         """Return the name of the student folder for a submission.
 
-        `student` is the submitter's name in the download. For "ada", the first rule that applies decides:
+        `submitter` is the name in the download. If two people there share a name, ``with_distinct_names`` has
+        already appended a section or Moodle number ("ada_monday"), and `origin.name` has the plain name.
 
-            the folder lovelace has the same ID                       lovelace
-            the folder ada is someone else's, and her ID is 77        ada_77
-            she is in section monday, and ada_monday exists           ada_monday
-            the folder ada exists                                     ada
-            she has no ID, and resembles a student from a service     raises ValueError
-            otherwise                                                 ada
+        The first rule that applies decides:
+
+            submitter     situation                                                folder
+            ada           the folder lovelace has the same ID                      lovelace
+            ada           the folder ada is someone else's, and her ID is 77       ada_77
+            ada           her Moodle number is 77, and a folder ada_52 exists      ada_77
+            ada           she is in section monday, and ada_monday exists          ada_monday
+            ada           the folder ada exists                                    ada
+            ada           she has no ID, and resembles a student from a service    raises ValueError
+            ada_monday    the folder ada has work from section monday              ada
+            ada           otherwise                                                ada
         """
-        name = self._folder_name(student)
-        person = Person.submitting(student, origin)
+        folder = self._folder_name(submitter)
+        person = Person.submitting(submitter, origin)
 
         # A matching ID decides, whatever the name is.
         if owned := self._folders_owned_by(person, assignment):
-            return name if name in owned else owned[0]
+            return folder if folder in owned else owned[0]
 
         # A name that someone else uses gets a suffix.
-        is_taken = name in self.origins and self._is_someone_elses(person, origin, name, assignment)
-        if is_taken or self._has_moodle_namesakes(student, origin):
-            return self._folder_name(f"{student}_{_distinguishing_suffix(person, origin)}")
+        is_taken = folder in self.origins and self._is_someone_elses(person, origin, folder, assignment)
+        if is_taken or self._has_moodle_namesakes(submitter, origin):
+            return self._folder_name(f"{submitter}_{_distinguishing_suffix(person, origin)}")
 
         # Otherwise, prefer a folder that exists under this name, with or without the section.
         if origin.section:
-            name_with_section = self._folder_name(f"{student}_{origin.section}")
-            if name_with_section in self.origins:
-                return name_with_section
+            folder_with_section = self._folder_name(f"{submitter}_{origin.section}")
+            if folder_with_section in self.origins:
+                return folder_with_section
 
-        if name in self.origins:
-            return name
-        self._refuse_lookalike(student, origin, person)
-        return origin.name if self._has_folder_without_section(student, origin) else name
+        if folder in self.origins:
+            return folder
+        self._refuse_lookalike(submitter, origin, person)
+        return origin.name if self._has_folder_without_section(submitter, origin) else folder
 
     def _folders_owned_by(self, person: Person, assignment: str) -> list[str]:
         candidates: set[str] = set()
@@ -110,26 +116,26 @@ class StudentFolders:
             candidates.update(self._folders_by_id.get(key, ()))
         return sorted(folder for folder in candidates if self._is_owner(person, folder, assignment))
 
-    def _has_moodle_namesakes(self, student: str, origin: Origin) -> bool:
+    def _has_moodle_namesakes(self, submitter: str, origin: Origin) -> bool:
         """Return True if a Moodle student's name is already in use with a number, as in "Ada_657742"."""
-        if origin.service != "moodle" or student != origin.name:
+        if origin.service != "moodle" or submitter != origin.name:
             return False
-        numbered_name = re.escape(self._folder_name(student)) + r"_\d+"
+        numbered_name = re.escape(self._folder_name(submitter)) + r"_\d+"
         return any(re.fullmatch(numbered_name, folder) for folder in self.origins)
 
-    def _refuse_lookalike(self, student: str, origin: Origin, person: Person) -> None:
+    def _refuse_lookalike(self, submitter: str, origin: Origin, person: Person) -> None:
         """Raise ValueError if a submitter has only a name, which resembles that of a service's student."""
         if origin.service or _ids(person):
             return
-        if similar := self._students_from_services.intersection(self._earlier_students.find(student)):
+        if similar := self._students_from_services.intersection(self._earlier_students.find(submitter)):
             raise ValueError(f"it may belong to {min(similar)}; collect it separately with --student NAME")
 
-    def _has_folder_without_section(self, student: str, origin: Origin) -> bool:
-        """Return True if `student` is NAME_SECTION, and already has a folder under the plain NAME.
+    def _has_folder_without_section(self, submitter: str, origin: Origin) -> bool:
+        """Return True if `submitter` is NAME_SECTION, and already has a folder under the plain NAME.
 
         The section is appended only once a second student with the same name appears.
         """
-        if not origin.section or student != f"{origin.name}_{origin.section}":
+        if not origin.section or submitter != f"{origin.name}_{origin.section}":
             return False
         earlier_origins = self.origins.get(origin.name, {}).values()
         return any(earlier.section == origin.section for earlier in earlier_origins)

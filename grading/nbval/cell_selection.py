@@ -31,7 +31,8 @@ class HandoutCells(NamedTuple):
 def cells_from_handout(lab: CourseLab, submitted: Notebook) -> HandoutCells:
     """Return the original setup and check cells for a submitted notebook."""
     cells = submitted.content.cells
-    handout = [Cell(lab.ids[cell], cell.released) for cell in lab.parts[submitted.number].cells]
+    original_notebook = lab.parts[submitted.number]
+    handout = [Cell(lab.ids[cell], cell.released) for cell in original_notebook.cells]
     preamble = _code_to_register_program(lab, cells) if lab.project else ""
     check_sources = {cell.id: preamble + cell.source for cell in handout if kind_of(cell.id) == "check"}
     return HandoutCells(_missing_setup_cells(handout, cells), check_sources)
@@ -65,7 +66,8 @@ def _code_to_register_program(lab: CourseLab, cells: Sequence[Cell]) -> str:
     """Return code to prepend to check cells. The code registers a project's program cells with labkit.
 
     A project is a lab whose answer is one whole program. A check must see all of it, including cells that
-    have not run yet. So each cell gets a line such as ``recorder.note("class Server(Node): ...", None)``.
+    have not run yet. So each cell gets a line such as ``recorder.note("class Server(Node): ...", None)``,
+    where None means that the cell's id is not known.
     """
     # labkit's recorder tracks the cells that have run. This expression reaches it without defining a name.
     recorder = '__import__("importlib").import_module("labkit.notebook.program.exercise").recorder'
@@ -74,10 +76,12 @@ def _code_to_register_program(lab: CourseLab, cells: Sequence[Cell]) -> str:
 
 def _project_sources(lab: CourseLab, cells: Sequence[Cell]) -> list[str]:
     """Return the source of each cell of a project's program, or [] if it is in a file or is not written."""
-    work = Work(lab, {0: cells})  # a project has a single notebook
+    # ``Work`` extracts the program as the grader does, and sorts its cells by their dependencies.
+    work = Work(lab, notebooks={0: cells})  # a project has a single notebook, with the index 0
     exercise = next(iter(lab.exercises))  # any will do, because they share the program
     if work.code is None or work.code.file_text or work.code.unwritten:
         return []
-    in_grading_order = work.order(exercise).as_checked(exercise)
-    sources = [cell.source for cell in in_grading_order if is_in_program(cell)]
+    sorted_notebook = work.order(exercise)  # the notebook that contains the exercise
+    cells_seen_by_check = sorted_notebook.as_checked(exercise)  # without redefinitions below its check cell
+    sources = [cell.source for cell in cells_seen_by_check if is_in_program(cell)]
     return sources[:-1]  # labkit appends a last cell of its own, which marks the classes as answers

@@ -4,6 +4,9 @@ The plugin calls ``make_plan`` when the session starts. For ``pytest --nbval-lax
 the work in ``class/ada/`` and ``class/ben/``, and *claims* those folders: pytest's own search skips them.
 ``Collectors`` then yields a collector for each notebook and, with ``--lab-judge``, for each student's lab.
 
+A ``Student`` is a name and a set of files. Reading those gives a ``StudentWork``, which has a ``LabWork``
+for each lab, whose `submission` holds the parsed notebooks.
+
 In a parallel run (xdist), every process builds the same plan by itself.
 """
 
@@ -70,12 +73,12 @@ def make_plan(config: pytest.Config) -> Plan:
     labs = {lab_id: open_lab(lab_id, course) for lab_id in all_labs(course)}
     only_lab = open_lab(option.only_lab, course).id if option.only_lab else ""
     folder = find_students(arguments, labs, partial(_is_excluded, config))
-    submitters = [student for student in folder.students if _course_files(student, labs)]
-    if not submitters and not option.lab_judge:
+    with_course_files = [student for student in folder.students if _course_files(student, labs)]
+    if not with_course_files and not option.lab_judge:
         return Plan()
     if not folder.students:
         raise pytest.UsageError(f"No submission was found in {folder.root}.")
-    claimed = _paths_to_claim(folder, submitters, labs)
+    claimed = _paths_to_claim(folder, with_course_files, labs)
     _refuse_students_options(config, claimed)
 
     scratch = _scratch_folder(config)
@@ -103,11 +106,11 @@ def _add_students(
     plan: Plan, folder: ClassFolder, labs: Mapping[str, CourseLab], only_lab: str, scratch: Path
 ) -> None:
     for student in folder.students:
-        work = read_work(folder, student, labs, only_lab, scratch)
-        plan.students.append(work)
+        student_work = read_work(folder, student, labs, only_lab, scratch)
+        plan.students.append(student_work)
         # Without --lab-judge, a folder that has no course files may not be a student's at all.
-        if work.problems and (plan.judge or _course_files(student, labs)):
-            plan.with_problems.append(work)
+        if student_work.problems and (plan.judge or _course_files(student, labs)):
+            plan.with_problems.append(student_work)
 
 
 def _existing_arguments(config: pytest.Config) -> list[Path]:
@@ -134,19 +137,31 @@ def _refuse_students_options(config: pytest.Config, claimed: set[Path]) -> None:
 def _labs_in_table(
     students: list[StudentWork], labs: Mapping[str, CourseLab], only_lab: str
 ) -> list[CourseLab]:
-    submitted = {lab_id for student in students for lab_id in student.lab_ids}
-    ids = [only_lab] if only_lab else sorted(submitted)
+    submitted_lab_ids = {lab_id for student in students for lab_id in student.lab_ids}
+    ids = [only_lab] if only_lab else sorted(submitted_lab_ids)
     return [labs[lab_id] for lab_id in ids if labs[lab_id].public_points]
 
 
 def _is_excluded(config: pytest.Config, path: Path) -> bool:
-    """Whether pytest ignores a path. Its defaults must not hide a student, whose login may be "dist"."""
+    """Whether to leave a path out of the search for submissions.
+
+    pytest decides, with one exception. By default it skips virtual environments and names such as "dist".
+    Such a folder may be a student's, so it is searched if it holds a notebook or a zip archive.
+    """
     is_ignored_explicitly = path in (argument_path(config, name) for name in config.option.ignore or ())
-    is_skipped_by_default = path.name in SKIPPED_BY_DEFAULT or os.path.exists(path / "pyvenv.cfg")
+    is_skipped_by_default = path.name in SKIPPED_BY_DEFAULT or _is_virtual_environment(path)
     if is_skipped_by_default and not is_ignored_explicitly:
-        files = paths_below(path, is_excluded=lambda _: False)
-        return not any(file.suffix in GRADABLE_SUFFIXES for file in files)
+        return not _has_gradable_file(path)
     return bool(config.hook.pytest_ignore_collect(collection_path=path, config=config))
+
+
+def _is_virtual_environment(path: Path) -> bool:
+    return os.path.exists(path / "pyvenv.cfg")
+
+
+def _has_gradable_file(path: Path) -> bool:
+    all_files = paths_below(path, is_excluded=lambda _: False)
+    return any(file.suffix in GRADABLE_SUFFIXES for file in all_files)
 
 
 def _course_files(student: Student, labs: Mapping[str, CourseLab]) -> list[Path]:
@@ -154,18 +169,19 @@ def _course_files(student: Student, labs: Mapping[str, CourseLab]) -> list[Path]
 
 
 def _paths_to_claim(
-    folder: ClassFolder, submitters: list[Student], labs: Mapping[str, CourseLab]
+    folder: ClassFolder, with_course_files: list[Student], labs: Mapping[str, CourseLab]
 ) -> set[Path]:
     """Return the paths that only this plugin collects.
 
     In a class, these are the students' whole folders, since one student's ``conftest.py`` or tests could stop
     the whole run. If there is only one student, pytest still runs the other tests and notebooks.
-    The `submitters` are the students who have at least one notebook of this course.
     """
-    if len(submitters) <= 1:
-        return {path for student in submitters for path in _course_files(student, labs)}
+    if len(with_course_files) <= 1:
+        return {path for student in with_course_files for path in _course_files(student, labs)}
     possible_students = (student for student in folder.students if student.name != INSTRUCTORS_TESTS)
-    return {path for student in (*submitters, *possible_students) for path in folder.own_paths(student)}
+    return {
+        path for student in (*with_course_files, *possible_students) for path in folder.own_paths(student)
+    }
 
 
 class Collectors:
@@ -177,32 +193,35 @@ class Collectors:
         self._used_node_ids: set[str] = set()
 
     def __iter__(self) -> Iterator[pytest.Collector]:
-        for student in self._plan.students:
-            for work in student.labs:
-                yield from self._lab_collectors(work)
-        for student in self._plan.with_problems:
-            path = self._plan.root / student.student
+        for student_work in self._plan.students:
+            for lab_work in student_work.labs:
+                yield from self._lab_collectors(lab_work)
+        for student_work in self._plan.with_problems:
+            student_name = student_work.student
+            path = self._plan.root / student_name
             unreadable = UnreadableNotebook.from_parent(
                 self._session, path=path, nodeid=self._new_node_id(path)
             )
-            unreadable.problem = "\n".join(map(printable, student.problems))
+            unreadable.problem = "\n".join(map(printable, student_work.problems))
             yield unreadable
 
-    def _lab_collectors(self, work: LabWork) -> Iterator[pytest.Collector]:
-        for submitted in work.submission.notebooks:
-            if submitted.number in work.lab.optional:
+    def _lab_collectors(self, lab_work: LabWork) -> Iterator[pytest.Collector]:
+        for parsed_notebook in lab_work.submission.notebooks:
+            if parsed_notebook.number in lab_work.lab.optional:
                 continue
-            path = work.path_of(submitted)
-            notebook = lab_notebook(work.lab, submitted, self._session, path, self._new_node_id(path))
-            notebook.student = work.submission.student
-            notebook.label = work.label(path.name)
-            yield notebook
-        if self._plan.judge and work.submission.notebooks:
-            path = self._plan.root / work.submission.student / work.lab.name
+            path = lab_work.path_of(parsed_notebook)
+            collector = lab_notebook(
+                lab_work.lab, parsed_notebook, self._session, path, self._new_node_id(path)
+            )
+            collector.student = lab_work.submission.student
+            collector.label = lab_work.label(path.name)
+            yield collector
+        if self._plan.judge and lab_work.submission.notebooks:
+            path = self._plan.root / lab_work.submission.student / lab_work.lab.name
             node_id = self._new_node_id(path)
             judged = JudgedLab.from_parent(self._session, name=node_id, path=path, nodeid=node_id)
             judged.judge = self._plan.judge
-            judged.work = work
+            judged.work = lab_work
             yield judged
 
     def _new_node_id(self, path: Path) -> str:

@@ -1,7 +1,7 @@
 """Find the students among pytest's arguments, before the nbval plugin grades their notebooks.
 
 For example, ``pytest --nbval-lax class/`` with ``class/ada/lab.ipynb`` and ``class/ben.ipynb`` has the
-students "ada" and "ben". The names come from ``attribute``, as in ``labkit-grader collect``. It returns an
+students "ada" and "ben". The names come from ``guess_students``, which ``collect`` also uses. It returns an
 ``Upload`` for each file: the file with the student that its path suggests. Three corrections follow:
 
 1. If the whole folder is one person's work, the student is named after that folder.
@@ -20,7 +20,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from grading.content.course import CourseLab
-from grading.lms.layouts import attribute
+from grading.lms.layouts import attribute as guess_students
 from grading.lms.named_folders import ADVICE
 from grading.lms.upload_details import content
 from grading.lms.uploads import Upload, listed
@@ -49,15 +49,26 @@ def find_students(
     root = _root(arguments, course_folders)
     paths = sorted({path for argument in arguments for path in paths_below(argument, is_excluded)})
     files = [describe_file(path, root) for path in paths]
-    # ``attribute`` returns copies of the files, and normalizes their paths. Only `read` stays the same.
+    # Each upload must be traced back to the disk, but it may hold a copy of the file, with a normalized path.
+    # A file's `read` function is unique to it and survives copying, so it serves as the key.
     path_by_reader = {file.read: path for file, path in zip(files, paths, strict=True)}
 
-    _, uploads = attribute(files, course_folders | notebook_names, source=root.name)
+    _, uploads = guess_students(files, course_folders | notebook_names, source=root.name)
     if belongs_to_one_student(uploads, course_folders):
         uploads = _as_one_student(uploads, root.name)
 
     located = [(path_by_reader[upload.file.read], upload) for upload in _unassign_shared_folders(uploads)]
     return _group_by_student(located, root, course_folders)
+
+
+def lab_of(upload: Upload, labs: Mapping[str, CourseLab]) -> CourseLab | None:
+    """Return the lab that a notebook or archive is for. An unreadable file is identified by its path."""
+    is_readable = not content(upload).problem
+    if is_readable:
+        return labs.get(content(upload).lab or "")
+    if named := HAND_IN_NAME.search(upload.file.path):
+        return labs.get(named[1])
+    return next((lab for lab in labs.values() if lab.name in upload.file.path), None)
 
 
 def _group_by_student(
@@ -81,15 +92,6 @@ def _group_by_student(
     return ClassFolder(root, by_name, unowned)
 
 
-def lab_of(upload: Upload, labs: Mapping[str, CourseLab]) -> CourseLab | None:
-    """Return the lab that a notebook or archive is for. An unreadable file is identified by its path."""
-    if not content(upload).problem:
-        return labs.get(content(upload).lab or "")
-    if named := HAND_IN_NAME.search(upload.file.path):
-        return labs.get(named[1])
-    return next((lab for lab in labs.values() if lab.name in upload.file.path), None)
-
-
 def _root(arguments: Sequence[Path], course_folders: Collection[str]) -> Path:
     """Return the innermost folder that holds all arguments, and is not part of the course."""
     root = Path(os.path.commonpath([path if path.is_dir() else path.parent for path in arguments]))
@@ -111,23 +113,35 @@ def _unassign_shared_folders(uploads: Sequence[Upload]) -> list[Upload]:
     """
     doubted: dict[str, list[Upload]] = {}
     for upload in uploads:
-        is_directly_inside = "/".join(upload.file.parts[:-1]) == upload.entry
-        may_be_shared = ADVICE in upload.origin.notes  # the warning about such a folder ends with this advice
-        if is_directly_inside and may_be_shared:
+        student_folder = upload.entry  # the start of the path that named the student, such as "x"
+        is_directly_inside = "/".join(upload.file.parts[:-1]) == student_folder
+        if is_directly_inside and _has_shared_folder_warning(upload):
             doubted.setdefault(upload.student, []).append(upload)
 
     shared = {student for student, group in doubted.items() if repeats_a_notebook(group)}
     return [Upload(upload.file) if upload.student in shared else upload for upload in uploads]
 
 
+def _has_shared_folder_warning(upload: Upload) -> bool:
+    """Whether the folder may be shared. That is recorded only as a warning, which ends with ``ADVICE``."""
+    return ADVICE in upload.origin.notes
+
+
 def _named_by_path(upload: Upload, root: Path, course_folders: Collection[str]) -> Upload:
-    """Name a file's unknown author after its path, so that it is never added to another student's points."""
-    # DOWNLOAD_NUMBER matches a repeated file name, such as "lab (1).ipynb".
+    """Name a file's unknown author after its path, so that it is never added to another student's points.
+
+    If `root` is ``class/``:
+
+        x/ada/lab.ipynb          "x/ada"                    x seems to hold several students
+        09_raft/lab.ipynb        "class/09_raft"            the notebooks of a course folder stay together
+        09_raft/lab (1).ipynb    "09_raft/lab (1).ipynb"    a numbered download may be someone else's
+    """
+    layout_problem = upload.problem
     folders = [name for name in upload.file.parts[:-1] if name not in course_folders]
-    if upload.problem and folders:  # an unclear layout: x/ada/lab.ipynb gives "x/ada"
+    if layout_problem and folders:
         name = "/".join(folders)
     elif is_in_course(upload, course_folders) and not DOWNLOAD_NUMBER.search(upload.file.path):
-        name = f"{root.name}/{upload.file.parts[0]}"  # keeps the notebooks of one course folder together
+        name = f"{root.name}/{upload.file.parts[0]}"
     else:
         name = upload.file.path
-    return replace(upload, student=name).with_warning(upload.problem or UNNAMED_DOUBT)
+    return replace(upload, student=name).with_warning(layout_problem or UNNAMED_DOUBT)
