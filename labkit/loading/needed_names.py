@@ -26,24 +26,32 @@ def needed_names(
     outputs: Mapping[TopLevelStatement, frozenset[str]],
     safety: LoadSafety,
 ) -> frozenset[str]:
-    """Return the needed names. `outputs` has the names that each statement defines or mutates."""
+    """Return the needed names.
+
+    `outputs` has the names that each statement defines or mutates. `safety` tells which statements the loader
+    must skip, such as those that start a simulation or read a file.
+    """
 
     def inputs_are_needed(top_level: TopLevelStatement, needed: set[str]) -> bool:
         needed_outputs = outputs[top_level] & needed
         if not needed_outputs:
             return False
-        # A loop that only tries out values, and that the loader will skip silently, needs nothing.
-        if is_sweep(top_level, program, needed) and safety.reason_to_skip(top_level.statement):
-            return not is_dispensable(top_level, needed_outputs, safety)
-        return True
+        # A *sweep* only tries out values: ``for TIMEOUT in CANDIDATES: simulate(Server)``. The loader drops
+        # this one without a warning, so CANDIDATES is not needed, even if TIMEOUT is.
+        is_dropped_sweep = (
+            is_sweep(top_level, program, needed)
+            and safety.reason_to_skip(top_level.statement)
+            and is_dispensable(top_level, needed_outputs, safety)
+        )
+        return not is_dropped_sweep
 
     return frozenset(closure(program, _directly_needed(program), inputs_are_needed))
 
 
 def _directly_needed(statements: Sequence[TopLevelStatement]) -> set[str]:
     """Return the names from which the search for needed names starts."""
-    # Defining an answer counts as changing the pseudo-variable ANSWER. ``import *`` and configuring logging
-    # count as changing ANY_NAME. Needing both therefore selects all such statements.
+    # ANSWER and ANY_NAME are made-up names that select statements. ANSWER is an output of each answer.
+    # ANY_NAME is an output of those whose effect belongs to no one variable: ``import *`` and logging setup.
     needed = {ANSWER, ANY_NAME, *defined_answers(statements)}
     for top_level in statements:
         # A definition always runs, so it needs its bases and decorators.
@@ -59,7 +67,7 @@ def closure(
 ) -> set[str]:
     """Add to `needed`, in place, the names that relevant statements read, until nothing changes. Return it.
 
-    `every` holds the statements. One is relevant if ``matters(statement, needed)`` is true.
+    `every` is every statement to consider. One is relevant if ``matters(statement, needed)`` is true.
     """
     waiting = list(every)
     while True:

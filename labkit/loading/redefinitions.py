@@ -30,16 +30,16 @@ def redefinition_error(
 ) -> str:
     """Return an error message for the first given class that `sections` have replaced in `namespace`, or "".
 
-    `sections` are the learner's cells. `namespace` has their globals, and `given` those of the given code.
-    With `has_answer_classes` (an exercise's answer is a whole class), all message, Enum and node classes
-    count. Otherwise, only the message and Enum classes that the answers use do.
+    `sections` are the program's cells. A code object among them is a precompiled reference solution.
+    `namespace` has the cells' globals, and `given` those of the given code.
+    `has_answer_classes` is True if the learner answers an exercise with a whole class, not just a function.
     """
-    protected = list(classes_of(given))
+    protected = list(classes_of(given))  # the names of the message and Enum classes
     locations = _class_locations(sections)
-    if has_answer_classes:
+    if has_answer_classes:  # the learner writes whole nodes, so their names can clash too
         protected += [name for name, value in given.items() if _is_node_class(value)]
-    else:
-        sources = own_sources(sections)
+    else:  # tolerate a class that no answer depends on, such as one in an experiment
+        sources = own_sources(sections)  # "" for a reference solution
         protected = [name for name in protected if name in locations and name in select(sources).needed]
 
     for name in protected:
@@ -60,7 +60,7 @@ def _class_locations(sections: Sequence[Section | types.CodeType]) -> dict[str, 
     """Map each class that the learner defines to a phrase such as " (cell 3, line 1)"."""
     locations = {}
     for section, source in zip(sections, own_sources(sections), strict=True):
-        for top_level in parsed(source).always_loaded:
+        for top_level in parsed(source).always_loaded:  # its imports, definitions and assignments
             if isinstance(section, Section) and isinstance(top_level.statement, ast.ClassDef):
                 locations[top_level.statement.name] = f" ({section.name}, line {top_level.statement.lineno})"
     return locations

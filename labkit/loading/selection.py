@@ -47,7 +47,10 @@ class Choice(NamedTuple):
     reason: str = ""
     """Why the statement is skipped although an answer needs it, and how to fix that."""
     is_sweep: bool = False
-    """Whether `statement_to_run` is a parameter sweep: a loop that only tries out values of a variable."""
+    """Whether `statement_to_run` is a *sweep*: a loop that only tries out values of a variable.
+
+    If a sweep turns out to start a simulation or read an undefined name, it is undone without a warning.
+    """
 
 
 SKIP_SILENTLY = Choice(statement_to_run=None)
@@ -86,6 +89,7 @@ class _Selector:
 
     def choices_in(self, cell: Parsed) -> dict[int, Choice]:
         """Return the choices that differ from the default, by the index of their statement in `cell`."""
+        # These have a type in LOADED_BY_DEFAULT, but exclude assignments such as ``run = simulate(...)``.
         runs_by_default = set(cell.always_loaded)
         choices = {}
         for index, top_level in enumerate(cell.statements):
@@ -122,8 +126,10 @@ class _Selector:
         loop = without_calls(sweep.statement, output_functions, must_evaluate=lambda _call: True)
         if not self._safety.reason_to_skip(loop):
             return Choice(statement_to_run=loop, changed=self._outputs[sweep], is_sweep=True)
+        # The loop is unsafe. Drop it if it runs simulations, or if its only needed output is TIMEOUT itself.
         if is_dispensable(sweep, self._needed_outputs(sweep), self._safety):
             return SKIP_SILENTLY
+        # Try again without print's arguments, which may be the only unsafe part: ``print(time.time())``.
         return self._run_if_safe(sweep)
 
     def _run_if_safe(self, top_level: TopLevelStatement) -> Choice:
@@ -137,7 +143,10 @@ class _Selector:
         return Choice(statement_to_run=None, reason=reason)
 
     def _silenced(self, top_level: TopLevelStatement) -> ast.stmt:
-        """Return a statement without its output and, unless it is a loop, without calls such as ``check``."""
+        """Return a statement without calls such as ``print`` and ``check``.
+
+        A loop loses only its output. If it calls ``check`` or ``simulate``, it is then skipped as a whole.
+        """
 
         def changes_a_needed_name(call: ast.stmt) -> bool:
             return bool(self._mutations.changed(top_level._replace(statement=call)) & self.needed)

@@ -6,6 +6,7 @@
 ({'Log': 'log.Log'}, {'log': 'Log'}, {'last': {'log'}})
 
 The *roots* of an expression are the variables whose objects it may refer to: ``log`` for ``log[-1]``.
+``possible_roots`` finds them. It treats a function's result as a variable, so ``f(1)[0]`` has the root "f()".
 """
 
 from __future__ import annotations
@@ -30,7 +31,10 @@ class GlobalSymbols:
         self.definitions: dict[str, TopLevelStatement] = {}
         """The statement that defines each function, class and named lambda."""
         self.imported: dict[str, str] = {}
-        """Each import's origin: ``from a import b`` gives {"b": "a.b"}, ``import a.b`` gives {"a": "a"}."""
+        """Each import's origin: ``from a import b`` gives {"b": "a.b"}.
+
+        A plain import records only the top-level package: ``import a.b as c`` gives {"c": "a"}.
+        """
         self.wildcard_modules: list[str] = []
         """The modules in ``from module import *``."""
         self.variables: set[str] = set()
@@ -105,6 +109,7 @@ class GlobalSymbols:
             self._add_nested(top_level)
 
     def _add_assignment(self, top_level: TopLevelStatement, value: ast.expr | None) -> None:
+        # ``log = None`` is no constant: it may be a placeholder for an object that is assigned later.
         is_constant = isinstance(value, ast.Constant) and value.value is not None
         if not is_constant:
             self.mutable_variables.update(top_level.defined_names)

@@ -13,7 +13,8 @@ The steps are one of three things:
 - An *excerpt*: the most relevant steps of a *timed* run, a simulation with a clock, and a summary of it.
 - A *unit test*: the calls that a check made to a single node.
 
-A step's *listed number* is the one in the left column. An excerpt's steps also have a *position* in the run.
+A step's *position* is its place in this list, from 1. In an excerpt, ``step.number`` is its *step number* in
+the whole run: the step at position 2 may be step number 1,375.
 """
 
 from __future__ import annotations
@@ -66,7 +67,8 @@ _LABEL_WIDTH = 16
 class Counterexample:
     """An invariant violation and the minimized schedule that reproduces it.
 
-    In all methods, `last` limits the steps: to an excerpt's most relevant ones, or else to the final ones.
+    In all methods, `last` limits the steps shown: ``last=3`` selects the final three. An excerpt's final
+    steps need not be the important ones, so there it selects the three most relevant.
     """
 
     check: str
@@ -77,7 +79,7 @@ class Counterexample:
     """A description of the violation."""
     steps: tuple[FormattedStep, ...]
     events: int
-    """The number of steps before minimization."""
+    """The length of the original run in steps. An event, such as a delivery, triggers each step."""
     seed: str
     setup: Mapping[str, Any]
     """The JSON values that a replay needs (nodes, clients, options), and the run's "kind" and "summary"."""
@@ -110,7 +112,7 @@ class Counterexample:
 
     @property
     def ranking(self) -> list[int]:
-        """For an excerpt, the steps' positions in the run, with the most relevant step first. Else empty."""
+        """For an excerpt, all its step numbers, with the most relevant step first. Else empty."""
         return self._run_summary.ranking
 
     @property
@@ -120,20 +122,23 @@ class Counterexample:
     # -- selecting steps --
 
     def numbered(self, last: int | None = None) -> list[tuple[int, FormattedStep]]:
-        """Return (listed number, step) pairs, in order."""
+        """Return (position, step) pairs, in order."""
         return select_steps(self.steps, self.ranking, limit=last).steps
 
     def key_steps(self, count: int) -> list[tuple[int, FormattedStep]]:
-        """Like ``numbered``, for the `count` steps of an excerpt that a report shows first."""
-        key_positions = self._run_summary.key_steps[:count]
-        return [(number, step) for number, step in self.numbered() if step.number in key_positions]
+        """Like ``numbered``, for up to `count` *key steps*: an excerpt's symptom and its likeliest causes.
+
+        A report opens with these. ``ranking`` decides which other steps it adds, if there is room.
+        """
+        key_numbers = self._run_summary.key_steps[:count]
+        return [(position, step) for position, step in self.numbered() if step.number in key_numbers]
 
     def position_of(self, step: int | str) -> int | None:
-        """Convert `step`, a position in the whole run, to its listed number. Return None if it has none."""
-        for number, formatted in enumerate(self.steps, start=1):
-            position_in_run = formatted.number or number
-            if position_in_run == step:
-                return number
+        """Return the position of the step whose step number is `step`, or None if it is not listed."""
+        for position, formatted in enumerate(self.steps, start=1):
+            step_number = formatted.number or position
+            if step_number == step:
+                return position
         return None
 
     # -- text --
@@ -153,11 +158,11 @@ class Counterexample:
         return "\n".join([f"  {self.heading(last)}", *lines])
 
     def heads(self, last: int | None = None) -> list[str]:
-        """Describe the input of each step."""
+        """Return the start of each step's line, which names its input, as in ``n1 → n2  Ping(1)``."""
         return step_listing.heads(self.numbered(last))
 
     def heading(self, last: int | None = None) -> str:
-        """Return the heading, which gives the step counts of the counterexample and the original run."""
+        """Return the line above the steps, such as ``counterexample: 2 steps (shrunk from 140)``."""
         heading = f"counterexample: {counted(len(self.steps), 'step')}"
         if len(self.steps) < self.events:
             relation = "an excerpt of" if self.is_excerpt else "shrunk from"
@@ -169,7 +174,10 @@ class Counterexample:
 
     @property
     def key_heading(self) -> str:
-        """The heading of the key steps. It counts the hidden effects of a log that the lab provides."""
+        """The line above the key steps.
+
+        Some labs provide a replicated log, the *given log*. Its own effects are hidden, and counted here.
+        """
         heading = f"key steps of a run of {self.events:,}"
         if hidden := sum(step.results.background for step in self.steps if step.results):
             return f"{heading} (the excerpt omits the given log's state, and {hidden:,} of its effects)"

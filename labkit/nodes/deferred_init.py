@@ -25,7 +25,8 @@ from labkit.nodes.message_validation import compile_field_checks
 
 def install_placeholder_init(cls: Any) -> None:
     """Give a class an ``__init__`` that replaces itself with the real one when it is first called."""
-    # If `cls` is a copy of another message class, the author's `__init__` is already wrapped in one of ours.
+    # Decorators such as ``@dataclass(slots=True)`` rebuild a class from its members, so `cls` may already
+    # have one of our constructors. In that case, take the author's from it.
     current_init = vars(cls).get("__init__")
     custom_init = getattr(current_init, "custom_init", current_init)
 
@@ -69,18 +70,26 @@ def _build_init(cls: Any, custom_init: Callable[..., None] | None) -> Any:
 def _standard_init(cls: Any) -> Any:
     """Return the ``__init__`` that ``dataclass(frozen=True)`` would generate for the dataclass `cls`.
 
-    To leave `cls` unchanged, this decorates an empty scratch class that inherits the same fields.
+    ``dataclass`` modifies the class that it decorates, so this takes the method from a scratch class::
+
+        @dataclass(frozen=True)
+        class Append(Fields): pass   # inherits all its fields
     """
-    frozen_options = template_for(shape=()).__dataclass_params__  # a frozen dataclass needs a frozen parent
-    parent_members = {
-        "__dataclass_fields__": cls.__dataclass_fields__,
-        "__dataclass_params__": frozen_options,
-    }
-    if hasattr(cls, "__post_init__"):
-        parent_members["__post_init__"] = None  # any value makes `dataclass` generate the call
-    parent = type("Fields", (), parent_members)
+    parent = _class_with_fields_of(cls)
     scratch_class = type(cls.__name__, (parent,), {"__doc__": "Generating a docstring would be slow."})
 
-    # With `slots`, the method also assigns the defaults of fields that are not parameters.
+    # `slots` makes ``__init__`` assign ``x = field(default=0, init=False)``, not rely on a class attribute.
     decorate = dataclass(frozen=True, repr=False, eq=False, slots=True)
     return vars(decorate(scratch_class))["__init__"]
+
+
+def _class_with_fields_of(cls: Any) -> type:
+    """Return a class ``Fields`` that looks to ``dataclass`` like a frozen parent with the fields of `cls`."""
+    empty_frozen_dataclass = template_for(shape=())
+    members = {
+        "__dataclass_fields__": cls.__dataclass_fields__,
+        "__dataclass_params__": empty_frozen_dataclass.__dataclass_params__,  # says frozen=True
+    }
+    if hasattr(cls, "__post_init__"):
+        members["__post_init__"] = None  # any value makes `dataclass` generate the call
+    return type("Fields", (), members)

@@ -40,7 +40,7 @@ class Results:
     message_id: int = 0
     """For a delivery in a run, the id under which the message was sent."""
     applied_entries_text: str = ""
-    """If a given log applies entries in this step, the words for that. They replace the log's own input."""
+    """A text such as "applies 2 log entries", shown instead of the message or timer that the log handled."""
     background: int = 0
     """The number of a given log's own effects, which are not among `effects`."""
 
@@ -64,13 +64,13 @@ class Results:
     @classmethod
     def from_encoded(cls, raw: Any) -> Results:
         """Rebuild the results from the output of ``encoded``."""
-        lines, hidden, message_id, application, background = raw
+        lines, hidden, message_id, applied_entries_text, background = raw
         effects = tuple(map(EffectLine.from_encoded, lines))
         return cls(
             effects,
             hidden_changes=None if hidden is None else int(hidden),
             message_id=int(message_id),
-            applied_entries_text=str(application),
+            applied_entries_text=str(applied_entries_text),
             background=int(background),
         )
 
@@ -79,20 +79,20 @@ class Results:
 class FormattedStep:
     """A step annotated for a report: its state changes, its effects, a note and, if known, its time.
 
-    A legacy step has no `results`. It has some of its effects in `sent` and `note`, but not their order.
+    Read the effects through ``effects``. It takes them from `results` or, in a legacy step, from `sent`.
     """
 
     step: ScheduleStep
     changes: tuple[ChangeText, ...] = ()
     """Each is (attribute, before, after) as text, such as ("term", "1", "2")."""
     sent: tuple[str, ...] = ()
-    """The texts of the sends, such as "sends n1 Ack(3)". `results`, if present, has them too."""
+    """The sends in the legacy format, such as "sends n1 Ack(3)". A legacy `note` may name other effects."""
     note: str = ""
     at_ms: float | None = None
     printed: tuple[str, ...] = field(default=(), compare=False)
     """The handler's output. It is not serialized, so a ``print`` cannot change a counterexample's hash."""
     number: int | None = None
-    """If the counterexample shows only part of a run with a clock, the step's position in the whole run."""
+    """The step's number in the whole run, if it ``is_in_excerpt``."""
     leaders_before: tuple[NodeId, ...] = field(default=(), compare=False)
     leaders_after: tuple[NodeId, ...] = field(default=(), compare=False)
     """The nodes that declare that they lead. Like ``Counterexample.replicas``, these are not hashed."""
@@ -132,18 +132,23 @@ class FormattedStep:
     def text(self, message: str = "") -> str:
         """Describe the handler call and its time. `message` replaces the text of a delivered message."""
         if self.application:
-            crash = "" if self.step.cut is None else wording.CRASHES_IN_HANDLER
+            crash = wording.CRASHES_IN_HANDLER if self._crashes else ""
             return f"{self.step.node} {self.application}{crash}{self.when}"
         return self.step.text(is_timed=self.is_in_excerpt, message=message) + self.when
 
     @property
+    def _crashes(self) -> bool:
+        """Whether the node crashes in this handler. ``cut`` is the number of effects before the crash."""
+        return self.step.cut is not None
+
+    @property
     def is_in_excerpt(self) -> bool:
-        """Whether the counterexample shows only part of a run with a clock."""
+        """Whether the step is from a *timed* run, one with a clock. Reports show only an excerpt of those."""
         return self.number is not None
 
     @property
     def when(self) -> str:
-        """The step's time and position in the run, formatted as a suffix, or "" if the time is unknown."""
+        """The step's time and number in the run, formatted as a suffix, or "" if the time is unknown."""
         if self.at_ms is None:
             return ""
         position = f" (step {self.number})" if self.is_in_excerpt else ""
@@ -151,7 +156,7 @@ class FormattedStep:
 
     @property
     def application(self) -> str:
-        """The words for the entries that a given log applies in this step, or ""."""
+        """A shortcut for ``results.applied_entries_text``. It is "" unless the step applies log entries."""
         return self.results.applied_entries_text if self.results else ""
 
     @property
@@ -168,7 +173,7 @@ class FormattedStep:
 
     @property
     def sendings(self) -> list[EffectLine]:
-        """The effects that show a sent message."""
+        """The subset of ``effects`` that send a message."""
         return [line for line in self.effects if line.peers]
 
     @property
@@ -176,11 +181,11 @@ class FormattedStep:
         """A remark that precedes or replaces the effects: that there are none, or that some are unknown."""
         if self.results is None:
             return legacy_effects_note(self.sent, self.note, has_changes=bool(self.changes))
-        return self.results.no_effects_note(has_changes=bool(self.changes), crashes=self.step.cut is not None)
+        return self.results.no_effects_note(has_changes=bool(self.changes), crashes=self._crashes)
 
     @property
     def effect_texts(self) -> list[str]:
-        """The lines that describe the effects, followed by the note."""
+        """The ``effects`` as lines of a report, with the notes before and after them."""
         texts = [self.missing_effects_note, *(line.text for line in self.effects), self.note]
         return [text for text in texts if text]
 

@@ -1,14 +1,20 @@
 """Describe the changes to a node's state, for the steps (handler calls) of a failure report.
 
-``labkit.state.diff`` compares two snapshots of a node. This module selects the differences to list, and turns
-each ``diff.StateChange``, which holds values, into a ``ChangeText``, which holds text:
+``diff.differences`` compares two snapshots of a node. This module selects the results to list, and turns each
+into a ``ChangeText``, a triple of strings that starts with the *path* of the changed value::
+
+    ("term", "1", "2")                  the old and the new value
+    ("locks['x']", "None", "7")         a new key: its old value is ABSENT, which reads "None"
+    ("log", "", "has 5 more changes")   a phrase in place of values, from ``change_phrase``
+
+``state_changes`` returns the triples and a count of the omitted changes. ``changes`` returns only triples:
 
 >>> before, after = Snapshot({"term": 1, "locks": {}}), Snapshot({"term": 2, "locks": {"x": 7}})
 >>> [as_words(change) for change in changes(before, after)]
 ['term 1→2', "locks['x'] = 7"]
 
-A *path*, such as ``locks['x']``, locates the changed value. ``SHORT_MAX``, ``VALUE_MAX`` and ``MESSAGE_MAX``
-are lengths in characters, and ``fits(value, length)`` tests whether a value's text is that short.
+``readable`` formats a value. ``brief`` also limits it to a line, and drops a simple string's quotes.
+``SHORT_MAX``, ``VALUE_MAX`` and ``MESSAGE_MAX`` are lengths of such text, in characters.
 """
 
 from __future__ import annotations
@@ -31,9 +37,11 @@ from labkit.state.text import (
     brief,
     cut,
     fits,
-    listed,
     readable,
     short_form_of,
+)
+from labkit.state.text import (
+    listed as comma_separated,
 )
 from labkit.state.values import MISSING, Text, fields_of, is_private, is_unchanged
 
@@ -56,7 +64,7 @@ class ChangeSummary(NamedTuple):
 
 
 def is_long(value: Any) -> bool:
-    """Whether `value` is a message that ``brief`` would truncate."""
+    """Whether `value` is a message that is too long to show whole, and has no ``short_form()`` method."""
     return is_message(value) and not short_form_of(value) and not fits(value, MESSAGE_MAX)
 
 
@@ -110,7 +118,7 @@ def changes(before: Snapshot, after: Snapshot, about: Iterable[Any] = ()) -> tup
 
 
 def difference(message: Any, earlier: Any) -> str:
-    """Describe the fields in which `message` differs from `earlier`, a message of the same class."""
+    """Compare two messages of the same class, and return a text such as ``term 1→2, index 4→5``."""
     field_changes = changes(Snapshot(fields_of(earlier)), Snapshot(fields_of(message)))
     return ", ".join(map(as_words, field_changes))
 
@@ -170,7 +178,7 @@ def _describe_change(change: diff.StateChange) -> Iterator[ChangeText]:
     for sign, items in (("-", change.old), ("+", change.new)):
         if items:
             limit = MESSAGE_MAX if is_message(items[-1]) else VALUE_MAX
-            yield change_phrase(change.name, f"{sign} {listed(items, limit)}")
+            yield change_phrase(change.name, f"{sign} {comma_separated(items, limit)}")
 
 
 def _lost_ending(old: Any, new: Any) -> str:

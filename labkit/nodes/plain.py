@@ -7,6 +7,9 @@ sandbox and real clusters can transfer every value that this module accepts. See
 ``plain`` is the entry point: ``plain((1, "a"))`` returns its argument, and ``plain([1])`` raises NotPlainData
 with the advice "Use a tuple." It runs very often in a simulation, so it tries the quick test ``surely_plain``
 first. Only if that fails does ``check_plain`` look for the reason.
+
+Depth is limited in two ways. ``DEPTH_MAX`` limits the tuples and frozensets inside each other, which are
+cheap to count. ``NESTING_MAX`` limits the levels of a value's JSON, including those inside messages.
 """
 
 from __future__ import annotations
@@ -39,7 +42,10 @@ __all__ = [
 ALWAYS_PLAIN = frozenset({type(None), bool, str, bytes})
 """The types of which every value is plain data."""
 SHALLOW = 8
-"""The number of nested tuples and frozensets up to which a value's total depth need not be measured."""
+"""A value with at most this many nested tuples and frozensets is not measured against ``NESTING_MAX``.
+
+A message inside it was checked when it was made, and decoders allow for these few extra levels around it.
+"""
 
 
 class Validated:
@@ -78,7 +84,7 @@ def check_plain(value: Any, what: str, depth: int) -> Any:
     if kind is tuple or kind is frozenset:
         for item in value:
             check_plain(item, what, depth + 1)
-        if depth == SHALLOW:
+        if depth == SHALLOW:  # one measurement here covers all deeper levels
             _check_encoded_depth(value, what, depth)
         return value
     if is_sendable(kind):
@@ -109,6 +115,6 @@ def surely_plain(values: Iterable[Any], depth: int = 0) -> bool:
         elif kind is float:
             if not math.isfinite(value):
                 return False
-        elif not is_viewable(kind):  # the slower test for a message or Enum class
+        elif not is_viewable(kind):  # like ``is_sendable``, but stricter about the standard library's Enums
             return False
     return True

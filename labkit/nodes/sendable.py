@@ -1,20 +1,14 @@
 """Decide whether the instances of a message or Enum class can be sent to another process.
 
 A value is encoded with the name of its class, and the receiver looks that name up in its own copy of the
-learner's program. Loading a program ends by *registering* the classes that its globals can reach, which
-``has_encoded_name`` tests. A class is *viewable* if a snapshot of a node can hold its instances unconverted.
+learner's program. The last step of loading a program *registers* the classes that its globals can reach.
+A registered class (``has_encoded_name``) is always sendable. For any other, it depends on its origin:
 
-=======================================  ====================  ========  ==================
-The class is                             sendable              viewable  cached in SENDABLE
-=======================================  ====================  ========  ==================
-registered                               yes                   yes       yes
-unregistered, from a loaded program      no                    no        no
-unregistered, from a loading program     yes, for now          yes       no
-unregistered, from Python's library      outside handlers      no        no
-unregistered, from elsewhere (labkit)    yes                   yes       yes
-=======================================  ====================  ========  ==================
-
-An example of the second row is a class that is defined inside a handler.
+- The program: the class is accepted while the program is still loading, since it may yet be registered.
+  After that it is refused. An example is a class that is defined inside a handler.
+- The standard library, such as ``http.HTTPStatus``: the class is refused while a node's handler runs, since
+  the receiver could not find it. Other code, such as the top level of a program, may use it.
+- Anywhere else, such as labkit: the class is always sendable.
 """
 
 from __future__ import annotations
@@ -27,7 +21,7 @@ from labkit.nodes.class_search import is_value_class
 from labkit.nodes.classes import CLASSES_MAX, FIELDS_MAX, has_encoded_name, is_unregistered_program_class
 
 SENDABLE: set[type] = set()
-"""The message and Enum classes that are already known to be able to cross a process boundary."""
+"""A cache of the classes that have been found to be always sendable."""
 
 
 def is_sendable(kind: type) -> bool:
@@ -54,7 +48,8 @@ def is_viewable(kind: type) -> bool:
 
 def why_not_sendable(cls: Any) -> str:
     """Return why another process could not rebuild a message or Enum class, with the remedy, or else ""."""
-    if is_unregistered_program_class(cls):
+    was_missed_by_registration = is_unregistered_program_class(cls)  # False until its program has loaded
+    if was_missed_by_registration:
         return (
             "but other processes cannot find that class. Define it at the top level of your program, "
             f"not in a handler. The limits are {CLASSES_MAX} classes, and {FIELDS_MAX} fields in each."

@@ -50,18 +50,22 @@ def view(value: Any, opened: set[int] | None = None) -> Any:
 
     Lists become tuples, dicts become sorted (key, value) pairs, and unknown objects become strings.
 
-    If the set `opened` is given, an object without its own ``__repr__`` is *opened*: it is shown with its
-    attributes, as in "Lock(owner='c1')". Its id is added to the set, so that it is opened only once.
+    By default, an object without its own ``__repr__`` becomes "<Lock object>". Pass ``opened=set()`` to
+    *open* such objects, which shows their attributes: "Lock(owner='c1')". The set collects their ids, so
+    calls that share it open each object only once.
     """
+    # ``surely_plain(values)`` quickly tests that all `values` are plain data. It may miss deeply nested ones.
     if surely_plain((value,)):
         return value
+    may_open = opened is not None
     viewer = _Viewer(set() if opened is None else opened)
     try:
-        shown = viewer.view(value, may_open=opened is not None)
+        shown = viewer.view(value, may_open=may_open)
     except Exception:  # for example, from a subclass of a collection
         return placeholder_for(value)
 
-    # A view deeper than NESTING_MAX cannot be sent, so it becomes text. A shallow one need not be measured.
+    # A view deeper than NESTING_MAX cannot be sent, so ``words``, a deterministic ``repr``, makes it text.
+    # Measuring with ``nesting`` is slow, and unnecessary for up to SHALLOW levels of collections.
     is_too_deep = viewer.collection_depth > SHALLOW and nesting(shown) > NESTING_MAX
     return words(shown) if is_too_deep else shown
 
@@ -71,9 +75,13 @@ class _Viewer:
 
     def __init__(self, opened: set[int]) -> None:
         self._opened = opened  # the ids of the objects whose attributes are shown already
+
+        # For cycles:
         self._enclosing_collections: set[int] = set()  # the ids of the collections around the current value
-        self._visited: dict[int, Any] = {}  # all collections so far; holding them keeps their ids unique
         self._has_cycle = False
+        self._visited: dict[int, Any] = {}  # all collections so far; holding them keeps their ids unique
+
+        # For depth:
         self._enclosing_objects = 0  # the number of opened objects around the current value
         self.collection_depth = 0  # the greatest depth of collections in the result
 
@@ -83,7 +91,7 @@ class _Viewer:
         if kind in ALWAYS_PLAIN or is_viewable(kind):  # the latter: a message or Enum class
             return value
         if isinstance(value, Enum):
-            return f"{kind.__name__}.{words(value)}"
+            return f"{kind.__name__}.{words(value)}"  # such as "HTTPStatus.OK"
         if isinstance(value, (str, bytes, int, float)):
             return _scalar(value)
         if len(self._enclosing_collections) + self._enclosing_objects >= RECURSION_MAX:
@@ -120,13 +128,15 @@ class _Viewer:
         return shown
 
     def _set_item(self, item: Any) -> Any:
+        """Return the view of a set's item, as text if it may not be plain data: infinity becomes "inf"."""
         shown = self.view(item, may_open=False)
         return shown if surely_plain((shown,)) else words(shown)
 
     def _sorted_pairs(self, items: dict[Any, Any], may_open: bool) -> tuple[tuple[Any, Any], ...]:
         """Return a snapshot of a dict as (key, value) pairs, sorted by each key's canonical JSON."""
         pairs = list(items.items())
-        if not (surely_plain(items.values()) and surely_plain(items)):
+        has_plain_values_and_keys = surely_plain(items.values()) and surely_plain(items)
+        if not has_plain_values_and_keys:
             pairs = [
                 (self.view(key, may_open=False), self.view(item, may_open=may_open)) for key, item in pairs
             ]

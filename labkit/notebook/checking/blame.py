@@ -31,7 +31,7 @@ def advice_for_part(job: Job, failure: Verdict) -> str:
 
     A *suspect* is an exercise that the failed check uses, and that fails its own checks. The advice names:
 
-    1. the first suspect that still fails with stubs for the earlier suspects and all later exercises, or else
+    1. the first suspect that is at fault, or else
     2. an exercise whose reference solution makes the check pass, or else
     3. the first suspect.
     """
@@ -41,6 +41,7 @@ def advice_for_part(job: Job, failure: Verdict) -> str:
         is_suspect = _fails_own_checks(job, exercise) and _uses_answer(failed_check, exercise)
         if not is_suspect:
             continue
+        # Rule out the other answers that could cause its failure: earlier suspects, and those not yet tested.
         stubbed = [*suspects, *_written_after(job, exercise)]
         if _fails_own_checks(job, exercise, stubbed):
             return fix_first(exercise)
@@ -58,6 +59,7 @@ def advice_for_exercise(job: Job) -> str:
         return ""
     for exercise in later:
         stubbed = [job.exercise, *_written_after(job, exercise)]
+        # The second run confirms that the stubs themselves did not cause the failure.
         if _fails_own_checks(job, exercise, stubbed) and _fails_own_checks(job, exercise):
             return fix_first(exercise)
     return ""
@@ -78,11 +80,12 @@ def failing_prerequisites(job: Job, verdicts: Sequence[Verdict]) -> list[str]:
 
 
 def _is_failing_prerequisite(job: Job, exercise: str) -> bool:
-    """Whether `exercise` precedes the job's exercise, fails its own checks, and is used by the job's."""
+    """Whether `exercise` comes earlier, fails its own checks, and is called by one of the job's checks."""
     is_earlier = is_part(job.exercise) or _number(exercise) < _number(job.exercise)
     if not is_earlier or not _fails_own_checks(job, exercise):
         return False
-    return rerun_gives(with_stubs(job, [exercise]), "waits")  # the check reached the stub
+    # The job may have several checks. It is enough that one reaches the stub, even if the others still fail.
+    return rerun_gives(with_stubs(job, [exercise]), "waits")
 
 
 def _written_exercises(job: Job) -> list[str]:
@@ -103,7 +106,7 @@ def _number(exercise: str) -> int:
 
 
 def _uses_answer(failed_check: Job, exercise: str) -> bool:
-    """Whether the check calls the answer to `exercise` before it fails."""
+    """Whether the failure of a single check goes away when a stub replaces the answer to `exercise`."""
     stubbed = with_stubs(failed_check, [exercise])
     if stubbed == failed_check:  # only functions are stubbed, so this is a class, which counts as used
         return True

@@ -37,16 +37,24 @@ def project_module(lab: Lab) -> types.ModuleType:
     if project is None:
         raise CourseError(f"{lab.folder} is not the folder of a project lab")
 
-    given = _merged_given_module(lab)
-    bundle = current_bundle(lab) if is_in_notebook() else saved_bundle(lab, project, vars(given))
-    loaded = Bundle().load_given(given=given)  # an empty program on top of the imported given code
+    given_module = _merged_given_module(lab)
+    if is_in_notebook():
+        bundle = current_bundle(lab)
+    else:  # saved cells are sorted by their dependencies, which requires the names that the lab defines
+        bundle = saved_bundle(lab, project, given_names=vars(given_module))
+
+    # Start from an empty program. ``bundle.load()`` would rerun the given code, and duplicate its classes.
+    loaded = Bundle().load_given(given=given_module)
     with located_in(lab.folder):
         loaded.add(bundle.sections, modules=bundle.modules)
 
     has_required_classes = all(name in loaded.namespace for name in project.classes)
     if loaded.problems and not has_required_classes:
         raise ProjectError("\n".join(loaded.problems))
-    for warning in (*loaded.omissions, *loaded.problems):
+    for warning in (
+        *loaded.omissions,
+        *loaded.problems,
+    ):  # skipped statements, then cells or files that raised
         print(f"! {warning}")
 
     loaded.namespace[LAB_ATTRIBUTE] = lab
@@ -66,8 +74,14 @@ def latest_bundle(lab: Lab) -> Bundle:
     project = None if is_in_notebook() else project_of(lab)
     if project is None:
         return current_bundle(lab)
-    given = Bundle(lab.given_source).load_given().given or types.ModuleType("given")
-    return saved_bundle(lab, project, vars(given))
+    return saved_bundle(lab, project, given_names=_given_globals(lab))
+
+
+def _given_globals(lab: Lab) -> Mapping[str, Any]:
+    """Run a private copy of the given code, which is enough to learn the names that it defines."""
+    loaded = Bundle(lab.given_source).load_given()
+    module = loaded.given or types.ModuleType("given")  # empty if the lab provides no code
+    return vars(module)
 
 
 def _merged_given_module(lab: Lab) -> types.ModuleType:

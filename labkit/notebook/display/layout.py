@@ -4,8 +4,11 @@ A *whole* report shows every step (handler call) of its counterexample. Any othe
 
     ✗ Exercise 9.8: 3 of 5 checks passed                _explanation
       broken rule     at most one leader per term
+      no timer        ...                               example.evidence: why a run made no progress
       key steps of a run of 2,400 ...                   first_steps, only for a long run
-      debug           debug("9.8", ...)                 _context, with the faults and the replicas' state
+      debug           debug("9.8", ...)                 _context
+      faults          n1 crashes ...                    example.summary: facts about the whole run
+      (tables that compare the servers' state)          _replicas
       counterexample: 20 steps ...                      the steps, in the lines that remain
       ✗ committed entries survive                       _closing_notes
 """
@@ -17,7 +20,7 @@ from collections.abc import Iterator
 
 from labkit.judging.explanation import broken_rule
 from labkit.nodes.counterexample import FAULTS, FINAL_STATE, MINIMIZED, STATE_LINES_MAX, Counterexample
-from labkit.nodes.counterexample_summary import SHOWN
+from labkit.nodes.counterexample_summary import SHOWN as DEFAULT_STEP_COUNT
 from labkit.notebook.display.excerpt_layout import first_steps, height, other_steps
 from labkit.notebook.display.outline import MARKS, Outline
 from labkit.notebook.display.verdict_fields import WHAT_MAX, evidence_of
@@ -65,14 +68,18 @@ def _fitted_steps(example: Counterexample, room: int) -> str:
 
 
 def _listing_sizes(example: Counterexample) -> Iterator[tuple[int, int]]:
-    """Yield (number of steps, lines for each step's results), from the longest listing to the shortest."""
-    # A long run has a ``ranking`` of its relevant steps. Any may be the cause, so try more than the default.
-    for step_count in range(len(example.ranking), SHOWN, -1):
+    """Yield (number of steps, lines for each step's results), from the longest listing to the shortest.
+
+    A step normally gets STATE_LINES_MAX lines.
+    """
+    # This loop is usually empty. It is for a long run that has ranked its relevant steps, but has no key
+    # steps. Any ranked step may be the cause, so try to show them all.
+    for step_count in range(len(example.ranking), DEFAULT_STEP_COUNT, -1):
         yield step_count, STATE_LINES_MAX
     # Then shorten each step, and only then show fewer steps.
     for detail_lines in range(STATE_LINES_MAX, 0, -1):
-        yield SHOWN, detail_lines
-    for step_count in reversed(range(STEPS_MIN, SHOWN)):
+        yield DEFAULT_STEP_COUNT, detail_lines
+    for step_count in reversed(range(STEPS_MIN, DEFAULT_STEP_COUNT)):
         yield step_count, 1
 
 
@@ -90,7 +97,7 @@ def _context(report: Outline) -> Iterator[str]:
     yield from (_wrapped(_label_column(label), text) for label, text in report.commands)
     if example := report.example:
         yield from (_fact(label, text) for label, text in example.summary if label in CONTEXT_FACTS)
-        steps_need_room = not report.whole and len(example.ranking) > SHOWN
+        steps_need_room = not report.whole and len(example.ranking) > DEFAULT_STEP_COUNT
         yield from _replicas(example, brief=steps_need_room)
 
 
@@ -109,7 +116,10 @@ def _closing_notes(report: Outline) -> Iterator[str]:
 
 
 def _further_failures(report: Outline) -> Iterator[str]:
-    """List the failures that the report does not explain. A collapsed one gets the option that selects it."""
+    """List the failures that the report does not explain.
+
+    ``labkit check`` *collapses* a project's failures after the first to one line. ``-k`` shows one in full.
+    """
     for verdict in report.further:
         option = f"  (-k {verdict.check.name})" if verdict.check.name in report.collapsed else ""
         yield f"  {MARKS[verdict.status]} {broken_rule(verdict)}{option}"
@@ -139,7 +149,10 @@ def _unwrapped(label: str, text: str) -> str:
 
 
 def _replicas(example: Counterexample, *, brief: bool) -> Iterator[str]:
-    """Yield the replicas' essential state. `brief` leaves more lines for the steps."""
+    """Yield the first few tables of the servers' state, then the *origins* of the offending values.
+
+    An origin is the step that set a value: "n2 set role = leader". `brief` leaves more lines for the steps.
+    """
     if example.replicas is None:
         return
     if essentials := example.replicas.essentials():

@@ -78,17 +78,26 @@ def current_code(lab: Lab) -> ProjectCode | None:
 
 
 def _project_code(lab: Lab, project: Project) -> ProjectCode:
-    """Find a project's program in the learner's file, the executed cells, or files embedded by a hand-in."""
+    """Find a project's program in the learner's file or the executed cells.
+
+    The fallback is the *embedded* copy of the learner's files, which ``hand_in()`` appends to the notebook.
+    """
     shell = notebook_shell()
     saved_cells = []
     file = notebook_file(shell) if shell else None
     with suppress(ValueError):  # the notebook is being saved, or is too large
         saved_cells = read_notebook(file) if file else []
     cells = [*in_dependency_order(recorder.cells()), *filter(is_embedded, saved_cells)]
-    # Strict mode is the default when nbgrader or nbval runs the notebook.
+
+    # Look next to the notebook, or in the working directory if a tool runs it.
+    # ``is_strict`` detects such tools: nbgrader, nbval, or any that sets LABKIT_STRICT=1.
     folder = file.resolve().parent if file and not is_strict() else Path.cwd()
-    likely_wrong_folders = (folder.parent, lab.root)
-    code = saved_code(project, cells, folder, lab.folder, *likely_wrong_folders)
-    if code.unwritten and project.defining(saved_cells):  # written, but not run in this kernel
+    # Choose between the file saved in `folder` and the cells. If neither has a program, the message in
+    # ``code.unwritten`` says so, and points out any misplaced file.
+    folders_for_misplaced_files = (folder.parent, lab.root)
+    code = saved_code(project, cells, folder, lab.folder, *folders_for_misplaced_files)
+
+    is_written_but_not_run = code.unwritten and project.defining(saved_cells)
+    if is_written_but_not_run:
         return replace(code, unwritten=NOT_RUN_ADVICE)
     return code

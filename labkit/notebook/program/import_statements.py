@@ -38,11 +38,17 @@ class Import(NamedTuple):
     """The name of the file or cell."""
     line: int
     must_exist: bool
-    """Whether a missing module is an error: in a top-level import, and in code that uses ``sys.path``."""
+    """Whether a missing module is an error. A nested import, as in a ``try``, may be optional.
+
+    In code that uses ``sys.path``, none is optional: the module may be in a folder that is not handed in.
+    """
     is_call: bool = False
     """True for a call such as ``importlib.import_module("log")``, as opposed to a statement."""
     scope: FileScope | None = None
-    """If set, the import counts only if the program uses this function."""
+    """The function, or the TOP_LEVEL of a file, that the program must use for the import to count.
+
+    None if the import always counts, as in a cell.
+    """
     is_for_types: bool = False
     """True under ``if TYPE_CHECKING`` in a file, where the import never runs."""
 
@@ -63,6 +69,7 @@ def imports_in(name: str, source: str) -> Iterator[Import]:
     for top_level in code:
         statement = top_level.statement
         scope = FileScope(name, _effective_scope(statement, names_read))
+        # Be cautious: a block that uses ``sys.path`` or ``import_module`` is treated as ordinary code.
         is_for_types = _is_type_checking_block(statement) and not _imports_dynamically(statement)
         for import_ in _imports_of(statement, name, uses_path=uses_path):
             yield import_._replace(scope=scope, is_for_types=is_for_types)

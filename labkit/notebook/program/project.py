@@ -4,13 +4,12 @@ In a *project*, the student writes one whole program, which is graded in stages,
 define the *required classes* that the checks run. The notebook, the command line and the grader all find it
 with ``Project.code``. If the project asks for a class ``Raft`` in ``raft.py``, the result is:
 
-1. an error, if the file has a program and a cell has a different ``Raft``;
-2. otherwise the file, if the student has written code in it;
-3. otherwise the notebook's cells, if the student has worked there;
+1. an error, if the file has a program and a cell has a different ``Raft`` (``is_in_both``);
+2. otherwise the file, if the student has written any code in it (``is_started``);
+3. otherwise the notebook's cells, if one has work on ``Raft``, not just experiments (``_has_project_work``);
 4. otherwise the starter code, whose ``Raft`` is a *stub*: a class whose methods are not written yet.
 
 The program is returned as cells, with the student's modules that it imports, and loads as in any other lab.
-Below, ``uses(source)`` lists imports, definitions and assignments, each with the names that it defines.
 """
 
 from __future__ import annotations
@@ -25,7 +24,6 @@ from labkit.loading.bundle import Bundle
 from labkit.loading.statements import (
     IMPORTS,
     parsed,
-    uses,
 )
 from labkit.notebook.course.cells import Cell, is_in_program, kind_of
 from labkit.notebook.course.lab import PROJECT_FILE as PROJECT_FILE
@@ -80,16 +78,18 @@ class Project:
 
         An import that may provide a required class counts as a start.
         """
-        if any(map(self.required.may_be_imported_by, uses(source))):
+        imports_and_definitions = parsed(source).always_loaded
+        if any(map(self.required.may_be_imported_by, imports_and_definitions)):
             return True
         if syntax_error(source):
             return True
 
-        starter = {ast.dump(use.statement) for use in parsed(self.starter).statements}
-        for use in parsed(source).statements:
-            if isinstance(use.statement, (*IMPORTS, ast.Expr)):
+        starter = {ast.dump(top_level.statement) for top_level in parsed(self.starter).statements}
+        for top_level in parsed(source).statements:
+            if isinstance(top_level.statement, (*IMPORTS, ast.Expr)):
                 continue
-            if ast.dump(use.statement) not in starter and not self.required.is_stub(use.statement):
+            is_from_starter = ast.dump(top_level.statement) in starter
+            if not is_from_starter and not self.required.is_stub(top_level.statement):
                 return True
         return False
 
@@ -100,7 +100,7 @@ class Project:
         )
 
     def defining(self, cells: Iterable[Cell]) -> list[Cell]:
-        """Return the cells that implement a required class, including cells with syntax errors."""
+        """Return the cells with a ``class Raft`` that is more than a stub, or that a syntax error hides."""
         return [
             cell
             for cell in filter(is_in_program, cells)
@@ -111,7 +111,7 @@ class Project:
     def redefined(self, cells: Iterable[Cell]) -> list[str]:
         """Return the names of required classes that the cells define more than once, with different code."""
         versions: dict[str, set[str]] = {name: set() for name in self.classes}
-        for definition in self.required.standalone_implementations(cells):
+        for definition in self.required.standalone_implementations(cells):  # not ``class Raft(Raft)``
             versions[definition.name].add(ast.dump(definition))
         return [name for name in self.classes if len(versions[name]) > 1]
 
@@ -126,7 +126,10 @@ class Project:
         is_exercise_cell = kind_of(cell.id) == "ex"
         if is_exercise_cell and self.is_started(cell.source):
             return True
-        return any(self.required.are_worked_on_by(use, read) for use in parsed(cell.source).statements)
+        # Look for ``from server import Raft``, ``Raft = MyRaft``, ``Raft.on_timer = ...`` and the like.
+        return any(
+            self.required.are_worked_on_by(top_level, read) for top_level in parsed(cell.source).statements
+        )
 
     def import_advice(self, module: str) -> str:
         """Say how the main file takes the required classes from the student's file `module`."""
@@ -145,6 +148,7 @@ def project_of(lab: Lab) -> Project | None:
 def program_bundle(lab: Lab, text: str, bases: tuple[tuple[str, Bundle], ...] = ()) -> Bundle:
     """Bundle the source `text` as if it were a student's file. Raises ProjectError if it cannot be run.
 
+    `bases` has a (lab id, program) pair for each earlier lab that this lab builds on.
     If the lab has no ``project.json`` yet, the required classes are the direct subclasses of ``Node``.
     """
     classes = re.findall(r"(?m)^class (\w+)\(Node\)", text) or ["Node"]

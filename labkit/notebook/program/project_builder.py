@@ -5,6 +5,9 @@ A *project* is a lab in which the student writes one whole program. ``Project`` 
 1. Find the student's modules that the code imports.
 2. Append a cell that marks the required classes, such as ``Raft``, as answers. Other labs use ``@exercise``.
 3. Look for a *problem* that keeps the program from running: a size limit, a syntax error or a missing class.
+
+``program_cells`` drops the cells that are not part of the program, such as checks. It turns each other
+``Cell`` into a ``Section``: its source, with a name such as "exercise 25.1", "cell 3" or "raft.py".
 """
 
 from __future__ import annotations
@@ -59,6 +62,8 @@ class ProjectBuilder:
 
     def from_cells(self, cells: Sequence[Cell]) -> ProjectCode:
         """Build the program in a notebook's cells."""
+        # The search for modules starts from the answers, so mark those that are known already. ``_build``
+        # marks them afresh, since ``from module import *`` may provide more.
         marked = [*cells, self._marking_cell(self._defined_classes(cells, modules=()))]
         imported, omissions = modules_of_cells(program_cells(marked), self.read)
         return replace(
@@ -85,7 +90,7 @@ class ProjectBuilder:
         )
 
     def _defined_classes(self, cells: Sequence[Cell], modules: Sequence[Section]) -> list[str]:
-        """Return the required classes that the cells define or import."""
+        """Return the required class names that the cells bind in any way, even by an import or a stub."""
         defined = names_defined_by(statements_in(section.source for section in program_cells(cells)))
         if "*" in defined:  # ``from module import *`` may provide the classes
             defined |= names_defined_by(statements_in(module.source for module in modules))
@@ -99,9 +104,12 @@ class ProjectBuilder:
         self, defined: Sequence[str], cells: Sequence[Cell], modules: Sequence[Section]
     ) -> str:
         """Explain why the program has no required class, or return "" if it has one."""
-        if defined and any(self.required.implementations(cell) for cell in filter(is_in_program, cells)):
+        is_written_in_a_cell = defined and any(
+            self.required.implementations(cell) for cell in filter(is_in_program, cells)
+        )
+        if is_written_in_a_cell:
             return ""
-        # No cell implements one. It may be hidden by a syntax error, imported, or missing.
+        # An import or the starter code's stub is fine too, unless a syntax error hides the student's class.
         if error := self._syntax_error_in_answer(program_cells(cells)):
             return error
         return "" if defined else self._missing_class_message(cells, modules)
@@ -109,9 +117,8 @@ class ProjectBuilder:
     def _syntax_error_in_answer(self, sections: Iterable[Section]) -> str:
         """Return the first syntax error in a section that should define a required class, or ""."""
         for section in sections:
-            is_answer = section.name.startswith(
-                ("exercise", self.required.file)
-            ) or self.required.has_header_in(section.source)
+            is_exercise_or_main_file = section.name.startswith(("exercise", self.required.file))
+            is_answer = is_exercise_or_main_file or self.required.has_header_in(section.source)
             if is_answer and (error := syntax_error(section.source)):
                 return f"{section.name}, {error}"
         return ""

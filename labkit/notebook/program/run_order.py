@@ -7,8 +7,8 @@ The grader loads a saved notebook all at once, but a cell below a check should n
     check("9.1")     # cell 3
     TIMEOUT = 1      # cell 4: a later experiment
 
-``RunOrder.as_checked("9.1")`` returns these cells with ``pass`` in cell 4. They are graded first. If the
-check fails, it is repeated with the later changes. ``RunOrder`` also words the warnings about such cells.
+``RunOrder.as_checked("9.1")`` returns these cells with ``pass`` in cell 4. The grader checks that version
+first. If it fails, the grader tries again with cell 4. ``RunOrder`` also words the warnings about such cells.
 
 A *question* is the id that is passed to ``check``: "9.1" for one exercise, or "9.E" for all answers above it.
 """
@@ -23,12 +23,12 @@ from functools import cached_property
 from typing import NamedTuple
 
 from labkit.loading.cell_loading import quote_line
+from labkit.loading.def_use import TopLevelStatement
 from labkit.loading.mutations import ANSWER, Mutations
 from labkit.loading.selection import is_method, select
 from labkit.loading.statements import (
     DEFINITIONS,
     IMPORTS,
-    Uses,
     answers_within,
     first_line,
     names_defined_by,
@@ -44,24 +44,25 @@ from labkit.notebook.program.ungraded_definitions import why_undefined
 
 
 class NameChange(NamedTuple):
-    """A top-level statement (`use`) that changes `name`."""
+    """A top-level statement that changes `name`."""
 
     cell_index: int
-    use: Uses
+    top_level: TopLevelStatement
     name: str
 
 
 class _CellStatement(NamedTuple):
-    """A top-level statement of the program. `use` holds it, with the names that it defines and reads."""
+    """A top-level statement of the program, with its cell. ``top_level.statement`` is its syntax tree."""
 
     cell_index: int
-    use: Uses
+    top_level: TopLevelStatement
     affected: frozenset[str]
     """The names that it defines or mutates."""
 
     @property
-    def defines_answer(self) -> bool:
-        return ANSWER in self.affected  # the analysis reports ``@exercise`` as a change to this name
+    def applies_exercise(self) -> bool:
+        """Whether it applies ``exercise``, as a decorator or in a call. The marker ANSWER records that."""
+        return ANSWER in self.affected
 
 
 class RunOrder:
@@ -93,7 +94,9 @@ class RunOrder:
             return self.cells
         cells = list(self.cells)
         for cell_index in dict.fromkeys(change.cell_index for change in changes):
-            dropped = {change.use.statement: "pass" for change in changes if change.cell_index == cell_index}
+            dropped = {
+                change.top_level.statement: "pass" for change in changes if change.cell_index == cell_index
+            }
             cells[cell_index] = replace(
                 cells[cell_index], source=rewritten(cells[cell_index].source, dropped)
             )
@@ -119,22 +122,21 @@ class RunOrder:
         cutoff = self._cutoff(question)
         helpers: dict[str, ast.stmt] = {}
         used_by_answers: set[str] = set()
-        for cell_index, use, _ in self._statements:
+        for cell_index, top_level, _ in self._statements:
             if cell_index > cutoff:
                 break
-            if answers_within(use):
-                reachable = names_defined_by(self._mutations.symbols.reachable_definitions(use.read))
-                used_by_answers |= reachable & helpers.keys()
-            elif isinstance(use.statement, DEFINITIONS):
-                name = use.statement.name
-                if name in used_by_answers and ast.dump(use.statement) != ast.dump(helpers[name]):
-                    location = self._quote(NameChange(cell_index, use, name))
+            if answers_within(top_level):
+                used_by_answers |= self._definitions_used_by(top_level) & helpers.keys()
+            elif isinstance(top_level.statement, DEFINITIONS):
+                name = top_level.statement.name
+                if name in used_by_answers and ast.dump(top_level.statement) != ast.dump(helpers[name]):
+                    location = self._quote(NameChange(cell_index, top_level, name))
                     yield f"{name} is defined twice, and only the last one counts ({location}). Rename one."
-                helpers[name] = use.statement
+                helpers[name] = top_level.statement
 
     def ungraded_definition_warnings(self) -> Iterator[str]:
         """Yield a warning if an answer needs a name defined only by an IPython magic or an ungraded cell."""
-        defined = names_defined_by(statement.use for statement in self._statements)
+        defined = names_defined_by(statement.top_level for statement in self._statements)
         predefined = {ANSWER, "*", *self._given_names, *vars(builtins)}  # "*" marks a wildcard import
         for name in sorted(self._needed - defined - predefined):
             if warning := why_undefined(name, self.cells):
@@ -148,15 +150,20 @@ class RunOrder:
     def _statements(self) -> list[_CellStatement]:
         statements = []
         for cell_index, cell in self._program_cells.items():
-            for use in parsed(cell.source).statements:
-                affected = use.defined_names | self._mutations.changed(use)
-                statements.append(_CellStatement(cell_index, use, affected))
+            for top_level in parsed(cell.source).statements:
+                affected = top_level.defined_names | self._mutations.changed(top_level)
+                statements.append(_CellStatement(cell_index, top_level, affected))
         return statements
 
     @cached_property
     def _needed(self) -> frozenset[str]:
         """The global names that the answers depend on."""
         return select(tuple(cell.source for cell in self._program_cells.values())).needed
+
+    def _definitions_used_by(self, answer: TopLevelStatement) -> set[str]:
+        """Return the names of the functions and classes that an answer uses, directly or through others."""
+        symbol_table = self._mutations.symbols
+        return names_defined_by(symbol_table.reachable_definitions(answer.read))
 
     def _cutoff(self, question: str) -> int:
         """Return the index of the last cell that counts toward a question's check."""
@@ -169,21 +176,21 @@ class RunOrder:
         if cutoff >= len(self.cells):
             return
 
-        defined_above: set[str] = set()  # by the student's code, not by imports
-        visible_above = {*self._given_names, *vars(builtins)}
+        own_names_above: set[str] = set()  # the student's definitions and variables
+        all_names_above = {*self._given_names, *vars(builtins)}  # will also have those, and the imports
         for statement in self._statements:
-            use = statement.use
+            top_level = statement.top_level
             if statement.cell_index > cutoff:
-                names = _overridden_names(statement, defined_above, visible_above)
+                names = _overridden_names(statement, own_names_above, all_names_above)
                 if names and names & self._needed:
-                    yield NameChange(statement.cell_index, use, min(names & self._needed))
-            elif not is_method(use.statement):  # a method is an answer with ``into=Class``
-                visible_above |= use.defined_names
-                if not isinstance(use.statement, IMPORTS):
-                    defined_above |= use.defined_names
+                    yield NameChange(statement.cell_index, top_level, min(names & self._needed))
+            elif not is_method(top_level.statement):  # a method is an answer with ``into=Class``
+                all_names_above |= top_level.defined_names
+                if not isinstance(top_level.statement, IMPORTS):
+                    own_names_above |= top_level.defined_names
 
     def _quote(self, change: NameChange) -> str:
-        line = first_line(change.use.statement)
+        line = first_line(change.top_level.statement)
         return quote_line(self._cell_name(change.cell_index), self.cells[change.cell_index].source, line)
 
     def _cell_name(self, cell_index: int) -> str:
@@ -192,17 +199,18 @@ class RunOrder:
 
 
 def _overridden_names(
-    later: _CellStatement, defined_above: set[str], visible_above: set[str]
+    later: _CellStatement, own_names_above: set[str], all_names_above: set[str]
 ) -> frozenset[str]:
     """Return the names from above a check that a statement below the check changes.
 
-    An answer or an import counts only if it replaces a name that the student has defined above.
+    A later answer may replace a function that the lab provides, and a later import may repeat an earlier one.
+    So these two kinds of statement count only if they replace one of the student's own names.
     """
-    statement = later.use.statement
-    redefined = later.use.defined_names & defined_above
-    if later.defines_answer:
+    statement = later.top_level.statement
+    redefined = later.top_level.defined_names & own_names_above
+    if later.applies_exercise:
         is_global_definition = isinstance(statement, DEFINITIONS) and not is_method(statement)
         return redefined if is_global_definition else frozenset()
     if isinstance(statement, IMPORTS):
         return redefined
-    return later.affected & visible_above
+    return later.affected & all_names_above
