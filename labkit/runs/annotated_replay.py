@@ -112,10 +112,13 @@ def _leaders(states: Mapping[str, Snapshot]) -> tuple[str, ...]:
 def _formatted_step(replayed: _ReplayedStep, system: System) -> FormattedStep:
     """Describe a step. After a crash in the handler, it includes the restart."""
     step = replayed.step
+    # There is one handler call, or two if the node crashed in the first and then ran ``on_start``.
     handler_calls = [call for call in steps_in(replayed.trace) if call.runs_handler]
     events = chain.from_iterable(call.effects for call in handler_calls)
+    # A "drop" is not the handler's action: it records a message that was lost in the crash.
     effects = [event for event in events if event.kind != "drop"]
 
+    # If the node stores the message that it `received`, the change does not spell that message out again.
     if step.node in system.client_ids:
         changes = state_changes(
             replayed.before, replayed.after, is_hidden=_is_bookkeeping, received=step.message
@@ -126,7 +129,8 @@ def _formatted_step(replayed: _ReplayedStep, system: System) -> FormattedStep:
     lines = effect_lines(effects, Describer(replayed.storage_before, replayed.after.attributes))
     message_id = handler_calls[0].event.id if step.kind == "deliver" else 0
     printed = bounded(effect.data for effect in effects if effect.kind == "print")
-    lost_in_crash = skipped_effects(intended=replayed.interrupted, cut=handler_calls[0].cut, node=step.node)
+    effects_before_crash = handler_calls[0].cut  # a count, or None without a crash
+    lost_in_crash = skipped_effects(intended=replayed.interrupted, cut=effects_before_crash, node=step.node)
     return replace(
         FormattedStep.of(step, lines, changes, message_id),
         note=skipped_note(lost_in_crash),
@@ -137,5 +141,5 @@ def _formatted_step(replayed: _ReplayedStep, system: System) -> FormattedStep:
 
 
 def _is_bookkeeping(change: StateChange) -> bool:
-    """Whether a change to a client's state only updates a counter or clears a field."""
+    """Whether a change to a client's state clears a field or sets an int, which is taken for a counter."""
     return type(change.new) is int or change.new is None or change.new is MISSING

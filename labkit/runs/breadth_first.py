@@ -1,9 +1,12 @@
 """The model checker's breadth-first search over global states. ``search`` sets it up and reports its result.
 
 A global state is a pair. ``local_states`` has the state of each *member* (node or client). ``emitted`` is an
-int used as a set: it has a bit for each message sent, each remaining restart, and each *fact* stated, such as
-"the leader of term 3 is n1". Contradicting facts are a violation. A ``Space`` supplies the *edges*: the steps
-that a member can take, each with the member's next state and the bits that it adds.
+int used as a set: it has a bit for each message sent and each *fact* stated, such as "the leader of term 3
+is n1". Contradicting facts are a violation. Those bits are never cleared. The same int also holds the budget
+of node restarts in its lowest bits, and each restart clears one of them.
+
+A ``Space`` supplies the *edges*: the steps that a member can take, each with the member's next state and the
+bits that it adds::
 
     search = Search(space, start)
     reached = search.run(states_max=10_000, goal=has_leader)
@@ -81,7 +84,7 @@ class Search:
             if index not in self._subsumed:
                 should_stop = self._expand(index, state, active_members, goal)
                 if should_stop:
-                    return self.violation is None
+                    return self.violation is None  # without a violation, it stopped at the goal
             if len(self.states) >= states_max or self.space.work >= work_max:
                 return False
         self.is_complete = True
@@ -103,7 +106,7 @@ class Search:
     def _expand(
         self, index: int, state: GlobalState, active_members: list[int], goal: StatePredicate | None
     ) -> bool:
-        """Explore the successors of a state. Return whether the search should stop.
+        """Explore the successors of a state. Return True if one is a violation or a goal.
 
         This is the model checker's inner loop, so its two stages are not separate functions.
         """
@@ -120,7 +123,7 @@ class Search:
                 if emitted_after != emitted:
                     is_new = self._register_unless_subsumed(seen_by_locals[local_states], emitted_after)
                     if not is_new:
-                        return False
+                        return False  # a known state subsumes both, so go on to the next state
                     return self._add_successor(index, edge, (local_states, emitted_after), goal)
             if edges:
                 enabled.append((member_index, edges))
@@ -133,17 +136,17 @@ class Search:
         for member_index, edges in enabled:
             draft = list(local_states)
             for edge in edges:
-                if not edge.after.is_in_bounds:
+                if not edge.after.is_in_bounds:  # it exceeds a limit of the search, such as a maximum term
                     self.edges_out_of_bounds += 1
                     continue
                 draft[member_index] = edge.after
                 locals_after = tuple(draft)
                 emitted_after = edge.emitted | (after_restart if edge.restarts_used else emitted)
 
-                covers = seen_by_locals[locals_after]
-                if emitted_after in covers and not edge.violation:
+                seen = seen_by_locals[locals_after]
+                if emitted_after in seen and not edge.violation:
                     continue  # fast path: most revisited states are exact duplicates
-                is_new = self._register_unless_subsumed(covers, emitted_after)
+                is_new = self._register_unless_subsumed(seen, emitted_after)
                 if not is_new and not edge.violation:
                     continue
                 should_stop = self._add_successor(index, edge, (locals_after, emitted_after), goal)
@@ -166,14 +169,14 @@ class Search:
             return True
         return goal is not None and goal(self._observable_states(self.end))
 
-    def _register_unless_subsumed(self, covers: SeenSets, emitted: BitSet) -> bool:
-        """Add `emitted` to `covers` and return True, unless a set in `covers` already includes it.
+    def _register_unless_subsumed(self, seen: SeenSets, emitted: BitSet, /) -> bool:
+        """Add `emitted` to `seen` and return True, unless a set in `seen` already includes it.
 
-        The states that it subsumes are marked to be skipped. After True, the caller must add the new state
-        with ``_add_successor``, because `covers` already holds its index.
+        The states that it subsumes are marked to be skipped. It is registered under the next free index of
+        ``states``, so the caller must then fill that index with ``_add_successor``.
         """
         subsets = []
-        for known in covers:
+        for known in seen:
             union = known | emitted
             if union == known:
                 return False
@@ -181,10 +184,10 @@ class Search:
                 subsets.append(known)
 
         for known in subsets:
-            self._subsumed.add(covers.pop(known))
-        if len(covers) > SEEN_SETS_MAX:
-            covers.popitem()
-        covers[emitted] = len(self.states)
+            self._subsumed.add(seen.pop(known))
+        if len(seen) > SEEN_SETS_MAX:
+            seen.popitem()
+        seen[emitted] = len(self.states)
         return True
 
     def _observable_states(self, index: int) -> dict[NodeId, Mapping[str, Any]]:

@@ -1,10 +1,13 @@
 """The simulator's event loop: deliver messages, fire timers and start operations in virtual time.
 
 This module decides when events happen to each *member* (node or client). Pending events wait in a heap, and
-the clock jumps to the next one, so idle time costs nothing. Handlers take no virtual time. The base class
-``Runtime`` applies what they do (``_apply``), and adds a *row* for each event to the trace (``_rows``):
-(time, kind, node, peer, data, id). The methods under "the engine" run for every event, so they use plain
-tuples and avoid calls.
+the clock jumps to the next one, so idle time costs nothing. Handlers take no virtual time.
+
+Each event goes through this cycle, which uses plain tuples and avoids calls for speed:
+
+1. ``_play`` takes the event and calls the member's handler.
+2. The inherited ``_apply`` carries out the handler's actions, by calling ``_send``, ``_set_timer`` and so on.
+3. Those methods push new events onto the heap.
 
 The same seed gives the same run on any machine. Ties in time are broken by (kind, source, destination,
 sequence number on that link). A global sequence number would make the run depend on the order in which a
@@ -54,7 +57,11 @@ SERIAL = 1
 class TimedRuntime(Interception):
     """Processes pending events in order of time. ``Simulation`` adds the methods that inject faults.
 
-    ``Interception`` is a ``Runtime`` that lets a test drop or hold an arriving message (``_intercept``).
+    It inherits from two classes:
+
+    - ``Runtime`` starts members (``_boot``) and client operations (``_invoke``). It keeps the trace, where
+      ``_log`` adds a *row* to ``_rows``: (time, kind, node, peer, data, id).
+    - ``Interception``, its subclass, lets a test drop or hold an arriving message (``_intercept``).
     """
 
     def __init__(
@@ -147,7 +154,7 @@ class TimedRuntime(Interception):
             return
 
         if member.paused:
-            member.backlog.append(event)
+            member.backlog.append(event)  # ``Simulation.resume`` processes these
         elif kind == DELIVER:  # the most frequent kind, so it is handled inline
             is_cut = self._cut_links and (source, destination) in self._cut_links
             if is_cut or not member.up:
@@ -170,25 +177,45 @@ class TimedRuntime(Interception):
         fault = "cut" if recipient.up else "sent to a crashed node"
         self.faults[fault] += 1
         self._rows.append((self.now_us, "drop", destination, source, message, message_id))
-        if self._released:  # the messages that interception rules held or copied, and then released
+        if self._released:  # if a test held this message and released it, report why it never arrived
             reason = "the link is cut" if recipient.up else f"{destination} is down"
             self._note_loss(send_row, reason)
 
-    def _confirm_or_requeue_timer(self, member: Member, name: Any, serial: int) -> bool:
-        """Handle a timer's entry that was popped from the heap. Return whether the timer fires now.
+    # -- timers ---------------------------------------------------------------------------------
 
-        Removing an entry from a heap is slow, so postponing or cancelling a timer changes only its deadline
-        in ``member.timers``. If a timer that was queued for 100 ms is postponed to 150 ms, its entry is still
-        popped at 100 ms, and is then queued again for 150 ms.
+    def _set_timer(self, member: Member, name: Any, least_us: int, most_us: int) -> None:
+        """Set or reset a timer, with a random delay in the given range. ``Runtime._apply`` calls this.
+
+        Removing an entry from a heap is slow, so a timer has two deadlines: the real one in
+        ``member.timers``, and that of its heap entry in ``member.queued_timers``. If a timer is postponed
+        from 100 ms to 150 ms, its entry is still popped at 100 ms, and is then queued again for 150 ms.
         """
+        span_us = most_us - least_us + 1
+        delay_us = least_us + (member.timer_bits(DRAW_BITS) * span_us >> DRAW_BITS)  # as ``Stream.between``
+        if member.drift_ppm:
+            delay_us = delay_us * MILLION // (MILLION + member.drift_ppm)
+        self._rows.append((self.now_us, "set_timer", member.id, None, (name, least_us, most_us), 0))
+
+        member.timer_serial += 1
+        due_us = self.now_us + delay_us
+        deadline = (due_us, member.timer_serial)
+        member.timers[name] = deadline
+
+        # If the heap has an earlier entry for this timer, the new deadline is queued when that is popped.
+        queued = member.queued_timers.get(name)
+        if queued is None or queued[TIME] > due_us:
+            self._queue_timer(member, name, deadline)
+
+    def _confirm_or_requeue_timer(self, member: Member, name: Any, serial: int) -> bool:
+        """Handle a timer's entry that was popped from the heap. Return whether the timer fires now."""
         queued = member.queued_timers.get(name)
         if queued is None or queued[SERIAL] != serial:
             return False  # stale: from before a crash, or superseded by an earlier deadline
         deadline = member.timers.get(name)
-        if deadline is queued:
+        if deadline is queued:  # neither postponed nor cancelled since it was queued
             return True
         del member.queued_timers[name]
-        if deadline is not None:
+        if deadline is not None:  # postponed
             self._queue_timer(member, name, deadline)
         return False
 
@@ -204,9 +231,11 @@ class TimedRuntime(Interception):
         clock_us = now_us if member.is_on_time else member.clock_us(now_us)
         self._apply(member, member.handle.fire(name, clock_us))
 
+    # -- sending and invoking: hooks that the base classes call ---------------------------------
+
     def _send(self, source: NodeId, destination: NodeId, message: Any) -> None:
         """Record a send, and schedule its deliveries: none if it is lost, and two if it is duplicated."""
-        self._sent += 1
+        self._sent += 1  # the number of messages sent in this run
         message_id = self._sent
         now_us = self.now_us
         send_row: Row = (now_us, "send", source, destination, message, message_id)
@@ -250,23 +279,6 @@ class TimedRuntime(Interception):
                 self._channels[source, destination].last_us = 0
             else:
                 self._heap.append(event)  # a sorted list is a valid heap
-
-    def _set_timer(self, member: Member, name: Any, least_us: int, most_us: int) -> None:
-        span_us = most_us - least_us + 1
-        delay_us = least_us + (member.timer_bits(DRAW_BITS) * span_us >> DRAW_BITS)  # as ``Stream.between``
-        if member.drift_ppm:
-            delay_us = delay_us * MILLION // (MILLION + member.drift_ppm)
-        self._rows.append((self.now_us, "set_timer", member.id, None, (name, least_us, most_us), 0))
-
-        member.timer_serial += 1
-        due_us = self.now_us + delay_us
-        deadline = (due_us, member.timer_serial)
-        member.timers[name] = deadline
-
-        # If the heap has an earlier entry for this timer, the new deadline is queued when that is popped.
-        queued = member.queued_timers.get(name)
-        if queued is None or queued[TIME] > due_us:
-            self._queue_timer(member, name, deadline)
 
     def _schedule_invocation(self, member: Member, first: bool) -> None:
         """Schedule an idle client's next operation. `first` is false if its previous one has just ended."""

@@ -7,7 +7,9 @@ into global states. Both treat the network as a set. Their subclasses here keep 
     FifoSpace:  ((n1's state, n2's state, queues), bit set of restarts and facts)
 
 The queues go with the local states because ``Search`` merges two states only if those parts are equal.
-A *fact* is a node's claim, against which invariants are checked.
+
+The bit set is an int called ``emitted``. It gains a bit for each *fact*, a node's claim against which
+invariants are checked. Its lowest bits hold the budget of node restarts, one bit for each that remains.
 """
 
 from __future__ import annotations
@@ -34,7 +36,7 @@ class FifoSpace(Space):
         self._delivery_edges: dict[tuple[LocalState, NodeId, Any], list[Edge]] = {}
 
     def _state_after(self, boots: list[Edge]) -> GlobalState:
-        """Return the initial state, with the nodes' first messages queued."""
+        """Return the initial state. `boots` has each node's start-up edge, whose messages are queued."""
         local_states, emitted = super()._state_after(boots)
         first_messages = [sent for edge in boots for sent in edge.queued]
         queues: Any = enqueue({}, first_messages)
@@ -74,8 +76,8 @@ class FifoSpace(Space):
             if is_before_crash and destination == member_id:
                 continue  # the crash loses the node's messages to itself
             sent.append(((member_id, destination), message))
-        facts = self._encoder.encode(member_id, step, effects) & self.bits.fact_mask
-        return facts, sent
+        messages_and_facts = self._encoder.encode(member_id, step, effects)  # as a bit set
+        return messages_and_facts & self.bits.fact_mask, sent
 
 
 class FifoSearch(Search):
@@ -92,17 +94,21 @@ class FifoSearch(Search):
     def _expand(
         self, index: int, state: GlobalState, active_members: list[int], goal: StatePredicate | None
     ) -> bool:
-        """Add the successors of a state. Return whether the search should stop."""
-        local_states, emitted = state
-        queues: Any = local_states[-1]
-        restarts = emitted & self.space.restart_mask  # one bit for each restart that is still allowed
+        """Add the successors of `state`. Return True if one is a violation or a goal.
+
+        `active_members` has the indexes of the nodes and clients that may take steps: by default, all.
+        """
+        locals_and_queues, emitted = state
+        queues: Any = locals_and_queues[-1]
+        restarts = emitted & self.space.restart_mask  # the lowest bits: 0b111 if three restarts remain
         after_restart = (emitted ^ restarts) | (restarts >> 1)  # one bit fewer: 0b111 becomes 0b011
 
         for member_index in active_members:
-            for edge in self.space.edges_with_queues(member_index, local_states[member_index], queues):
+            for edge in self.space.edges_with_queues(member_index, locals_and_queues[member_index], queues):
                 if edge.restarts_used and not restarts:
                     continue
                 next_queues: Any = queues_after(queues, edge.step, edge.queued)
+                # Skip a step that exceeds a limit on the node's state, such as a maximum term, or on a queue.
                 if not edge.after.is_in_bounds or any(
                     len(queue) > self._queue_max for _, queue in next_queues
                 ):
@@ -110,14 +116,15 @@ class FifoSearch(Search):
                     continue
 
                 locals_after = (
-                    *local_states[:member_index],
+                    *locals_and_queues[:member_index],
                     edge.after,
-                    *local_states[member_index + 1 : -1],
+                    *locals_and_queues[member_index + 1 : -1],
                     next_queues,
                 )
                 emitted_after = edge.emitted | (after_restart if edge.restarts_used else emitted)
-                # An earlier state subsumes this one if it has the same `locals_after` and all of these bits.
-                is_new = self._register_unless_subsumed(self._seen_by_locals[locals_after], emitted_after)
+                # The state is not new if an earlier one has the same `locals_after` and all of these bits.
+                earlier_bit_sets = self._seen_by_locals[locals_after]
+                is_new = self._register_unless_subsumed(earlier_bit_sets, emitted_after)
                 if not is_new and not edge.violation:
                     continue
                 should_stop = self._add_successor(index, edge, (locals_after, emitted_after), goal)

@@ -20,7 +20,8 @@ from typing import Any, NamedTuple
 
 from labkit.nodes.events import Row
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import Action, NetworkChange
+from labkit.nodes.network_change import Action as ChangeKind
+from labkit.nodes.network_change import NetworkChange
 from labkit.nodes.node import Effect
 from labkit.nodes.trace import DATA, ID, NODE, PEER
 from labkit.runs import interception_rules
@@ -60,7 +61,7 @@ class Interception(Runtime):
 
         # A message is represented by its *send row*: the tuple that records its sending in the trace.
         self._held_rows: dict[Delivery, Row] = {}
-        self._released: set[int] = set()  # the ``id()`` of each of those rows that was released
+        self._released: set[int] = set()  # those rows that were released, by Python object identity
         self.lost_releases: list[str] = []
         """For the failure report: a sentence for each message that was released, but then dropped."""
 
@@ -117,10 +118,15 @@ class Interception(Runtime):
             self._inspects_effects = True
 
     def _add(self, rule: Rule) -> Rule:
-        """Install a drop, hold or copy rule."""
+        """Install a drop, hold or copy rule, and announce it in the trace.
+
+        Figures read the kind of each announcement to tell how long a rule was active: from "copy" to
+        "end copy" for a copy rule, and from "other" to "lift" for the rest.
+        """
         self._rules.append(rule)
         self._is_intercepting = True
-        self._announce(NetworkChange(rule.what, "copy" if rule._action == COPY else "other"))
+        kind: ChangeKind = "copy" if rule._action == COPY else "other"
+        self._announce(NetworkChange(rule.what, kind))
         return rule
 
     def _add_crash_rule(self, trigger: CrashTrigger) -> Rule:
@@ -138,8 +144,8 @@ class Interception(Runtime):
             del self._crash_triggers[rule]
         elif rule in self._rules:
             self._rules.remove(rule)
-            change: Action = "end copy" if rule._action == COPY else "lift"
-            self._announce(NetworkChange(f"no longer {rule.what}", change, rule=rule.what))
+            kind: ChangeKind = "end copy" if rule._action == COPY else "lift"
+            self._announce(NetworkChange(f"no longer {rule.what}", kind, rule=rule.what))
 
     # -- arriving messages ----------------------------------------------------------------------
 
@@ -156,7 +162,8 @@ class Interception(Runtime):
 
         self.faults[INTERCEPTION] += 1
         if decision.action == DROP:
-            self._log("drop", destination, message, peer=source, id=send_row[ID])
+            message_id = send_row[ID]
+            self._log("drop", destination, message, peer=source, id=message_id)
             self._note_loss(send_row, f"a rule is {decision.reason}")
         else:
             self._held_rows[delivery] = send_row
@@ -233,5 +240,5 @@ class Interception(Runtime):
         raise NotImplementedError
 
     def _announce(self, text: str) -> None:
-        """Record a change in network conditions in the trace."""
+        """Record a change in the trace. A ``NetworkChange`` is a ``str`` with extra fields for figures."""
         raise NotImplementedError

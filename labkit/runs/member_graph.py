@@ -6,6 +6,9 @@ A ``LocalState`` is one state of the member, and an ``Edge`` is one handler call
 
 A *loop* is an edge that sends messages or states facts, but leaves the state unchanged, like a heartbeat.
 A *fact* is a claim that invariants are checked against. Sets of messages and facts are ints (``BitSet``).
+
+A search allows each run a fixed budget of node restarts. A member's *inputs* are a bit set of the messages
+sent to it, plus RESTART_BIT while that budget is not used up.
 """
 
 from __future__ import annotations
@@ -29,7 +32,7 @@ class Edge:
     """A transition of one member from one local state to another."""
 
     required: BitSet
-    """The bits that enable it: that of the message it receives, and RESTART_BIT if it uses a restart."""
+    """The inputs that it needs: the message that it receives, and RESTART_BIT if the member restarts."""
     after: LocalState
     """The member's new local state."""
     emitted: BitSet
@@ -37,7 +40,7 @@ class Edge:
     facts: BitSet
     """The bits of the facts alone."""
     restarts_used: int
-    """The number of restarts that it uses up: 0 or 1."""
+    """1 if the member crashes and restarts in this step, and otherwise 0."""
     step: ScheduleStep
     """The event that calls the handler."""
     effect_count: int
@@ -69,19 +72,20 @@ class LocalState:
     def __init__(self, key: ActorState, view: Mapping[str, Any], is_in_bounds: bool) -> None:
         self.key = key  # the snapshot from which the member can be restored
         self.view = view  # its observable state
-        self.is_in_bounds = is_in_bounds  # whether it satisfies the search's state constraint
+        self.is_in_bounds = is_in_bounds  # whether it is within the search's limits, such as a maximum term
 
         self.is_expanded = False  # whether the edges that need no message have been added
         self.tried: BitSet = 0  # the messages whose edges have been added
-        self.relevant: BitSet = 0  # those of them that have an effect
-        self.enabled_by_inputs: dict[BitSet, EdgesAndLoops] = {}  # the results of ``find_enabled``
+        self.relevant: BitSet = 0  # the inputs that at least one edge or loop requires
+        self.enabled_by_inputs: dict[BitSet, EdgesAndLoops] = {}  # a cache; see ``find_enabled``
         self._loops: list[Edge] = []
         self._edges: list[Edge] = []  # all other transitions
 
     def add(self, edges: list[Edge]) -> None:
         """Add transitions from this state, except those that have no effect."""
         for edge in edges:
-            # The search takes loops at once, so one that uses up a restart must be an ordinary edge.
+            # The search always takes a loop, without trying alternatives, because a loop costs nothing.
+            # A restart costs budget, so it is never treated as a loop.
             if edge.after is not self or edge.violation or (edge.restarts_used and edge.emitted):
                 self._edges.append(edge)
             elif edge.emitted:
@@ -93,6 +97,7 @@ class LocalState:
     def find_enabled(self, inputs: BitSet) -> EdgesAndLoops:
         """Return and cache the transitions that `inputs`, a subset of ``relevant``, enables.
 
+        The caller, ``Space.enabled_edges``, looks in the cache first, and calls this only on a miss.
         A loop is omitted if earlier loops already produce all of its messages and facts.
         """
         missing = self.relevant ^ inputs

@@ -2,7 +2,13 @@
 
 A check's *scenario* is the test code that drives a simulation. It *injects* faults and client operations,
 with calls such as ``crash("n1")``, or with *rules*: faults with a predicate, such as "drop all votes".
-``ScriptedSimulation`` intercepts each injection, and either omits it or records it.
+``ScriptedSimulation`` either omits or records each injection, at the place where it enters the run:
+
+    a call such as crash("n1")     _recording_wrapper
+    a new rule                     _add
+    a client's operation           _invoke
+    a crash inside a handler       _before_effects, and _apply_crash_rules if a rule causes it
+    random loss, delay and so on   InjectionLog.arrivals
 
 Omitting finds the injections that a failure needs (see ``injections``). Recording produces a *script*, with
 which students replay a hidden check without having its code::
@@ -65,7 +71,10 @@ FAULT_KIND_BY_METHOD = {
     "crash": "crash", "pause": "pause", "partition": "partition", "cut": "partition", "slow": "slow",
     "set_clock": "clock", "deliver_copy": LATE_COPY,
 }  # fmt: skip
-"""The kind of fault that each method injects. Repairs such as ``heal`` are never omitted."""
+"""The kind of fault that each method injects. Repairs such as ``heal`` are never omitted.
+
+``crash_within`` only prepares a crash, which ``_before_effects`` can omit when it is due.
+"""
 METHODS = (*FAULT_KIND_BY_METHOD, "crash_within", "restart", "resume", "set_link", "heal", "invoke")
 """The methods of ``Simulation`` whose calls a script records."""
 RULE_METHODS = ("_announce", "_redeliver")
@@ -112,7 +121,7 @@ class ScriptedSimulation(Simulation):
 
         # The parts of the script
         self._link = link or Link()
-        self._calls: list[ScriptCall] = []
+        self._script_calls: list[ScriptCall] = []
         self._decisions = RuleDecisions()  # made by the rules, or loaded by ``follow``
 
         self._instant_us = 0  # the time of the latest event
@@ -120,15 +129,17 @@ class ScriptedSimulation(Simulation):
         self._is_in_recorded_call = False
         self._methods: dict[str, Callable[..., None]] = {}  # by their names in a script
 
-        # Wrap each method that a scenario may call, and the one in which the network draws its random faults.
+        # Route each method that a scenario may call through ``_recording_wrapper``.
         self._wrap_methods(self, METHODS + RULE_METHODS)
         self._wrap_methods(self.network, NETWORK_METHODS, prefix="network.")
+
+        # The network draws each message's random faults in ``arrivals``. This version undoes omitted ones.
         self.network.arrivals = partial(self._injections.arrivals, self)  # type: ignore[method-assign]
 
     @property
     def calls(self) -> int:
         """The number of method calls recorded in the script."""
-        return len(self._calls)
+        return len(self._script_calls)
 
     @property
     def cost(self) -> int:
@@ -150,7 +161,17 @@ class ScriptedSimulation(Simulation):
     def script(self) -> dict[str, Any]:
         """Encode the link settings, the scenario's calls and the rules' decisions for ``follow``."""
         end = ScriptCall(*self._position(), END_OF_RUN)
-        return encode_script(self._link, [*self._calls, end], self._decisions)
+        return encode_script(self._link, [*self._script_calls, end], self._decisions)
+
+    def _position(self) -> tuple[int, int]:
+        """Return the current time in microseconds, and the number of events processed at that instant."""
+        return self.now_us, self._events_at(self.now_us)
+
+    def _events_at(self, time_us: int) -> int:
+        """Count the events processed so far at `time_us`, which is the present or a later time."""
+        return self._events_at_instant if self._instant_us == time_us else 0
+
+    # -- replaying ------------------------------------------------------------------------------
 
     def follow(self, script: Mapping[str, Any], classes: Mapping[str, type]) -> None:
         """Replay the calls of a script at their recorded positions. Raise ValueError for an invalid script.
@@ -182,14 +203,6 @@ class ScriptedSimulation(Simulation):
         if self.violation is None:
             self.now_us = max(self.now_us, time_us)
 
-    def _events_at(self, time_us: int) -> int:
-        """Count the events processed so far at `time_us`, which is the present or a later time."""
-        return self._events_at_instant if self._instant_us == time_us else 0
-
-    def _position(self) -> tuple[int, int]:
-        """Return the current time in microseconds, and the number of events processed at that instant."""
-        return self.now_us, self._events_at(self.now_us)
-
     # -- recording and omitting -----------------------------------------------------------------
 
     def _wrap_methods(self, owner: object, names: Iterable[str], prefix: str = "") -> None:
@@ -213,7 +226,7 @@ class ScriptedSimulation(Simulation):
             if kind and self._injections.omits(kind, self.now_us):
                 return None
 
-            self._calls.append(
+            self._script_calls.append(
                 ScriptCall(*self._position(), name, encodable(arguments), encodable(tuple(options.items())))
             )
             row = len(self._rows)
@@ -236,31 +249,26 @@ class ScriptedSimulation(Simulation):
             self.direct_cuts[self.now_us] = Injected("partition", self.now_us, row)
         self.cuts_at[self.now_us] = self.network.cuts
 
-    # -- overrides of the simulator's engine ----------------------------------------------------
-
     def _add(self, rule: Rule) -> Rule:
-        """Install a rule unless it is omitted. Crash rules are omitted later, in ``_apply_crash_rules``."""
-        if self.violation or not self._injections.admit(INTERCEPTION, self.now_us, len(self._rows)):
+        """Install the rule of a ``drop`` or ``hold`` call, unless it is omitted."""
+        if self.violation or not self._record_unless_omitted(INTERCEPTION, row=len(self._rows)):
             return rule  # the scenario still gets its rule, which selects nothing
         self.rules_at[len(self._rows)] = rule
         return super()._add(rule)
 
-    def _offer_to_rules(self, delivery: Delivery, message: Any) -> RuleDecision | None:
-        """Record the rules' decision on a message. A replay has no rules, and uses the recorded one."""
-        decision = super()._offer_to_rules(delivery, message)
-        if decision is not None:
-            self._decisions.fates[delivery] = decision.action
-            return decision
-        recorded_action = self._decisions.fates.get(delivery)
-        return None if recorded_action is None else RuleDecision(recorded_action)
+    def _record_unless_omitted(self, kind: str, row: int) -> bool:
+        """Add an injection that is due now to ``injected`` and return True, or return False to omit it."""
+        return self._injections.admit(kind, self.now_us, row)
 
-    def _apply_crash_rules(self, member: Member, effects: list[Effect]) -> int | None:
-        """Record where a rule crashes the node. A replay has no rules, and uses the recorded point."""
-        if self._rules and not self._injections.omits("crash", self.now_us):
-            effect_count = super()._apply_crash_rules(member, effects)
-            if effect_count:
-                self._decisions.crash_points[member.id, self.events] = effect_count
-        return self._decisions.crash_points.get((member.id, self.events))
+    # -- overrides of the simulator's engine ----------------------------------------------------
+    #
+    # For each event, the engine calls them in this order:
+    #
+    #     _play
+    #         _offer_to_rules if a message arrives, or _invoke if a client starts an operation
+    #         _apply, once the handler has returned its effects
+    #             _before_effects
+    #                 _apply_crash_rules
 
     def _play(self, event: PendingEvent) -> None:
         """Process an event, and count it for ``_position``, so that a replay can put calls between events."""
@@ -276,21 +284,24 @@ class ScriptedSimulation(Simulation):
             self._events_at_instant = 1
         super()._play(event)
 
+    def _offer_to_rules(self, delivery: Delivery, message: Any) -> RuleDecision | None:
+        """Record the rules' decision on a message. A replay has no rules, and uses the recorded one."""
+        decision = super()._offer_to_rules(delivery, message)
+        if decision is not None:
+            self._decisions.fates[delivery] = decision.action
+            return decision
+        recorded_action = self._decisions.fates.get(delivery)
+        return None if recorded_action is None else RuleDecision(recorded_action)
+
     def _invoke(self, member: Member) -> None:
         """Start a client's next operation or, if it is omitted, schedule the one after it."""
-        if self._injections.admit(f"{OPERATIONS} of {member.id}", self.now_us, len(self._rows)):
+        if self._record_unless_omitted(f"{OPERATIONS} of {member.id}", row=len(self._rows)):
             return super()._invoke(member)
-        member.waiting += 1  # the index of the client's next operation in its workload, ``calls``
-        if member.waiting < len(member.calls):
+        workload = member.calls
+        member.waiting += 1  # the index of the client's next operation
+        if member.waiting < len(workload):
             self._schedule_invocation(member, first=False)
         return None
-
-    def _before_effects(self, member: Member, effects: list[Effect]) -> None:
-        """Cancel a crash inside this handler if it is omitted."""
-        super()._before_effects(member, effects)
-        is_about_to_crash = member.crash_after is not None
-        if is_about_to_crash and not self._injections.admit("crash", self.now_us, row=len(self._rows) - 1):
-            member.crash_after = None
 
     def _apply(self, member: Member, effects: list[Effect]) -> None:
         """Apply a handler's effects, and end the run if it has reached `stop`."""
@@ -299,6 +310,22 @@ class ScriptedSimulation(Simulation):
             handler_calls_max, violation = self._stop
             if self.events == handler_calls_max:
                 self.violation = replace(violation, at=len(self._rows) - 1)
+
+    def _before_effects(self, member: Member, effects: list[Effect]) -> None:
+        """Cancel a crash inside this handler if it is omitted."""
+        super()._before_effects(member, effects)
+        is_about_to_crash = member.crash_after is not None
+        if is_about_to_crash and not self._record_unless_omitted("crash", row=len(self._rows) - 1):
+            member.crash_after = None
+
+    def _apply_crash_rules(self, member: Member, effects: list[Effect]) -> int | None:
+        """Record where a rule crashes the node. A replay has no rules, and uses the recorded point."""
+        handler_calls = self.events  # despite its name, ``Runtime.events`` counts only handler calls
+        if self._rules and not self._injections.omits("crash", self.now_us):
+            effect_count = super()._apply_crash_rules(member, effects)
+            if effect_count:
+                self._decisions.crash_points[member.id, handler_calls] = effect_count
+        return self._decisions.crash_points.get((member.id, handler_calls))
 
 
 def _kind_of_call(name: str, arguments: Sequence[Any]) -> str | None:

@@ -65,7 +65,7 @@ class Simulation(TimedRuntime):
         self.goals: list[tuple[str, bool]] = []
         """The situations that the scenario tried to set up, as (description, whether it was reached)."""
         self.is_directed = False
-        """Whether the scenario's assertions presuppose its faults, so that minimizing must keep them."""
+        """True if the scenario's assertions rely on the faults that it injects, so minimizing keeps those."""
 
         self._send_rows: list[Row] = []  # collected on demand by ``deliver_copy``
         self._rows_scanned = 0  # the length of the trace when ``_send_rows`` was last updated
@@ -136,7 +136,7 @@ class Simulation(TimedRuntime):
     def set_link(self, *ends: NodeId, **changes: Any) -> None:
         """Change one directed link or all links: ``set_link("n1", "n2", loss=0.1, delay_ms=(5, 9))``.
 
-        Unless two nodes are given, all links change: a single node does not select its own links.
+        With fewer than two nodes, as in ``set_link("n1", loss=0.1)``, every link in the network changes.
         """
         self.network.set_link(*ends, **changes)
         self._record_fault("link", network_change.set_link(ends, changes))
@@ -186,7 +186,7 @@ class Simulation(TimedRuntime):
         # ``waiting`` is the index of the client's next operation.
         is_next = member.waiting == len(member.calls) - 1
         if member.up and not member.busy and is_next:
-            self._schedule_invocation(member, first=True)
+            self._schedule_invocation(member, first=True)  # at once, without the gap between operations
 
     def queued(self, client: NodeId) -> int:
         """Count the operations in a client's workload, including those that it has started."""
@@ -198,7 +198,7 @@ class Simulation(TimedRuntime):
 
     def _announce(self, text: str) -> None:
         """Record a change of the network in the trace, with the current cut links and clock errors."""
-        # A replayed script has only the text of a change, which must be parsed.
+        # ``NetworkChange`` is a subclass of str. The replay of a saved run (``scripted``) passes a plain str.
         change = text if isinstance(text, NetworkChange) else read_rule_change(text)
         self._log("net", "", change)
         clocks = {
@@ -210,7 +210,10 @@ class Simulation(TimedRuntime):
 
 
 def _record_heal(owner: weakref.ref[Simulation], source: NodeId | None, destination: NodeId | None) -> None:
-    """Record a direct call of ``run.network.heal``, so that figures can end the fault's band."""
+    """Note a call of ``run.network.heal``, so that figures can show where the fault ends.
+
+    Unlike ``run.heal``, a direct call on the network is not an event, so it is kept beside the trace's rows.
+    """
     run = owner()
     if run is not None:
         event = Event(run.now_us, "net", "", None, network_change.heal_link(source, destination))

@@ -10,6 +10,9 @@ holds every message sent so far, every *fact* (claim) stated so far, and the rem
 This step is an ``Edge`` of n2 that requires 0b010 and emits 0b100. The message stays in the set, so it can
 arrive again. Two facts that contradict each other violate an invariant.
 
+The lowest bits count the remaining restarts in unary. With a budget of two, ``restart_mask`` is 0b11, and the
+search counts down 0b11, 0b01, 0b00. So bit 0, RESTART_BIT, is set as long as any restart remains.
+
 An edge depends only on the member's state and the event, so it is computed once, on demand, and shared by
 hundreds of global states. Half a million states take only about a thousand handler calls.
 """
@@ -76,7 +79,7 @@ class Space:
 
         self.bits = BitTable([member.id for member in self.members], restarts)
         self._encoder = StepEncoder(self.bits, experiment.derive)
-        self.restart_mask = self.bits.restart_mask  # the mask of the bits that count the remaining restarts
+        self.restart_mask = self.bits.restart_mask  # 0 if no restarts are allowed
 
         # The search reports the first of these counts, and limits the second.
         self.handlers = 0  # the number of handler calls
@@ -94,9 +97,10 @@ class Space:
             if edge.violation:
                 return state, edge.violation
         _, emitted = state
-        return state, self.bits.contradiction(emitted & self.bits.fact_mask, emitted)
+        return state, self.bits.contradiction(new_facts=emitted & self.bits.fact_mask, bit_set=emitted)
 
     def _state_after(self, boots: list[Edge]) -> GlobalState:
+        """Return the initial global state: all restarts remain, and each member has taken its boot edge."""
         emitted = self.restart_mask
         for edge in boots:
             emitted |= edge.emitted
@@ -136,11 +140,12 @@ class Space:
     def _spontaneous_edges(self, member_index: int, local: LocalState) -> list[Edge]:
         """Compute the edges that need no message: timeouts, a client's next operation, and a restart."""
         member = self.members[member_index]
+        snapshot: ActorState = local.key
         edges = []
-        for name in local.key.timers:
+        for name in snapshot.timers:
             edges += self._edges_for(member_index, local, ScheduleStep("timer", member.id, data=name))
-        if local.key.can_invoke:
-            call = member.calls[local.key.next_call]
+        if snapshot.can_invoke:
+            call = member.calls[snapshot.next_call]
             edges += self._edges_for(member_index, local, ScheduleStep("invoke", member.id, data=call))
         if self.restart_mask and member.may_crash:
             edges.append(
@@ -195,23 +200,36 @@ class Space:
         else:
             after = self._intern(member_index, result.state)
         required = (message_bit | RESTART_BIT) if restarts_used else message_bit
-        return Edge(required, after, emitted, facts, restarts_used, step, effect_count, queued, violation)
+        return Edge(
+            required=required,
+            after=after,
+            emitted=emitted,
+            facts=facts,
+            restarts_used=restarts_used,
+            step=step,
+            effect_count=effect_count,
+            queued=queued,
+            violation=violation,
+        )
 
     def _emit(
         self, member_id: NodeId, step: ScheduleStep, effects: list[Effect]
     ) -> tuple[BitSet, SentMessages]:
-        """Return a step's ``Edge.emitted`` and ``Edge.queued``. ``FifoSpace`` overrides this."""
+        """Return the bits of a step's messages and facts, and the messages that it queues on FIFO links.
+
+        Only the subclass ``FifoSpace`` has such links, so nothing is queued here.
+        """
         return self._encoder.encode(member_id, step, effects), ()
 
-    def _intern(self, member_index: int, key: ActorState) -> LocalState:
-        """Return the unique ``LocalState`` for `key`, the member's state after its last step."""
-        local = self._locals.get((member_index, key))
+    def _intern(self, member_index: int, snapshot: ActorState) -> LocalState:
+        """Return the unique ``LocalState`` for `snapshot`, the member's state after its last step."""
+        local = self._locals.get((member_index, snapshot))
         if local is None:
             member = self.members[member_index]
             view = member.handle.observe()  # the node of that step still exists
             is_in_bounds = self._within is None or bool(self._within(member.id, view))
-            local = LocalState(key, view, is_in_bounds)
-            self._locals[member_index, key] = local
+            local = LocalState(snapshot, view, is_in_bounds)
+            self._locals[member_index, snapshot] = local
         return local
 
 

@@ -13,9 +13,15 @@ has a ``cut``, its node crashes after that many of the handler's effects (sends,
 If a step's message is not in flight, ``perform`` delivers a similar one instead. This lets a
 schedule be shrunk, or replayed on changed code.
 
-Random walks and shrinking take millions of steps, so this module uses plain tuples and caches. The base class
-``Runtime`` applies a handler's effects (``_apply``) and keeps the trace (``_rows``), whose rows are
-(time, kind, node, peer, data, id).
+Random walks and shrinking take millions of steps, so this module uses caches and plain tuples. Here is one
+message from n1 to n2 in each kind of tuple:
+
+    an envelope in the network        ("n1", "n2", sequence number, message id, message)
+    an ``Option``, a possible step    ("deliver", "n2", "n1", message)
+    a row of the trace (``_rows``)    (None, "deliver", "n2", "n1", message, message id)
+
+Options and rows put the acting node before its peer. A row's time is always None. The base class
+``Runtime`` keeps the trace, and applies a handler's effects (``_apply``).
 """
 
 from __future__ import annotations
@@ -139,6 +145,7 @@ class World(Runtime):
             return None
 
         # Fast path: a delivery rarely changes the set of timers, so the cached options can stay valid.
+        # ``_set_timer`` marks them stale for any new timer, so the count only has to detect cancellations.
         if step.kind == "deliver" and step.cut is None:
             timer_count = len(member.timers)
             taken = self._deliver(member, step)
@@ -162,11 +169,10 @@ class World(Runtime):
         if step.kind == "invoke":
             return self._start_operation(member, step)
 
-        # A "start" step is a crash and a restart.
+        # A "start" step crashes the node, and ``perform`` then restarts it. Its ``cut`` is ignored, because
+        # crashes inside ``on_start`` are not modelled.
         member.crash_after = None
         self._crash(member, within=None)
-        if step.cut is not None:  # crashes inside on_start are not modelled: boot normally
-            self._boot(member.id)
         return step
 
     def _deliver(self, member: Member, step: ScheduleStep) -> ScheduleStep | None:

@@ -27,14 +27,14 @@ CLAIM_MAX = 160
 class Mark(NamedTuple):
     """Names a value that violates an invariant. Put it in the `about` of a ``Violation`` or of ``expect``.
 
-    The value is the declared `field` of `node`, or its entry at `key`, at index `row` of the trace. By
-    default, that is the end of the run. A report links to the step that set the value. If there is a `claim`,
-    such as "n1 committed entry 3", it links to the step at `row` instead. The mark of a violated `fact` has
-    no field: it applies to the field that declares that fact.
+    A report can highlight the value, and link to a step:
 
     - ``Mark("n1", "log", key=3)`` highlights that entry, and links to the step that set it.
     - ``Mark("n1", row=40, claim="n1 committed entry 3")`` only links to the step at row 40.
     - ``Mark("n1", fact="leader")`` is like ``Mark("n1", "role")``, if ``role`` declares that fact.
+
+    `row` is the index in the trace at which the value is read, by default the end of the run. With a `claim`,
+    the link always goes to the step at `row`.
     """
 
     node: str
@@ -81,8 +81,11 @@ def evidence_for(marks: Sequence[Mark], moments: Iterable[Moment]) -> ConflictEv
     """Resolve `marks` in a run. A mark on an undeclared field yields no conflict, but may yield an origin."""
     moments = list(moments) if marks else []  # they may be computed lazily
     conflicts = [conflict for mark in marks if (conflict := _conflict_of(mark, moments))]
+
+    # A violated fact marks two entries, one for each contradicting claim. They can be equal: two nodes may
+    # apply different commands at index 3 although their logs agree there. Highlighting those would mislead.
     if any(mark.fact for mark in marks) and _are_equal_entries(conflicts):
-        conflicts = []  # the fact is about something else, such as what the nodes have applied
+        conflicts = []
 
     origins = [origin for mark in marks if (origin := _origin_of(mark, moments))]
     origins.sort(key=lambda origin: origin.moment.row)

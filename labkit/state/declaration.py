@@ -78,9 +78,12 @@ class Show:
     """The argument of ``Node.__display__``.
 
     In each method, `name` is an attribute or a saved value, or a path such as ``"log.entries"``. `label` is
-    the heading, which defaults to the name. `facts` names the invariants from ``Node.facts`` that the field
-    holds, by the first part of their keys. If one is violated, the field is marked, or in a table or a log
-    the entry under the key's last part. Declaring a name again replaces the earlier declaration.
+    the heading, which defaults to the name. Declaring a name again replaces the earlier declaration.
+
+    `facts` tells a report which field to highlight when an invariant is violated. Suppose that ``Node.facts``
+    yields the key ``("command at index", 3)``, and two nodes disagree on its value. Pass the key's first
+    part: ``show.log("log", facts=["command at index"])``. In a log or a table, the key's last part selects
+    the entry to highlight, here entry 3.
     """
 
     def __init__(self) -> None:

@@ -27,10 +27,10 @@ NARROW_COLUMNS = 10
 WIDE_COLUMNS = 6
 NARROW_WIDTH = 8
 """A table has up to NARROW_COLUMNS if no entry is longer than NARROW_WIDTH, and else up to WIDE_COLUMNS."""
-ENTRIES_WIDTH = 80
-"""The room for entries without a term, which fits a terminal beside the nodes' names."""
+UNCUT_TABLE_WIDTH = 80
+"""The total width of columns whose entries are shown whole. It fits a terminal beside the nodes' names."""
 COLUMNS_MIN = 3
-"""This many columns are kept even if they exceed ENTRIES_WIDTH."""
+"""This many columns are kept even if they exceed UNCUT_TABLE_WIDTH."""
 ENTRY_PADDING = 2
 """The space between two columns."""
 
@@ -89,7 +89,7 @@ def _cells_by_key(
     rows: Sequence[ReplicaRow], keys: Sequence[Any], important: Sequence[Any]
 ) -> dict[Any, list[Cell]]:
     """Return each node's cell for the keys that fit. Long entries get fewer and wider columns."""
-    shown = with_neighbours(keys, important, NARROW_COLUMNS)
+    shown = with_neighbours(keys, important, NARROW_COLUMNS)  # the most important first
     columns = {}
     for key in shown:
         columns[key] = [entry_cell(key, row) for row in rows]
@@ -97,19 +97,22 @@ def _cells_by_key(
     all_cells = chain.from_iterable(columns.values())
     if any(len(cell.text) > NARROW_WIDTH for cell in all_cells):
         shown = with_neighbours(keys, important, WIDE_COLUMNS)
-    has_terms = any(row.field.term != "" for row in rows)
-    if not has_terms:  # with a term, even a shortened entry is informative
+
+    # A shortened entry is still useful if it shows its term. Without terms, prefer fewer, whole entries.
+    has_terms = any(row.field.term != "" for row in rows)  # ``term`` says where an entry stores its term
+    if not has_terms:
         shown = _keys_that_fit(shown, columns)
     if not shown:
         return {}
 
+    # The remaining columns share TABLE_WIDTH equally, and none gets more than VALUE_WIDTH.
     width = min(VALUE_WIDTH, TABLE_WIDTH // len(shown))
     return {key: shorten_cells(columns[key], width) for key in shown}
 
 
 def _keys_that_fit(keys: Sequence[Any], columns: Mapping[Any, Sequence[Cell]]) -> list[Any]:
-    """Keep the first keys whose columns fit uncut, because a fragment of an entry says nothing."""
-    room = ENTRIES_WIDTH
+    """Drop keys from the end, where the least important are, until the columns fit UNCUT_TABLE_WIDTH."""
+    room = UNCUT_TABLE_WIDTH
     for count, key in enumerate(keys):
         texts = [brief(key, KEY_WIDTH), *(cell.text for cell in columns[key])]
         room -= ENTRY_PADDING + min(VALUE_WIDTH, max(map(len, texts)))

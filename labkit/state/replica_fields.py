@@ -40,6 +40,8 @@ def declared_fields(replicas: Mapping[str, Replica]) -> dict[str, Field]:
 
 def undeclared_fields(replicas: Mapping[str, Replica], declared: Mapping[str, Field]) -> Iterator[Field]:
     """Yield the undeclared attributes, and then the saved values that no attribute shows."""
+    # A ``FieldSource`` identifies an attribute or a saved value. Both may have the ``name`` "term", but the
+    # saved value's ``field_name`` is then "saved term".
     values: dict[FieldSource, list[Any]] = {}
     for replica in replicas.values():
         state = replica.attributes or replica.storage  # a node that is down may have only its storage
@@ -52,7 +54,7 @@ def undeclared_fields(replicas: Mapping[str, Replica], declared: Mapping[str, Fi
     for source in sorted(values, key=lambda source: source.is_storage):
         if source.field_name in declared:
             continue
-        if source.name in declared:
+        if source.name in declared:  # this is "saved term", and only "term" is declared
             yield _saved_copy_of(declared[source.name])
         else:
             yield _guess_layout(source, values[source], replicas)
@@ -93,9 +95,11 @@ def _guess_layout(source: FieldSource, values: Sequence[Any], replicas: Mapping[
     """Choose the layout of an undeclared field.
 
     A field "log" is a LOG only if a replica also has ``log_first_index``. Otherwise, positions count from 0.
+    Logs and tables are assumed to be equal on all replicas (``agrees``), so their differences are marked.
     """
     name = source.field_name
     if any(conventional_first_index(source.name, replica) is not None for replica in replicas.values()):
+        # 1 is only a default: ``rows_of`` uses each replica's own first index, if it has one.
         return Field(name, name, LOG, agrees=True, first_index=1, term="term")
     if any(map(_needs_columns, values)):
         return Field(name, name, TABLE, agrees=True)

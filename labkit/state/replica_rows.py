@@ -98,14 +98,21 @@ def _current_value(field: Field, replica: Replica) -> Any:
     """Read a field from a replica's attributes, or else from its storage. The result may be MISSING."""
     value = lookup(replica.attributes, field.path)
     name, is_storage = FieldSource.parse(field.name)
-    may_be_saved = is_storage or not replica.attributes or name in replica.display.fields
+    may_be_saved = (
+        is_storage  # the field asks for the saved copy, as in "saved term"
+        or not replica.attributes  # a node that is down may have only its storage
+        or name in replica.display.fields  # ``__display__`` may name a value that is only in storage
+    )
     if value is MISSING and may_be_saved:
         return replica.storage.get(name, MISSING)
     return value
 
 
 def _assumed_declaration(field: Field, first_index: int | None) -> Field:
-    """Adapt a guessed field, or another node's, for a node that has not declared it."""
+    """Adapt `field` for a node that has not declared it, and whose commit index is therefore unknown.
+
+    `field` is another node's declaration or, if there is none, a layout that ``replica_fields`` has guessed.
+    """
     first_index = field.first_index if first_index is None else first_index
     return field._replace(first_index=first_index, commit_index=None)
 
@@ -113,7 +120,8 @@ def _assumed_declaration(field: Field, first_index: int | None) -> Field:
 def conventional_first_index(name: str, replica: Replica) -> int | None:
     """Find the index of a log's first entry by a naming convention: for "log", it is ``log_first_index``.
 
-    Look beside the log, then in the node's state, and then on the messages in that state.
+    For "raft.log", look in the ``raft`` object, and then in the node itself. Finally, look in the messages
+    that the node stores: a Raft snapshot is such a message, and it knows where the compacted log starts.
     """
     *owner_path, attribute = name.split(".")
     index_name = f"{attribute.lstrip('_')}_first_index"

@@ -34,7 +34,7 @@ class ValueOrigin(NamedTuple):
     Step 0 is the boot of a run without a clock. `text` is a sentence, such as "n2 set role = leader".
     """
 
-    step: int | str
+    step: int | str  # the debugger also has numbers such as "120a"; a stored origin always has an int
     node: str
     text: str
 
@@ -47,7 +47,9 @@ class ValueOrigin(NamedTuple):
 class Comparison(NamedTuple):
     """The state of several replicas at one moment.
 
-    The *essential* tables come first. They have the fields that a node declares in ``__display__``.
+    The tables of the fields that a node declares in ``__display__`` come first, and have ``is_essential``
+    set. A report shows up to ESSENTIAL_MAX of them unfolded (``essentials``), and folds the ``others``.
+
     In the `title`, a colon may introduce the step that led to this state. `origins` tells when the values
     that violate an invariant were set.
     """
@@ -57,15 +59,15 @@ class Comparison(NamedTuple):
     origins: Sequence[ValueOrigin] = ()
 
     def essentials(self) -> Comparison | None:
-        """Keep the first few tables of declared fields that are not empty. Return None if there are none."""
-        return self._only(self._essential_tables())
+        """Keep the tables that a report shows unfolded. Return None if there are none."""
+        return self._only(self._unfolded_tables())
 
     def others(self) -> Comparison | None:
         """Keep the tables that ``essentials`` leaves out, unless they are empty."""
-        essential = self._essential_tables()
-        return self._only([table for table in self.tables if table.cells and table not in essential])
+        unfolded = self._unfolded_tables()
+        return self._only([table for table in self.tables if table.cells and table not in unfolded])
 
-    def _essential_tables(self) -> list[Table]:
+    def _unfolded_tables(self) -> list[Table]:
         declared = [table for table in self.tables if table.is_essential and table.cells]
         by_priority = sorted(declared, key=lambda table: not any(cell.is_conflict for cell in table.cells))
         return [table for table in declared if table in by_priority[:ESSENTIAL_MAX]]
@@ -79,6 +81,7 @@ class Comparison(NamedTuple):
         """The labels of the fields in all tables."""
         names: list[str] = []
         for table in self.tables:
+            # A *scalar* table has a column for each simple field, such as role. Others show one log or dict.
             names.extend(table.cell_columns if table.is_scalar else [table.title])
         return names
 
@@ -120,7 +123,10 @@ class Comparison(NamedTuple):
 
 
 def _compares_nothing(table: Table) -> bool:
-    """Whether a table without conflicts has one row, or only single values that have no difference."""
+    """Whether a table shows only one node, or only simple fields with no marked difference.
+
+    A table with a value that violates an invariant is always worth showing.
+    """
     is_uninformative = len(table.rows) < 2 or (table.is_scalar and not table.differing)
     return is_uninformative and not any(cell.is_conflict for cell in table.cells)
 

@@ -8,7 +8,7 @@ Suppose that an *answer* (a definition marked ``@exercise``) reads ``PEERS``, wh
     last = PEERS.pop()          pass
     import my_patches           pass
 
-A *bundle* is the program's source, with a section for each cell.
+A ``Bundle`` is the program's source: a section for each cell, and the student's own .py files (``modules``).
 """
 
 from __future__ import annotations
@@ -53,12 +53,16 @@ def without_scratch_code(bundle: Bundle) -> tuple[Bundle, str] | None:
 
 def _without_optional_modules(bundle: Bundle) -> tuple[Bundle, list[str]]:
     """Remove the modules that no answer needs, and their imports. Also return a quotation of each import."""
-    has_cells_with_modules = bundle.modules and main_file(bundle.sections) is None
-    if not has_cells_with_modules:
+    if not bundle.modules:
         return bundle, []
-    sources = sources_by_module(bundle.modules)
-    needed = find_modules(needed_imports(bundle.sections, sources.get), sources.get, cells=bundle.sections)
-    optional = sources.keys() - sources_by_module(needed.modules).keys()
+    if main_file(bundle.sections) is not None:  # a project that is written in a .py file instead of cells
+        return bundle, []
+
+    module_sources = sources_by_module(bundle.modules)
+    read_module = module_sources.get
+    direct_imports = needed_imports(bundle.sections, read_module)
+    needed = find_modules(direct_imports, read_module, cells=bundle.sections)  # follows their imports too
+    optional = module_sources.keys() - sources_by_module(needed.modules).keys()
 
     sections = []
     quotes = []
@@ -77,8 +81,8 @@ def _without_optional_modules(bundle: Bundle) -> tuple[Bundle, list[str]]:
 
 def _without_mutations(bundle: Bundle) -> tuple[Bundle, list[str]]:
     """Remove the statements that change a needed name. Also return a quotation of each."""
-    sources = own_sources(bundle.sections)
-    selection = select(sources)  # the loader's plan: the needed names, and its choices for each cell
+    sources = own_sources(bundle.sections)  # a reference solution counts as "", so it is left as it is
+    selection = select(sources)  # which names are needed, and which statements run when the program loads
     mutations = Mutations(statements_in(sources))
 
     sections = []
@@ -96,7 +100,8 @@ def _without_mutations(bundle: Bundle) -> tuple[Bundle, list[str]]:
 def _scratch_actions(source: str, choices: Mapping[int, Choice]) -> Iterator[ast.stmt]:
     """Yield calls and loops such as ``PEERS.append("n9")``.
 
-    The loader runs those only if they change a needed name. `choices` has its decisions, by statement index.
+    Loading a program skips such a statement unless it changes a needed name, so yield those that it runs.
+    `choices` maps a statement's index in the cell to the decision to run or skip it.
     """
     for index, choice in choices.items():
         is_run = choice.statement_to_run is not None
@@ -116,5 +121,5 @@ def _scratch_assignments(source: str, needed: Set[str], mutations: Mutations) ->
 
 
 def _defines_answer(changed_names: Set[str]) -> bool:
-    """Whether a statement applies ``exercise``, which the analysis reports as a change to the name ANSWER."""
+    """Whether a statement uses ``@exercise``. If so, its changed names include the marker ANSWER."""
     return ANSWER in changed_names

@@ -4,8 +4,7 @@ A check uses the code that the kernel has executed, whereas the grader reads onl
 may have been deleted or edited since it ran, two cells may define the same name, or a cell may import a file
 that is not submitted.
 
-An *answer* is a definition marked ``@exercise``. ``parsed(source).statements`` lists all top-level
-statements, and ``uses(source)`` only the imports, definitions and assignments.
+An *answer* is a definition marked ``@exercise``.
 """
 
 from __future__ import annotations
@@ -23,7 +22,6 @@ from labkit.loading.statements import (
     names_defined_by,
     names_read_by,
     parsed,
-    uses,
 )
 from labkit.nodes.handle import is_given
 from labkit.notebook.course.cells import (
@@ -49,7 +47,7 @@ def program_warnings(
     """
     executed = list(executed)
     classes = list(classes)
-    program = [ran for ran in executed if program_cells([ran.cell])]
+    program = [ran for ran in executed if _is_graded(ran.cell)]
     cells = [ran.cell for ran in program]
     used = _used_names(cells).union(classes)
 
@@ -69,12 +67,21 @@ def program_warnings(
     yield from _changed_cell_warnings(changed_since_run(identified, file), used)
 
 
+def _is_graded(cell: Cell) -> bool:
+    """Whether the grader loads the cell. For example, it loads an exercise's cell but not a check's."""
+    return bool(program_cells([cell]))
+
+
 def _used_names(cells: Iterable[Cell]) -> set[str]:
     """Return the global names that the functions, classes and answers of the cells read."""
     names: set[str] = set()
     for cell in cells:
-        names |= names_read_by(use for use in uses(cell.source) if not isinstance(use.statement, ASSIGNMENTS))
-        names |= names_read_by(use for use in parsed(cell.source).statements if answers_within(use))
+        code = parsed(cell.source)
+        # ``always_loaded`` has the top-level imports, functions, classes and assignments.
+        definitions = (item for item in code.always_loaded if not isinstance(item.statement, ASSIGNMENTS))
+        names |= names_read_by(definitions)
+        # An answer may also be nested in another statement, such as an ``if``.
+        names |= names_read_by(item for item in code.statements if answers_within(item))
     return names
 
 
@@ -108,11 +115,11 @@ def _defined_twice(program: Iterable[ExecutedCell]) -> set[str]:
 def _last_definitions(cell: Cell) -> dict[str, ast.stmt]:
     """Map each name to its last definition. Updates such as ``n += 1`` or ``f = cache(f)`` do not count."""
     definitions = {}
-    for use in uses(cell.source):
-        if isinstance(use.statement, IMPORTS) or is_method(use.statement):
+    for item in parsed(cell.source).always_loaded:
+        if isinstance(item.statement, IMPORTS) or is_method(item.statement):
             continue
-        for name in use.defined_names - use.read_immediately:
-            definitions[name] = use.statement
+        for name in item.defined_names - item.read_immediately:
+            definitions[name] = item.statement
     return definitions
 
 

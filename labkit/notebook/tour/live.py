@@ -42,7 +42,10 @@ EDITED_SINCE_START = (
 
 
 class TourPhase(Enum):
-    """The state of a tour, which decides what the guide's button does."""
+    """The state of a tour, which decides what the guide's button does. ``LiveTour._phase`` computes it.
+
+    A tour normally alternates between READY and BUSY, once for each step, until it has ENDED.
+    """
 
     READY = auto()  # the button runs the next step
     BUSY = auto()  # a step or a restart is in progress: clicks are ignored
@@ -71,7 +74,7 @@ class LiveTour(TourPanel):
         self._cells_run_at_caveat = _cells_run()
         self._loop = asyncio.get_running_loop()
         self._click_task: asyncio.Task[None] | None = None
-        self._stage = 0  # how often the tour has advanced; each click says at which stage it was made
+        self._stage = 0  # counts steps and restarts; the widget sends it back with each click
         super().__init__(_start_cluster(script, program()), script)
         self._reset()
 
@@ -81,7 +84,7 @@ class LiveTour(TourPanel):
         self._close_when_idle(self.cluster)
         caveat = self._caveat_for(self.cluster.bundle)
         self._guide = script.new_guide(Narration(script.title, script.introduction), caveat)
-        self._has_lost_cluster = False
+        self._needs_new_cluster = False  # true once the guide has announced a stop or a restart
         self._shows_recording = False  # after ``play``, the finished run is displayed as slides
         self._runner = StepRunner(script, self, self._guide)
         self.clear_failures()
@@ -94,7 +97,7 @@ class LiveTour(TourPanel):
             return TourPhase.BUSY
         if not self._guide.has_next:
             return TourPhase.ENDED
-        return TourPhase.STOPPED if self._has_lost_cluster else TourPhase.READY
+        return TourPhase.STOPPED if self._needs_new_cluster else TourPhase.READY
 
     @property
     def steps(self) -> list[Narration]:
@@ -158,8 +161,8 @@ class LiveTour(TourPanel):
         if name == "diagram":
             self._widget.diagram = {} if self._widget.diagram else self.diagram().data()
         elif name == "tour":
-            is_for_current_stage = command.get("given") == [self._stage]
-            if is_for_current_stage:
+            is_stale_click = command.get("given") != [self._stage]  # the tour has advanced since
+            if not is_stale_click:
                 self._click_task = self._loop.create_task(self._advance())
                 self._hide_diagram_and_refresh()
         else:
@@ -177,7 +180,7 @@ class LiveTour(TourPanel):
     async def _run_step(self) -> None:
         """Run the next step, on new processes if the current ones are gone or would start with old code."""
         starts_with_old_code = not self.steps and self._is_outdated(self.cluster.bundle)
-        if self._has_lost_cluster or starts_with_old_code:
+        if self._needs_new_cluster or starts_with_old_code:
             await self._restart()
         if self._guide.has_next:  # after a failed restart, there is no next step
             snapshot = await self._runner.run_next(on_begin=self._update_widget, on_end=self._update_caveat)
@@ -188,8 +191,8 @@ class LiveTour(TourPanel):
     async def _restart(self) -> None:
         """Start a new cluster with the learner's current code, and go back to the introduction."""
         self._guide.abandon(Narration(self._script.title, "Starting new processes…"))
-        self._has_lost_cluster = True
-        self._guide.is_running = True  # clicks are ignored meanwhile
+        self._needs_new_cluster = True
+        self._guide.is_running = True  # ``abandon`` made the phase ENDED; keep it BUSY while starting
         self._update_widget()
         await asyncio.sleep(self.tick_s)  # let the widget show that, since starting blocks the event loop
         try:
@@ -208,7 +211,8 @@ class LiveTour(TourPanel):
         when_idle(lambda: cluster.used_at, expire)
 
     def _announce_stop(self, reason: str) -> None:
-        self._has_lost_cluster = True
+        """Tell the learner that the processes are gone. The phase becomes STOPPED or ENDED."""
+        self._needs_new_cluster = True
         guide = self._guide
         script = self._script
         if guide.has_next and not self.steps:  # as after Run All, if a later cell starts a cluster
@@ -222,7 +226,7 @@ class LiveTour(TourPanel):
 
     def look(self) -> dict[str, Any]:
         """Bring the guide up to date, and return the state that the widget draws."""
-        used_at = self.cluster.used_at
+        used_at = self.cluster.used_at  # reading the nodes' state, below, resets this idle timer
         guide = self._guide
         if self._cells_run_at_caveat != _cells_run():  # a cell may have changed or checked the code
             self._update_caveat()
@@ -250,12 +254,12 @@ class LiveTour(TourPanel):
 
     def _update_narration(self) -> None:
         """Between steps, replace a narration that no longer describes the cluster."""
-        if self._phase is TourPhase.BUSY or self._shows_recording or self._has_lost_cluster:
+        if self._phase is TourPhase.BUSY or self._shows_recording or self._needs_new_cluster:
             return
         if self.is_over:  # the cluster is closed
             self._announce_stop("The cluster was closed, or another cell started a new one.")
         else:
-            self._runner.free_play.narrate()
+            self._runner.free_play.narrate()  # describe the learner's own actions, such as killing a node
 
     def _free_play_invitation(self) -> str:
         if self._guide.shown.tone != "passed" or self.is_over:
@@ -274,7 +278,8 @@ class LiveTour(TourPanel):
         if self._widget is not None:
             picture = self._picture()
             self._widget.state = picture.state
-            self._widget.save_as(picture.still(), picture._repr_mimebundle_())
+            static_html = picture.still()
+            self._widget.save_as(static_html, picture._repr_mimebundle_())
 
     def _picture(self) -> Transcript:
         return Transcript(self.look(), repr(self))

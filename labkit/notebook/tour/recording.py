@@ -1,8 +1,9 @@
-"""Recorded tours: save the snapshots of a run, and step through them where the tour cannot run.
+"""Save a tour, and show it again as slides.
 
-A recording of the reference solution is shown if an exercise is unanswered, or processes are unavailable.
-Each slide has the cluster panel and the *guide*, the bar with the narration and the buttons. A step's *tone*
-colours that bar, and its *reveals* are the outcomes of questions that the learner was asked to predict.
+A *tour* is a narrated run of the learner's program on real processes, in a few steps. If an exercise is
+unanswered, or processes are unavailable, the learner sees a recording of the reference solution instead.
+
+Each slide has a picture of the cluster (the *panel*), and a bar with narration and buttons (the *guide*).
 """
 
 from __future__ import annotations
@@ -12,7 +13,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from labkit.cluster.recording import ENDS, load_recording
+from labkit.cluster.recording import ENDS as OPERATION_OUTCOMES
+from labkit.cluster.recording import load_recording
 from labkit.figures.guide import Guide, Narration
 from labkit.figures.tour import Slides
 from labkit.nodes.trace import Trace
@@ -21,7 +23,7 @@ from labkit.notebook.start_cluster import Recorded
 from labkit.notebook.study.predictions import reveal
 from labkit.notebook.tour.script import Script
 
-RECORDED_KINDS = ("start", "crash", "pause", "resume", "net", "invoke", *ENDS)
+RECORDED_KINDS = ("start", "crash", "pause", "resume", "net", "invoke", *OPERATION_OUTCOMES)
 """The events in a tour's recording. The others are bulky, and could reveal a project's solution."""
 
 
@@ -35,7 +37,7 @@ def load_tour(script: Script, path: Path, reason: str) -> RecordedTour:
 
 
 def save_tour(tour: Any, path: Path) -> None:
-    """Save a live tour that has passed. The file has no answers, messages, timers or storage."""
+    """Save a ``LiveTour`` that has passed. The file has no answers, messages, timers or storage."""
     if not tour.passed:
         raise CourseError(f"{path.name} was not recorded, because the tour failed:\n{tour!r}")
     recording = tour.cluster.recording()
@@ -52,12 +54,16 @@ def save_tour(tour: Any, path: Path) -> None:
 
 
 class RecordedTour(Slides):
-    """A tour that has already run. `cluster` has its history, and `steps` has the narration of each step.
+    """A tour that has already run. `cluster` is its closed ``Cluster``, or a ``Recorded`` in its place.
 
     `notice` says whose run this is. `snapshots` has one entry for the introduction, and one for each step::
 
         {"panel": {...}, "caveat": ""}
         {"panel": {...}, "text": "n2 leads now.", "tone": "passed", "reveals": [("failover", "yes")]}
+
+    - "caveat" is a warning about the code that ran, for example that it has failed a check.
+    - "tone" selects the guide's colour.
+    - "reveals" has the outcomes of questions that the learner was asked to predict.
     """
 
     def __init__(
@@ -70,11 +76,11 @@ class RecordedTour(Slides):
         recording_fields = {"isRecorded": True, "isRunning": False, "caption": first_sentence}
 
         slides = [
-            {**snapshots[stage]["panel"], **recording_fields, "guide": bar, "stage": stage}
-            for stage, bar in enumerate(_replay_narration(guide, steps=snapshots[1:]))
+            {**snapshots[slide_number]["panel"], **recording_fields, "guide": bar, "stage": slide_number}
+            for slide_number, bar in enumerate(_replay_narration(guide, steps=snapshots[1:]))
         ]
 
-        self.steps = guide.steps
+        self.steps = guide.steps  # the narration of each step
         self.passed = guide.shown.tone == "passed"
         super().__init__(slides, f"{script.title}. {notice}\n{guide.text()}")
 
@@ -84,12 +90,13 @@ class RecordedTour(Slides):
 
 def _replay_narration(guide: Guide, steps: Sequence[dict[str, Any]]) -> Iterator[object]:
     """Take a new guide through the recorded steps. Yield its bar for the introduction and after each step."""
-    restart = "Replay the recording"
-    yield guide.bar(restart=restart, others=[])
+    restart_caption = "Replay the recording"  # on the main button, after the last step
+    back_button = ("Back", "back")  # (caption, command)
+    yield guide.bar(restart=restart_caption, others=[])
     for number, step in enumerate(steps, 1):
         guide.begin()
         guide.finish(step["text"], step["tone"], revealed(step["reveals"]), continues=number < len(steps))
-        yield guide.bar(restart=restart, others=[("Back", "back")])
+        yield guide.bar(restart=restart_caption, others=[back_button])
 
 
 def revealed(reveals: Iterable[Sequence[Any]]) -> list[str]:

@@ -35,17 +35,14 @@ class TourStep(NamedTuple):
 
 @dataclass(eq=False)
 class Script:
-    """The declaration of a tour. The *guide* is the bar with the narration and the button.
+    """A tour's settings and steps. ``Tour`` has a complete example."""
 
-    The public subclass ``Tour`` describes the fields.
-    """
-
-    name: str
+    name: str  # of the recording's file
     title: str
     introduction: str
     system: System
     _: KW_ONLY
-    needs: Sequence[str] = ()
+    needs: Sequence[str] = ()  # the ids of the exercises whose code the system runs
 
     # Passed on to the cluster.
     link: Link = field(default_factory=Link)
@@ -53,16 +50,16 @@ class Script:
     seed: int = 0
     derive: Sequence[Derive] = ()
 
-    # The panel's contents.
-    shown: Sequence[NodeId] = ()
-    display: Callable[[NodeId, State, Show], None] | None = None
-    monitor: Callable[[Any], Mapping[NodeId, State]] | None = None
-    example: Call | None = None
-    heading: str = "Replicas"
-    monitor_reads_disks: bool = False
+    # The contents of the panel that shows the cluster.
+    shown: Sequence[NodeId] = ()  # the nodes and clients to draw; by default, all nodes
+    display: Callable[[NodeId, State, Show], None] | None = None  # replaces the nodes' ``__display__``
+    monitor: Callable[[Any], Mapping[NodeId, State]] | None = None  # derives node states from the messages
+    example: Call | None = None  # the operation that prefills the client form
+    heading: str = "Replicas"  # the title of the state tables
+    monitor_reads_disks: bool = False  # whether `monitor` reports a crashed node's disk as its state
 
-    explain: Callable[[Run, Violation], StepFailed | None] | None = None
-    shows_flaw: bool = False
+    explain: Callable[[Run, Violation], StepFailed | None] | None = None  # may reword a violation
+    shows_flaw: bool = False  # the protocol is wrong on purpose, so the end is not shown as a success
     steps: list[TourStep] = field(default_factory=list, init=False)
 
     def step(
@@ -71,7 +68,7 @@ class Script:
         """Add a step: an ``async`` function that acts on a ``Run``, and returns two sentences of narration.
 
         A violated invariant ends the tour, unless this step or an earlier one `expects_violation`. If the
-        step fails, the tour suggests the `checks` with these ids, by default those of all that it needs.
+        step fails, the tour suggests running the checks whose ids are in `checks`, or else ``check_ids``.
         """
 
         def add(action: Action) -> Action:
@@ -88,7 +85,7 @@ class Script:
         return sorted({check_id for step in self.steps for check_id in step.checks})
 
     def new_guide(self, introduction: Narration, caveat: str) -> Guide:
-        """Return a guide through the steps."""
+        """Return the bar with the narration and the button. `caveat` is a warning to show in it, if any."""
         titles = [step.title for step in self.steps]
         return Guide(titles, introduction, caveat=caveat, shows_flaw=self.shows_flaw)
 

@@ -1,10 +1,12 @@
-"""Variants of ``readable``, which formats a value within a limit, for the places where a value appears.
+"""Format a value for a sentence, the debugger or a list.
 
->>> print(brief("n1"))  # in a sentence or a table cell
+All three functions wrap ``readable``, which is like ``repr`` but shortens its result to `limit` characters.
+
+>>> print(brief("n1"))  # no quotes, for a sentence or a table cell
 n1
->>> print(text("n1"))  # in the debugger
+>>> print(text("n1"))  # with quotes, for the debugger
 'n1'
->>> print(listed(["n1", "n2"], 20))  # after a word such as "added"
+>>> print(listed(["n1", "n2"], 20))  # no brackets, to follow a word such as "added"
 'n1', 'n2'
 """
 
@@ -22,7 +24,10 @@ from labkit.state.text.strings import cut
 from labkit.state.values import is_message
 
 SUMMARY_MAX = 200
-"""A higher limit asks for *exact* text: every field of a message is named, and hashes are whole."""
+"""The most characters in a summary, which may abbreviate hashes and leave out a message's field names.
+
+A caller that allows more characters has room for those details, so it gets them (``is_exact``).
+"""
 
 _BARE = re.compile(r"[\w.:#-]+( [\w.:#-]+)*|\w+: \w+\(.*\)")
 """Matches strings that need no quotes: "n1", "not found", or a formatted operation such as "c1: get(x)"."""
@@ -37,8 +42,11 @@ def brief(value: Any, limit: int | None = None) -> str:
 
 
 def _message_limit(message: Any) -> int:
-    """Return MESSAGE_MAX, or more if a field would be omitted otherwise. Any field may be the wrong one."""
-    if short_form_of(message):
+    """Return a length limit with room for every field of `message`, since any of them may reveal the bug.
+
+    Each value is allowed up to FIELD_MIN characters, the shortest length to which ``readable`` cuts one.
+    """
+    if short_form_of(message):  # its class has a ``short_form`` method, whose text replaces the fields
         return MESSAGE_MAX
     needed = len(type(message).__name__)
     for label, value in shown_fields(message, is_exact=False):
@@ -48,7 +56,7 @@ def _message_limit(message: Any) -> int:
 
 
 def text(value: Any, limit: int = SUMMARY_MAX) -> str:
-    """Like ``readable``, and exact if `limit` leaves room for more than a summary."""
+    """Format a value as a summary or, if `limit` is over SUMMARY_MAX characters, in full detail."""
     return readable(value, limit, is_exact=limit > SUMMARY_MAX)
 
 

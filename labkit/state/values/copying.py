@@ -10,7 +10,8 @@ A node is copied after each step, so a snapshot shares its unchanged parts with 
 (1, 2, True)
 
 A snapshot is made of dicts, lists, tuples, sets and immutable values, such as messages. An object becomes an
-``Instance``, a container with attributes becomes ``Extended``, and anything else becomes ``Text``.
+``Instance``, which is a dict of its attributes. A container with attributes becomes ``Extended``, and
+anything else becomes ``Text``. These types can also occur in the input, since the debugger copies snapshots.
 """
 
 from __future__ import annotations
@@ -87,7 +88,7 @@ class _Copier:
         return self._copies[address]
 
     def _new_copy(self, value: Any, previous: Any, depth: int) -> Any:
-        if isinstance(value, Instance):
+        if isinstance(value, Instance):  # an object's attributes, usually from ``_live_attributes``
             copied = Instance(self._copy_dict(value, previous, depth), value.class_name, value.private)
             return previous if is_unchanged(copied, previous) else copied
         if isinstance(value, dict | list | deque | set):
@@ -113,7 +114,7 @@ class _Copier:
             return items
 
         # A subclass of a container may also have attributes.
-        attributes = value.attributes if isinstance(value, Extended) else self._attributes(value)
+        attributes = value.attributes if isinstance(value, Extended) else self._live_attributes(value)
         if not attributes:
             return items
         previous_attributes = getattr(previous, "attributes", MISSING)
@@ -121,11 +122,15 @@ class _Copier:
         return previous if is_unchanged(copied, previous) else copied
 
     def _copy_set(self, value: Collection[Any], previous: Any, depth: int) -> set[Any]:
-        """Copy a set. A mutable member's copy has no hash, so it becomes text, numbered if it is repeated."""
+        """Copy a set. Its members are kept as they are, except for mutable objects.
+
+        Such an object's copy is an ``Instance``, which a set cannot hold, so its text takes its place.
+        Equal texts are numbered to keep them apart: "Peer(id=1)", "Peer(id=1) #2".
+        """
         members = set(value)
         texts = Counter[str]()
         old_members = previous if isinstance(previous, set | frozenset) else ()
-        for member in members.difference(old_members):
+        for member in members.difference(old_members):  # the previous snapshot has checked the others
             copied = member if is_frozen(member) else self.copy(member, MISSING, depth)
             if _has_instance(copied):
                 text = self._rules.member_text(copied)
@@ -168,13 +173,13 @@ class _Copier:
         if callable(value) or isinstance(value, (Random, Iterator, ModuleType, *self._rules.opaque)):
             name = getattr(value, "__name__", kind.__name__)
             return Text(f"<{name}>")
-        attributes = self._attributes(value)
+        attributes = self._live_attributes(value)
         if not attributes or kind.__module__.partition(".")[0] in _LIBRARIES:
             return as_text(value)
-        return self._new_copy(attributes, previous, depth)
+        return self._new_copy(attributes, previous, depth)  # takes the ``Instance`` branch
 
-    def _attributes(self, value: Any) -> Instance:
-        """Return an object's attributes, which are not copied yet."""
+    def _live_attributes(self, value: Any) -> Instance:
+        """Wrap an object's attributes in an ``Instance``. The values are still the originals."""
         kind: type = type(value)
         fields = attributes_of(value)
         return Instance(fields, kind.__name__, self._rules.private_names(kind) if fields else frozenset())
