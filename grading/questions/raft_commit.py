@@ -34,23 +34,25 @@ class _CommitProgress(Enum):
 
     NONE = auto()
     FULL = auto()  # up to the acknowledged index
-    PARTIAL = auto()
+    PARTIAL = auto()  # forward, but short of the acknowledged index
 
 
 class _CommitScenario(NamedTuple):
-    """The logs after some `terms`. Next, `follower` acknowledges the leader's log up to `length`."""
+    """The logs after some `terms`. Next, `follower` acknowledges the leader's log up to `acked_index`."""
 
     logs: Logs
     terms: list[TermRecord]
-    committed: int
+    initial_commit: int
     """The commit index when the last leader was elected."""
     follower: str
-    length: int
+    acked_index: int
 
 
 def raft_commit(draw: Draw) -> Draft | None:
     """Ask for the leader's commit index, before and after one more acknowledgement."""
     wanted_progress = draw.target(list(_CommitProgress))
+    # If an entry of its own term were committed already, the leader would need three such entries for
+    # partial progress. `simulate_terms` gives it at most two.
     wants_old_term = wanted_progress is _CommitProgress.PARTIAL or draw.target([True, False, False, False])
     scenario = _draw_scenario(draw, wanted_progress, wants_old_term=wants_old_term)
     return _draft(scenario) if scenario else None
@@ -60,30 +62,36 @@ def _draw_scenario(
     draw: Draw, wanted_progress: _CommitProgress, *, wants_old_term: bool
 ) -> _CommitScenario | None:
     """Draw a scenario. `wants_old_term` says whether the highest entry on a majority is from an old term."""
-    committed = draw.between(1, 3) + draw.variant_offset(2)
-    logs, terms = simulate_terms(draw, committed)
+    initial_commit = draw.between(1, 3) + draw.variant_offset(2)
+    logs, terms = simulate_terms(draw, initial_commit)
     leader = terms[-1]["leader"]
     log = logs[leader]
 
     # The state in the figure.
     matches = _match_indexes(logs, leader)
     majority_index = _majority_index(matches.values())
-    commit_now, _ = _apply_commit_rule(log, matches, committed)
-    is_from_old_term = commit_now == committed
+    if majority_index == initial_commit:  # there is no new entry to apply the commit rule to
+        return None
+    commit_now, _ = _apply_commit_rule(log, matches, initial_commit)
+    is_from_old_term = commit_now != majority_index  # the rule refuses only entries of old terms
     behind = [server for server in draw.variant_order(SERVERS) if matches[server] < len(log)]
-    if majority_index == committed or is_from_old_term != wants_old_term or not behind:
+    if is_from_old_term != wants_old_term or not behind:
         return None
 
     # The state after the acknowledgement.
     follower = draw.pick(behind)
-    length = draw.between(matches[follower] + 1, len(log))
-    commit_later, _ = _apply_commit_rule(log, matches | {follower: length}, committed)
-    if length == commit_now or _progress(commit_now, commit_later, length) != wanted_progress:
+    acked_index = draw.between(matches[follower] + 1, len(log))
+    commit_later, _ = _apply_commit_rule(log, matches | {follower: acked_index}, initial_commit)
+    if acked_index == commit_now:  # the progress would be both NONE and FULL
         return None
+    if _progress(commit_now, commit_later, acked_index) != wanted_progress:
+        return None
+
+    # The logs must differ enough that a student has to compare their entries.
     has_conflicting_entries = any(matches[server] < len(logs[server]) for server in SERVERS)
     if count_distinct(logs) < 3 or not has_conflicting_entries:
         return None
-    return _CommitScenario(logs, terms, committed, follower, length)
+    return _CommitScenario(logs, terms, initial_commit, follower, acked_index)
 
 
 def _majority_index(indexes: Iterable[int]) -> int:
@@ -96,7 +104,7 @@ def _match_indexes(logs: Logs, leader: str) -> dict[str, int]:
     return {server: common_length(logs[server], logs[leader]) for server in SERVERS}
 
 
-def _apply_commit_rule(log: list[int], matches: dict[str, int], committed: int) -> tuple[int, list[str]]:
+def _apply_commit_rule(log: list[int], matches: dict[str, int], initial_commit: int) -> tuple[int, list[str]]:
     """Apply the commit rule to the leader's log. Return the new commit index and the worked answer."""
     index = _majority_index(matches.values())
     term = log[-1]
@@ -104,7 +112,7 @@ def _apply_commit_rule(log: list[int], matches: dict[str, int], committed: int) 
     if log[index - 1] == term:
         return index, [note, f"That is the current term, so the commit index is {index}."]
     rule = f"A leader commits by counting replicas only for entries of its own term, {term}."
-    return committed, [note, f"{rule} The commit index stays {committed}."]
+    return initial_commit, [note, f"{rule} The commit index stays {initial_commit}."]
 
 
 def _progress(before: int, after: int, acknowledged: int) -> _CommitProgress:
@@ -116,21 +124,24 @@ def _progress(before: int, after: int, acknowledged: int) -> _CommitProgress:
 
 
 def _draft(scenario: _CommitScenario) -> Draft:
-    logs, terms, committed, follower, length = scenario
+    logs, terms, initial_commit, follower, acked_index = scenario
     leader = terms[-1]["leader"]
     term = terms[-1]["term"]
     matches = _match_indexes(logs, leader)
     majority_index = _majority_index(matches.values())
-    commit_now, notes_now = _apply_commit_rule(logs[leader], matches, committed)
-    commit_later, notes_later = _apply_commit_rule(logs[leader], matches | {follower: length}, committed)
+    commit_now, notes_now = _apply_commit_rule(logs[leader], matches, initial_commit)
+    commit_later, notes_later = _apply_commit_rule(
+        logs[leader], matches | {follower: acked_index}, initial_commit
+    )
 
     matches_text = listing(f"{index} for {server}" for server, index in matches.items())
     return Draft(
         body=[
             INTRODUCTION,
             figures.raft_logs(logs),
-            f"{leader} is the leader of term {term}, the latest term. Its commit index was {committed} when "
-            "it was elected. It has since learned exactly how far each follower's log matches its own, and "
+            f"{leader} is the leader of term {term}, the latest term. Its commit index was "
+            f"{initial_commit} when it was elected. "
+            "It has since learned exactly how far each follower's log matches its own, and "
             "it advances its commit index as far as Raft's commit rule allows.",
         ],
         parts=[
@@ -146,21 +157,21 @@ def _draft(scenario: _CommitScenario) -> Draft:
             ),
             integer("What is the leader's commit index now?", commit_now, notes_now),
             integer(
-                f"Next, {follower} stores the leader's entries up to and including index {length}, and "
+                f"Next, {follower} stores the leader's entries up to and including index {acked_index}, and "
                 "acknowledges them. What is the leader's commit index then?",
                 answer=commit_later,
-                steps=[f"{follower} now matches the leader up to index {length}.", *notes_later],
+                steps=[f"{follower} now matches the leader up to index {acked_index}.", *notes_later],
             ),
         ],
         data={
             "logs": logs,
-            "initial_length": committed,
+            "initial_length": initial_commit,
             "run": terms,
-            "commit_index": committed,
+            "commit_index": initial_commit,
             "leader": leader,
             "term": term,
             "follower": follower,
-            "length": length,
+            "length": acked_index,
         },
     )
 

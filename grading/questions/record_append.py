@@ -117,7 +117,7 @@ def _lay_out(attempts: list[_AppendAttempt], chunk_size: int) -> _FileLayout:
     return _FileLayout(offsets, padding, notes)
 
 
-# Each misconception returns the answers of a student who holds it, such as {"b": 7} for part (b).
+# Each misconception returns the answers of a student who holds it, such as {"b": ["A"]} for part (b).
 
 
 def _attempts_of(question: Question) -> list[_AppendAttempt]:
@@ -151,12 +151,15 @@ RECORD_APPEND = Kind(
     title="Record append in GFS",
     minutes=5,
     points=3,
-    weight=1,
+    weight=1,  # an exam multiplies the points by this; 1 is for a side topic
     misconceptions={
         "a failed attempt is undone": _failures_are_undone,
         "a record can span two chunks": _no_padding,
         "all replicas hold the same bytes": _every_retry_is_a_duplicate,
     },
+    # All versions of an exam use one case, so that they are equally hard. Exams prefer a `hard` case.
+    # A drawn question belongs to a case if each misconception loses exactly these points on it. A part with
+    # just one mistake earns half credit, so 2.5 is all of part (a) and half of part (b).
     cases=(
         QuestionCase(
             "the replica that is read has missed a failed attempt",

@@ -31,8 +31,11 @@ FOLDER = Path(__file__).parent
 PLACEHOLDER = re.compile(r"\b(?:[A-Z]\d|tea|jam|[12]\d\d)\b")
 """The placeholders that each exam version replaces: node ids, the values "tea" and "jam", and 100 to 299.
 
-A model may rely on the order of C1 and C2, of "jam" and "tea", and of 100 and 200. Differences within one
-hundred are kept too: 100 and 103 always stay 3 apart, so 103 may end up above 200.
+    placeholder    C1  C2    jam  tea    100  103    200  201
+    one version    C3  C8    bee  owl      4    7      6    7
+
+A model may rely on C1 < C2, "jam" < "tea" and 100 < 200, and on the difference between two numbers with the
+same first digit. As the example shows, it must not rely on 103 < 200.
 """
 
 

@@ -29,7 +29,8 @@ NO_MARKER = re.compile(rf"(?i)#?N/A|#NV|{FORMULA_ERROR.pattern}")
 def markers_in(roster: Roster, heading: str, records: Sequence[Record]) -> dict[str, str]:
     """Map students to their markers in a column of the roster. Omit those without a certain row or a value.
 
-    Values that differ only in case, spacing or Unicode form are one marker.
+    Values that differ only in case, spacing or Unicode form are one marker. Each marker gets a folder, which
+    is named without punctuation. "Dr. Lee" and "Dr Lee" would share one, so they raise CourseError.
     """
     table = roster.table
     column = table.require(heading)
@@ -39,23 +40,32 @@ def markers_in(roster: Roster, heading: str, records: Sequence[Record]) -> dict[
 
     matches = match_class(records, roster)
     marker_by_student = {}
-    first_spellings: dict[str, str] = {}  # by the normalized name of the marker's folder
+    spelling_by_folder: dict[str, str] = {}  # such as {"dr lee": "Dr. Lee"}
     for record in records:
         match = matches[label(record)]
         may_be_someone_else = bool(match.doubt)
         if match.row is None or may_be_someone_else:
             continue
-        cell = roster.rows[match.row][column]
-        spelling = " ".join(unicodedata.normalize("NFC", cell).split())
-        name = sanitized_name(spelling)
-        if not name or NO_MARKER.fullmatch(unicodedata.normalize("NFKC", spelling)):
+        spelling = _marker_in_cell(roster.rows[match.row][column])
+        if spelling is None:
             continue
 
-        first_spelling = first_spellings.setdefault(name_key(name), spelling)
-        if name_key(first_spelling) != name_key(spelling):
+        folder = name_key(sanitized_name(spelling))  # `name_key` ignores case and Unicode form
+        first_spelling = spelling_by_folder.setdefault(folder, spelling)
+        is_same_marker = name_key(first_spelling) == name_key(spelling)
+        if not is_same_marker:
             raise CourseError(
                 f"The markers {first_spelling!r} and {spelling!r} in {table.name} would share a folder. "
                 "Write them alike, or give them different names."
             )
         marker_by_student[record["student"]] = sanitized_name(first_spelling)
     return marker_by_student
+
+
+def _marker_in_cell(cell: str) -> str | None:
+    """Return the cell's text with normalized spaces and accents, or None if it names nobody."""
+    spelling = " ".join(unicodedata.normalize("NFC", cell).split())
+    is_error_value = NO_MARKER.fullmatch(unicodedata.normalize("NFKC", spelling))  # even if full-width
+    if is_error_value or not sanitized_name(spelling):
+        return None
+    return spelling

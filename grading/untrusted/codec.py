@@ -10,6 +10,9 @@ messages of plain data. The judge does not trust the sender, so it decodes a val
 
 ``BaseCodec`` defines the format, in which messages, sets and Enum members are msgpack *extension values*.
 Decoding builds only the classes that the codec was given; it never imports or executes anything.
+
+Validation also limits a value's *depth*, its levels of nesting. A tuple adds one level, so ``(1, (2,))`` has
+depth 2. An extension value adds two (``TAGGED_LEVELS``), like its JSON form, ``{tag: [parts]}``.
 """
 
 from __future__ import annotations
@@ -33,7 +36,7 @@ from labkit.nodes.message_class import restore_unchecked
 from labkit.nodes.plain import DECODED_NESTING_MAX, TAGGED_LEVELS
 
 _OPEN_EXTENSIONS_MAX = DECODED_NESTING_MAX // TAGGED_LEVELS
-"""How deeply extension values may nest. Each counts as ``TAGGED_LEVELS`` levels: its type and its parts.
+"""How many extension values may be inside each other.
 
 It is checked before decoding further, because each nested call takes tens of kilobytes of the C stack.
 """
@@ -61,14 +64,15 @@ class Codec(BaseCodec):
 
     def checked(self, value: Any) -> Any:
         """Validate and return a value from the last ``unpack``. Raises ValueError unless it is plain data."""
-        if type(value) is tuple:
+        # ``validated_depth`` takes a sequence of values, and the number of levels that enclose them.
+        if type(value) is tuple:  # only a shortcut: start at the tuple's items, one level down
             validated_depth(value, self._depths, level=1)
         elif type(value) not in ALWAYS_VALID:
             validated_depth((value,), self._depths, level=0)
         return value
 
     def checked_view(self, value: Any) -> Any:
-        """Like ``checked``, but allow infinite floats, as in a node's state or a function's result."""
+        """Like ``checked``, for a *view* of a node's state or a function's result. It may hold infinity."""
         if type(value) not in ALWAYS_VALID:
             validated_depth((value,), self._depths, level=0, allows_infinity=True)
         return value
@@ -102,7 +106,8 @@ class NodeCodec(BaseCodec):
     """
 
     def __init__(self, classes: Mapping[str, type]) -> None:
-        # Only a class that extends one of msgpack's own types, as an IntEnum does, needs the slower mode.
+        # msgpack's ``strict_types`` option is slow. Only subclasses of its own types need it: without it,
+        # an IntEnum member would be sent as an int.
         self.is_strict = any(issubclass(cls, _MSGPACK_TYPES) for cls in classes.values())
         super().__init__(classes)
         self._requests: dict[bytes, Any] = {}
@@ -133,5 +138,5 @@ class NodeCodec(BaseCodec):
         self._requests = {}
 
 
-# These names can also be imported from this module.
-__all__ = ["BIG_INT", "CACHE_BYTES_MAX", "ENUM", "MESSAGE", "SET"]
+# The constants are re-exported from ``base_codec``.
+__all__ = ["BIG_INT", "CACHE_BYTES_MAX", "ENUM", "MESSAGE", "SET", "Codec", "NodeCodec"]

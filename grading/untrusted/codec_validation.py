@@ -37,13 +37,15 @@ def validated_depth(
     2
 
     The codec validates each message, set and Enum member when it builds it. `known_depths` has their depths,
-    by ``id``. Raises ValueError if a value is not plain data, or is nested too deeply.
+    which are never 0, by ``id``. Raises ValueError if a value is not plain data, or is nested too deeply.
     """
     deepest = 0
-    # Each round validates one level, then continues with the items of that level's tuples.
+    # Each round validates one level, until only simple scalars remain. In the example, `values` is first
+    # ["a", (1, (2.5,))], then [1, (2.5,)], then [2.5].
     while not ALWAYS_VALID.issuperset(map(type, values)):
-        needs_inspection = not _TUPLE_OR_ALWAYS_VALID.issuperset(map(type, values))
-        if needs_inspection:
+        if _TUPLE_OR_ALWAYS_VALID.issuperset(map(type, values)):
+            parents = values  # the fast path: nothing at this level needs validation
+        else:
             tuples = []
             for value in values:
                 kind = type(value)
@@ -54,14 +56,18 @@ def validated_depth(
                 elif known_depth := known_depths.get(id(value)):
                     if level + known_depth > deepest:
                         deepest = level + known_depth
-                elif kind is not float or math.isnan(value) or (math.isinf(value) and not allows_infinity):
-                    raise _not_plain_data(value)
+                else:
+                    is_valid_float = kind is float and (
+                        math.isfinite(value) or (allows_infinity and math.isinf(value))
+                    )
+                    if not is_valid_float:
+                        raise _not_plain_data(value)
             if not tuples:
                 break
-            values = tuples
+            parents = tuples
 
-        # This collects the items of all tuples, and drops the scalars, without a loop in Python.
-        values = gc.get_referents(*values)
+        # A fast, unordered form of [item for parent in parents if type(parent) is tuple for item in parent]
+        values = gc.get_referents(*parents)
         level += 1
 
     if level > deepest:

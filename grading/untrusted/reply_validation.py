@@ -9,7 +9,10 @@ actions that its handler took. The ``read_`` functions validate such untrusted i
 
 A reply must have exactly the expected structure, stay within the size limits, and refer only to known nodes
 and operations. Its values must be *plain data*: scalars, Enum members, and tuples, frozensets and messages
-of those. They come decoded from msgpack (``codec.py``), or in the JSON form of ``wire_json.py``.
+of those.
+
+A running node replies in msgpack. The judge decodes that first, and passes ``Codec.checked`` as `checked`,
+the function that validates each value. Without `checked`, values are decoded here, from their JSON form.
 """
 
 from __future__ import annotations
@@ -56,7 +59,7 @@ def read_effects(raw: Any, expected: Expected) -> list[Effect]:
     """
     if type(raw) not in _SEQUENCES:
         raise ValueError("answered without a list of effects")
-    read_value = expected.checked or expected.value  # using ``checked`` directly saves a call per value
+    read_value = expected.checked or expected.value  # same as ``expected.value``, but saves a call per value
     effects = []
     for item in raw:
         try:
@@ -86,10 +89,10 @@ def _read_effect(raw: Any, expected: Expected, read_value: Callable[[Any], Any])
         case "fact", key, claim:  # input for invariant checking
             return "fact", read_value(key), read_value(claim)
         case "save", fields:
-            return "save", read_pairs(fields, expected.classes, read_value)
+            return "save", _read_named_values(fields, read_value)
         case "append", fields, prefix_lengths:  # a save with only the new entries of a log (``log_deltas``)
-            saved = read_pairs(fields, expected.classes, read_value)
-            return "append", saved, read_pairs(prefix_lengths, {}, read_value)
+            saved = _read_named_values(fields, read_value)
+            return "append", saved, _read_named_values(prefix_lengths, read_value)
         # A client operation has succeeded ("ok"), has failed, or has an unknown outcome ("info").
         case "ok", operation, result:
             return "ok", _read_operation_id(operation, expected), read_value(result)
@@ -141,6 +144,10 @@ def read_pairs(
     raw: Any, classes: Mapping[str, type], checked: Callable[[Any], Any] | None = None
 ) -> dict[str, Any]:
     """Validate [name, value] pairs of plain data, and return a dict. `checked` is as in ``Expected``."""
+    return _read_named_values(raw, checked or (lambda value: decode(value, classes)))
+
+
+def _read_named_values(raw: Any, read_value: Callable[[Any], Any]) -> dict[str, Any]:
     if type(raw) not in _SEQUENCES:
         raise ValueError("gave malformed named values")
     values = {}
@@ -150,7 +157,7 @@ def read_pairs(
         name, value = pair
         if type(name) is not str:
             raise ValueError("gave an invalid name")
-        values[name] = checked(value) if checked else decode(value, classes)
+        values[name] = read_value(value)
     return values
 
 

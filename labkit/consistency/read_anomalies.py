@@ -8,8 +8,10 @@ the Elle checker use. Suppose that T1 appends 1 and then 2 to an empty list:
 
 - duplicate element: a read returns [1, 1].
 - garbage read: a read returns [9], which nobody appended.
-- internal: a read contradicts the order of one transaction's steps, as [2, 1] does. It is also
-  internal if T1 itself then reads [1], or [1, 2, 3]. Read uncommitted allows only the latter.
+- internal: a read contradicts the steps of a single transaction. For example:
+    - A read returns [2, 1], although T1 appended 1 first.
+    - T1 itself then reads [1], which lacks one of its own appends.
+    - T1 itself then reads [1, 2, 3], so T2's append of 3 intruded on T1. Read uncommitted allows this.
 - G1a (aborted read): T2 reads [1, 2], but T1 aborted.
 - dirty update: T1 aborted, but a later append built on its values, and T2 reads [1, 2, 3].
 - G1b (intermediate read): T2 reads [1], which is only half of T1's work.
@@ -35,10 +37,12 @@ def anomalies(index: AppendIndex) -> Iterator[Anomaly]:
     yield from impossible_reads(index)
     yield from incompatible_orders(index)
     for read in index.reads:
+        # Stricter than `impossible_reads`: the reader's own appends must not only be present, but come last.
         if not read.ends_with_own_appends:
             yield _own_appends_anomaly(index, read)
 
-        # The longest read covers every value. In a shorter read, only the last value can reveal more.
+        # Shorter reads repeat the values of the longest, so it suffices to search that one for aborted
+        # appends. G1a and G1b depend on where a read ends, so every read's last value is checked too.
         is_longest = read is index.longest_read[read.key]
         values = read.external if is_longest else read.external[-1:]
         for value in values:
@@ -86,7 +90,8 @@ def _element_anomalies(index: AppendIndex, read: Read) -> Iterator[Anomaly]:
             return
         seen_per_writer[writer.id] += 1
 
-    if seen_per_writer[read.reader.id] < read.own_count:
+    lacks_own_append = seen_per_writer[read.reader.id] < read.own_count
+    if lacks_own_append:
         yield _own_appends_anomaly(index, read)
 
 

@@ -1,14 +1,19 @@
 """A history of list-append transactions, as the isolation checker and the labs use it.
 
-A transaction appends unique values to lists and reads whole lists. `Transactions` decides which transactions
-committed, and offers the results of three analyses:
+A transaction appends unique values to lists and reads whole lists. Its steps are (action, key, value):
 
-- `read_anomalies`: reads that are wrong in any order, such as a read of a value that nobody appended.
-- `data_edges`: the order that the data implies. For example, T1 precedes T2 if T2 read T1's append.
-- `real_time_edges`: the order in time. T1 precedes T2 if it returned before T2 was invoked.
+    T1: [("append", "x", 1)]
+    T2: [("r", "x", [1]), ("append", "x", 2)]
 
-A cycle among these edges is an anomaly too. A transaction's *number*, as in T1, is its operation id plus one.
-The *compact* forms of the edges pass through *hubs*, extra nodes with negative numbers.
+A transaction's *number*, as in T1, is its operation id plus one. The main methods of `Transactions` are:
+
+- `anomalies`: reads that are wrong in any order, such as a read of a value that nobody appended.
+- `dependencies`: the order that the data implies. Above, T1 precedes T2, because T2 read T1's append.
+- `in_time`: the order in real time. T1 precedes T2 if it returned before T2 was invoked.
+
+Both orders are edges of a graph, in which a cycle is an anomaly too. If 100 transactions all precede 100
+others, that takes 10,000 edges. The *compact* forms need only 200, to and from a *hub*: an extra node with a
+negative number, which stands for no transaction.
 """
 
 from __future__ import annotations
@@ -44,7 +49,7 @@ class Transactions:
         """
         observed_ids = set()
         for key, read in self._index.longest_read.items():
-            for value in read.external:
+            for value in read.external:  # the list that was read, without the reader's own appends
                 if writer := self._index.writers.get((key, value)):
                     observed_ids.add(writer.id)
 
@@ -65,7 +70,7 @@ class Transactions:
         return read_anomalies.incompatible_orders(self._index)
 
     def anomalies(self) -> Iterator[Anomaly]:
-        """Yield the anomalies that no serialization order can explain, named as in Adya and Elle."""
+        """Yield `impossible_reads`, `incompatible_orders` and the other wrong reads, such as dirty reads."""
         return read_anomalies.anomalies(self._index)
 
     def without_dirty_reads(self) -> Transactions:

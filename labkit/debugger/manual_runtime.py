@@ -32,7 +32,11 @@ MILLION = 1_000_000
 
 
 class ManualRuntime(Runtime):
-    """The nodes of the program in `setup`, not booted yet. `calls` has each client's operations."""
+    """The nodes of the program in `setup`, not booted yet.
+
+    ``setup.calls`` has each client's operations as recorded, with their earliest start times. `calls` has the
+    same operations without times, rebuilt with the program's current message classes.
+    """
 
     def __init__(self, setup: Setup, calls: Mapping[NodeId, tuple[Call, ...]]) -> None:
         super().__init__(
@@ -84,6 +88,7 @@ class ManualRuntime(Runtime):
     def pending(self) -> Iterator[tuple[int, Kind, NodeId, Any]]:
         """Yield (due time, kind, node, message number or timer name) for each event that may come next.
 
+        For a message, the node is "", because the message's number already determines its destination.
         These are plain tuples, because all of them are built again for every step.
         """
         for number, sent in self.in_flight.items():
@@ -101,7 +106,8 @@ class ManualRuntime(Runtime):
                 yield self._next_call_us(member), "invoke", node, None
 
     def _next_call_us(self, client: Member) -> int:
-        remaining = self.setup.calls.get(client.id, ())[client.waiting :]
+        next_call_index = client.waiting
+        remaining = self.setup.calls.get(client.id, ())[next_call_index:]
         scheduled_us = remaining[0].earliest_us if remaining else 0
         return max(self._free_at_us.get(client.id, 0), scheduled_us)
 
@@ -114,7 +120,8 @@ class ManualRuntime(Runtime):
         elif event.kind == "drop":
             self.drop(event.id, event.data)
         elif event.kind == "crash":
-            self._crash(self.members[event.node], within=None, damage=cast(Damage, fault_detail or "kept"))
+            disk_damage = cast(Damage, fault_detail or "kept")  # by default, the disk keeps all its data
+            self._crash(self.members[event.node], within=None, damage=disk_damage)  # not within a handler
         elif event.kind in ("pause", "resume"):
             self.members[event.node].paused = event.kind == "pause"
             self._log(event.kind, event.node)
@@ -143,7 +150,7 @@ class ManualRuntime(Runtime):
             self._invoke(member)
 
     def drop(self, number: int, content: Any = None) -> None:
-        """Lose the message with this `number`. The trace shows `content` in its place, if that is given."""
+        """Lose the message with this `number`. Pass its `content` if the network may have corrupted it."""
         self.in_flight.pop(number, None)
         sent = self.messages[number]
         self._log("drop", sent.peer or "", content or sent.data, sent.node, number)

@@ -24,7 +24,7 @@ def replica_panel(debugger: Session) -> Element | None:
     failure_message = timeline.violation.what if timeline.violation else ""
 
     def lab_tables() -> Sequence[Table]:
-        """A lab may add its own tables, through the check's test of the final state (its judge)."""
+        """Return the lab's own tables. A check's *judge*, which tests the run, builds them in ``view``."""
         if timeline.setup is None:
             return []
         steps_so_far = islice(timeline.steps, debugger.position + 1)
@@ -47,12 +47,15 @@ def _evidence(timeline: Timeline, position: int) -> ConflictEvidence:
 
 
 def _violation_position(timeline: Timeline) -> int:
-    """Return the index of the step from which the invariant is violated or, if unknown, of the last step."""
+    """Return the index of the first step at which to highlight the offending values."""
     if timeline.failed_at is not None:
         return timeline.failed_at
-    # The violation was found after the run. If possible, date it to when its last offending value was set.
-    offending_values = timeline.violation.marks if timeline.violation else ()
-    are_all_in_trace = all(value.row is not None for value in offending_values)
-    if offending_values and are_all_in_trace:
-        return max((timeline.index(origin.step) for origin in timeline.evidence.origins), default=0)
-    return len(timeline.steps) - 1
+
+    # The violation was found after the run. Each of its *marks* names an offending value, either at a given
+    # row of the trace or, without a row, at the end of the run.
+    marks = timeline.violation.marks if timeline.violation else ()
+    if not marks or any(mark.row is None for mark in marks):
+        return len(timeline.steps) - 1
+
+    # A mark's *origin* is the step that set its value. Wait for the last origin, if any could be found.
+    return max((timeline.index(origin.step) for origin in timeline.evidence.origins), default=0)

@@ -4,7 +4,7 @@ A *step* is one event with its effects. There are three ways to refer to one:
 
 - Its *index* is its place in ``Timeline.steps``.
 - Its *number* is the label that the user sees, such as 120, or "120a" for a fault after step 120.
-- Its *row* is the place of its event in the trace, where each effect has a row too.
+- Its *row* is the place of its event in the recorded run's trace, where each effect has a row too.
 
 For example, ``timeline.state("n1", timeline.index(120))`` is n1's state after step 120.
 """
@@ -40,9 +40,10 @@ class Timeline:
     ``failed_at`` is the index of the step that violated an invariant. It is None if the violation was found
     only at the end of the run.
 
-    `prefix` and `rows` are only for steps that the debugger has executed itself. If `steps` extends the
-    timeline `prefix`, its lookup tables are reused. `rows` has each step's row in the new trace, because
-    `violation` then refers to that trace.
+    `prefix` and `rows` are only for a run that the debugger has re-executed, as after dropping a message:
+
+    - `prefix` is a timeline that `steps` extends. Its lookup tables are reused.
+    - `rows` replaces each ``step.row`` with the row in the re-executed run, to which `violation` refers.
     """
 
     def __init__(
@@ -82,7 +83,7 @@ class Timeline:
 
     @property
     def trace(self) -> Trace:
-        """The events of all steps."""
+        """The events of all steps, joined into one trace."""
         return Trace(self.nodes, [event for step in self.steps for event in step.events])
 
     @cached_property
@@ -114,7 +115,7 @@ class Timeline:
         return index
 
     def index_of_event(self, row: int) -> int:
-        """Return the index of the step that contains the event at index `row` of the original trace."""
+        """Return the index of the step that contains the event at index `row` of the recorded run."""
         return max(0, bisect_right(self.steps, row, key=lambda step: step.row) - 1)
 
     def cuts(self, index: int) -> frozenset[LinkEnds]:
@@ -129,14 +130,19 @@ class Timeline:
 
     @cached_property
     def _entry_notes(self) -> dict[int | str, list[str]]:
+        """The notes by step number. They come from the failure report's analysis, which uses ``RunStep``."""
         if not (self.background and self.setup and self.setup.is_timed):
             return {}
-        steps = linked_steps(self.trace)
-        mark_late(steps)
+        run_steps = linked_steps(self.trace)
+        mark_late(run_steps)
         if background := background_of(self.trace):
-            hide_given_log(steps, background, entry_states={})
+            # Besides hiding the log's events, this lists each step's log entries in ``applied``, and links
+            # them to their submissions. The notes need those links, but no node states.
+            hide_given_log(run_steps, background, entry_states={})
         return {
-            step.number: list(timing_notes(step, limit=len(step.applied))) for step in steps if step.applied
+            step.number: list(timing_notes(step, limit=len(step.applied)))
+            for step in run_steps
+            if step.applied
         }
 
     def of_node(self, node: NodeId) -> list[int]:

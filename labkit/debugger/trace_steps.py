@@ -2,6 +2,8 @@
 
 ``split`` groups and numbers the events. ``with_logged_states`` then adds as much of each node's state as the
 events reveal: a "save" shows its storage, for example, but no event shows its attributes.
+
+An event's *row* is its index in the trace.
 """
 
 from __future__ import annotations
@@ -24,7 +26,8 @@ _STATUS_AFTER = {"start": "up", "resume": "up", "pause": "paused", "crash": "dow
 def split(trace: Trace, fault_details: Mapping[int, Any]) -> tuple[list[Step], list[int]]:
     """Split `trace` into steps without node states. Also return the step index of each trace event.
 
-    `fault_details` has the ``Step.detail`` of each fault, by the index of its event.
+    `fault_details` has the ``Step.detail`` of each fault, by row. For a crash, that is the disk damage.
+    For a network change ("net"), it is the tuple (cut links, clock settings). Unrecorded details are None.
     """
     steps: list[Step] = []
     step_of_row = [0] * len(trace)
@@ -49,19 +52,25 @@ def _add_cuts(steps: list[Step], unlogged_heals: Mapping[int, list[Event]]) -> N
     """Set ``Step.cuts`` wherever the set of cut links may have changed.
 
     A direct call of ``network.heal`` logs no event, so it has no step. `unlogged_heals` has those calls by
-    trace index, and each one shows in the step that follows it.
+    row, and each one shows in the step that follows it.
     """
     heal_rows = deque(sorted(unlogged_heals))
     cuts: frozenset[LinkEnds] = frozenset()
     for step in steps:
         while heal_rows and heal_rows[0] <= step.row:
-            for heal in unlogged_heals[heal_rows.popleft()]:
-                still_cut = NetworkChange(text="", action="cut", links=cuts).after(heal.data)
-                cuts = frozenset() if still_cut is None else still_cut.links
+            for heal_event in unlogged_heals[heal_rows.popleft()]:
+                cuts = _still_cut(cuts, heal=heal_event.data)
                 step.cuts = cuts
         if step.event.kind == "net" and isinstance(step.detail, tuple):
             cuts, _clocks = step.detail
             step.cuts = cuts
+
+
+def _still_cut(cuts: frozenset[LinkEnds], heal: NetworkChange) -> frozenset[LinkEnds]:
+    """Return the `cuts` that `heal` does not repair."""
+    # ``NetworkChange.after`` knows which links a heal covers, so express all the cuts as one change.
+    remaining = NetworkChange(text="", action="cut", links=cuts).after(heal)
+    return frozenset() if remaining is None else remaining.links
 
 
 def with_logged_states(steps: list[Step], initial_states: Mapping[NodeId, NodeState]) -> list[Step]:
@@ -86,7 +95,7 @@ def _logged_state_after(step: Step, before: NodeState) -> NodeState:
             storage = {**storage, **event.data}
         elif event.kind == "set_timer":
             timer_name = event.data[0]
-            timers[timer_name] = None
+            timers[timer_name] = None  # its due time, which the event does not reveal
         elif event.kind in ("timer", "cancel_timer"):
             timers.pop(event.data, None)
         elif event.kind in ("crash", "start"):

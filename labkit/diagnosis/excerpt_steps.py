@@ -40,7 +40,7 @@ def format_with_notes(step: RunStep, excerpt: Excerpt) -> FormattedStep:
     return replace(
         format_step(step, relevant_changes(step, excerpt), partial(_has_priority, step, excerpt)),
         note="; ".join(notes),
-        printed=printed_by(step.requested_effects),
+        printed=printed_by(step.requested_effects),  # unlike ``effects``, not cut short by a crash
         leaders_before=step.leaders_before,
         leaders_after=step.leaders_after,
     )
@@ -60,7 +60,7 @@ def format_step(
         shortened(lines, EFFECTS_SHOWN),
         state,
         step.message_id,
-        application=log_action,
+        application=log_action,  # if not empty, it is shown as the step's input
         background=step.background_effect_count,
         at_ms=step.at_ms,
         number=step.number,
@@ -71,17 +71,20 @@ def _log_action_and_effects(step: RunStep) -> tuple[str, Sequence[Event]]:
     """Return the text for the step's use of a supplied log ("" if there is none), and the effects to list."""
     if step.is_background and step.snapshot_save:
         return STORES_SNAPSHOT, [step.snapshot_save]
+    # ``BRIEF`` turns events into short texts. An entry that is shown as the input is not listed as an effect.
     log_action = BRIEF.effect(step.visible_event) if step.visible_event.kind == "apply" else ""
     return log_action, without_repeated_input(step.visible_event, step.effects)
 
 
 def _has_priority(step: RunStep, excerpt: Excerpt, line: EffectLine) -> bool:
     """Whether to prefer this effect, if the step has too many to show."""
-    if line.kind == "apply":  # prefer the entries that changed the state
-        return any(line.text == BRIEF.application([applied.entry]) for applied in step.main_entries)
+    if line.kind == "apply":  # prefer the step's *main* log entries: those that may have changed the state
+        main_entry_texts = (BRIEF.application([applied.entry]) for applied in step.main_entries)
+        return line.text in main_entry_texts
     if line.kind == "set_timer":  # a timer may explain a lack of progress
         is_liveness_failure = not excerpt.is_safety_failure
-        timers_never_fired = not step.timeouts
+        timers_never_fired = not step.timeouts  # the later steps in which the timers set here fired
+        # For example, each heartbeat resets an election timer before it can fire.
         postpones_timeout = step.visible_event.kind == "deliver" and timers_never_fired
         return is_liveness_failure and (step.is_restart or postpones_timeout)
     is_reply = step.event.peer in line.peers

@@ -3,18 +3,23 @@
 For example, n1 keeps retrying a Prepare, n2's election timer has stopped, and n1's heartbeat still fires.
 ``step_ranking`` offers these steps to the failure report.
 
-``Suspicion`` supplies the servers' steps (``candidates``), the servers involved in the failure (``suspects``)
-and each step's *form*: its kind of input (``trigger``), changes and effects, without their values.
+A step's ``visible_event`` is its input as the student's code sees it, and its ``trigger`` is the kind of that
+input, such as "Prepare". Its *form* is its trigger, changes and effects, without their values. ``Suspicion``
+supplies the servers' steps (``candidates``), their forms, and the servers involved in the failure
+(``suspects``).
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from typing import TypeVar
 
 from labkit.diagnosis.run_step import RunStep, interleaved
 from labkit.diagnosis.suspicion import Suspicion
 from labkit.diagnosis.suspicious_steps import Form
+
+Group = TypeVar("Group")
 
 
 def final_loop(suspicion: Suspicion) -> Iterator[RunStep]:
@@ -47,8 +52,7 @@ def _retries(suspicion: Suspicion, final_steps: Sequence[RunStep]) -> list[RunSt
     first_seen: dict[Form, int] = {}
     for step in suspicion.candidates:
         first_seen.setdefault(suspicion.forms[step], step.number)
-    # For each form, keep the latest of the steps that are closest to a suspect.
-    examples = {suspicion.forms[step]: step for step in sorted(final_steps, key=suspicion.suspect_weight)}
+    examples = _best_examples(suspicion, final_steps, group_of=lambda step: suspicion.forms[step])
     newest_first = sorted(examples, key=lambda form: -first_seen[form])
     return [examples[form] for form in newest_first if counts[form] > 1]
 
@@ -59,10 +63,19 @@ def _stopped_timers(suspicion: Suspicion, before_us: int) -> list[RunStep]:
         _node_and_trigger(step): step for step in suspicion.candidates if step.visible_event.kind == "timer"
     }
     idle = [step for step in last_firings.values() if not step.effects and step.time_us < before_us]
-    closest_by_timer = {
-        suspicion.forms[step].trigger: step for step in sorted(idle, key=suspicion.suspect_weight)
-    }
-    return list(closest_by_timer.values())
+    example_by_timer = _best_examples(suspicion, idle, group_of=lambda step: step.trigger)
+    return list(example_by_timer.values())
+
+
+def _best_examples(
+    suspicion: Suspicion, steps: Sequence[RunStep], group_of: Callable[[RunStep], Group]
+) -> dict[Group, RunStep]:
+    """Choose one step of each group.
+
+    Prefer a step at a suspect, then one that handles a suspect's message. A tie goes to the last in `steps`.
+    """
+    best_last = sorted(steps, key=suspicion.suspect_weight)
+    return {group_of(step): step for step in best_last}  # a later step overwrites an earlier one
 
 
 def _latest_by_frequency(steps: Sequence[RunStep]) -> list[RunStep]:

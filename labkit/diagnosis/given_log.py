@@ -2,7 +2,8 @@
 
 A *given log* is a replicated log that the lab supplies. The student's code *submits* entries to it, and each
 replica of the same *group* later *applies* them. The log's own messages, timers and state are its
-*background*. They would bury the student's part of the run, so a report hides them.
+*background*. They would bury the student's part of the run, so a report hides them. A ``Background`` object
+recognizes them: ``owns`` tests one event, and ``foreground`` returns the student's part of a step.
 
 For example, a follower receives one of the log's messages, applies a Put, and acknowledges the message.
 After ``hide_given_log``, that step's input is the Put, its cause is the step that submitted the Put, and the
@@ -32,9 +33,11 @@ def hide_given_log(
 ) -> None:
     """Remove the log's own effects and state, and link each application of an entry to its submission.
 
-    `entry_states` has the node's state after each applied entry, by step number, where it was recorded.
+    `entry_states` has the recorded copies of the node's state after each applied entry, by step number.
     """
-    log_ends = _log_ends(steps, background)  # this needs the log's saves, which are hidden next
+    # Submissions and applications are matched by log position. A submitted entry is at the end of the log,
+    # which only the log's saves reveal, so read those before they are hidden.
+    log_ends = _log_ends(steps, background)
     for step in steps:
         _hide_background(step, background)
 
@@ -59,7 +62,7 @@ def _log_ends(steps: Sequence[RunStep], background: Background) -> dict[RunStep,
 
 def _hide_background(step: RunStep, background: Background) -> None:
     """Strip the log's own events and state from `step`. If nothing remains, mark it as background."""
-    step.snapshot_save = _snapshot_save(step.effects, background)
+    step.snapshot_save = _compaction_save(step.effects, background)
     step.visible_event, step.effects, step.background_effect_count = background.foreground(
         step.event, step.effects
     )
@@ -72,22 +75,24 @@ def _hide_background(step: RunStep, background: Background) -> None:
     step.state_after = step.state_after._replace(attributes=attributes)
 
     if background.owns(step.event):
+        # The log's own message is hidden, so the report must not call it duplicated or late.
         step.is_duplicate = False
         step.is_late = False
         step.is_background = not step.effects and step.keeps_attributes
 
 
-def _snapshot_save(effects: Sequence[Event], background: Background) -> Event | None:
-    """Return the log's last save of a snapshot, reduced to the student's state in that snapshot."""
+def _compaction_save(effects: Sequence[Event], background: Background) -> Event | None:
+    """Return the last save of a log compaction snapshot, reduced to the student's state in it."""
+    storage_key = background.snapshot
     for effect in reversed(effects):
-        if effect.kind == "save" and (saved := effect.data.get(background.snapshot)):
+        if effect.kind == "save" and (saved := effect.data.get(storage_key)):
             save: Event = effect._replace(data={"snapshot": getattr(saved, "state", saved)})
             return save
     return None
 
 
 def _without_log(value: Any, background: Background, depth: int) -> Any:
-    """Return a snapshot of an object, without the fields that hold the log."""
+    """Return a recorded copy of an object (an ``Instance``), without the fields that hold the log."""
     if depth == 0 or not isinstance(value, Instance):
         return value
     fields = {

@@ -1,11 +1,11 @@
 """Choose the *ignored inputs* that best explain a *stall*, a run that stopped making progress.
 
-An ignored input is a message, timer or log entry that keeps arriving and changes nothing. A correct program
-has some too, such as heartbeats. A request that a *stuck* client keeps retrying is a better clue, especially
-at a *blocked* server: one that still holds an entry, such as a lock, that the program usually removes.
+An ignored input, such as a message or a timer, keeps arriving without changing the server's state, although
+the server may reply. A correct program has some too, such as heartbeats, so they must be ranked.
 
-A *suspect* is a server that is blocked, or that the failure names. A *backup* is a follower of a replicated
-log that the lab supplies.
+Suppose that n1 never releases a lock, and refuses every retry of c1's request for it. That request ranks
+high, because c1 is *stuck* waiting for it, and n1 is *blocked*: it still holds something that the program
+usually removes. The blocked servers, and those that the failure names, are the *suspects*.
 """
 
 from __future__ import annotations
@@ -19,9 +19,9 @@ IGNORED_SHOWN = 3
 
 # Heuristic scores. The ignored inputs with the highest sums are shown.
 ABOUT_STUCK_OPERATION = 3
-AT_SUSPECT_OR_BACKUP = 3
+AT_SUSPECT_OR_BACKUP = 3  # in labs that run on a ready-made replicated log, a backup is any follower
 NEW_SINCE_STALL = 2
-WITHOUT_ANY_EFFECT = 1
+WITHOUT_ANY_EFFECT = 1  # the server does not even send a message or set a timer
 
 
 def best_ignored(context: StallContext) -> list[Ignored]:

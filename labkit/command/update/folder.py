@@ -75,7 +75,8 @@ def update(course: Path, folder: Path, version: str, *, downgrade: bool = False)
             "This folder comes from your instructor's handout, so it was not updated. "
             "To add new labs, download the latest handout and run: labkit lab --from HANDOUT"
         )
-        if not sources:  # there is no incomplete lab to repair either
+        # The handout's labs stay as they are, but `sources` may still have repairs for other labs.
+        if not sources:
             return
     try:
         (folder / RECORD).parent.mkdir(parents=True, exist_ok=True)
@@ -96,7 +97,7 @@ def update(course: Path, folder: Path, version: str, *, downgrade: bool = False)
 
 
 def lay(course: Path, folder: Path) -> list[str]:
-    """Run ``update`` to its end with the installed version, and return the texts of its notices."""
+    """Create or update the copy of `course` in `folder`, and return the texts of all notices at the end."""
     return [notice.text for notice in update(course, folder, installed_version())]
 
 
@@ -128,16 +129,16 @@ def renew(course: Path, folder: Path, notebook: Path) -> str:
 def _files_to_copy(course: Path, folder: Path) -> dict[str, Path]:
     """Return the files to copy, by relative path.
 
-    If `folder` contains an incomplete lab that the handout omits, that lab's files come from the installed
-    course. If `folder` comes from a handout and `course` is not one, only such repairs are copied.
+    These are the course's files for learners (``learners_files``), plus *repairs*. When a learner switched to
+    a handout, older versions of labkit deleted the code of the labs that it omits, and left their notebooks.
+    A repair restores that code from the installed course.
     """
-    if must_keep_handout(course, folder):
+    if must_keep_handout(course, folder):  # only repair: `folder` is from a handout, and `course` is not
         delivered_labs = {lab_of(name) for name in read_record(folder).delivered}
         return files_to_restore(learners_files(course), folder, apart_from=delivered_labs)
     sources = learners_files(course)
     if is_handout(course):
-        repaired = files_to_restore(
-            learners_files(installed_course()), folder, apart_from=set(map(lab_of, sources))
-        )
-        sources |= {name: path for name, path in repaired.items() if name not in sources}
+        handout_labs = set(map(lab_of, sources))
+        repairs = files_to_restore(learners_files(installed_course()), folder, apart_from=handout_labs)
+        sources |= {name: path for name, path in repairs.items() if name not in sources}
     return sources

@@ -3,7 +3,8 @@
 A file's *name* is its path within the course, such as "labs/09_raft/checks.py". That file, for example, is
 obsolete because it has moved to "labs/09_raft/checks/__init__.py". The learner's edits are never lost.
 
-A *handout* is a version of the course that an instructor has prepared for a class. It may omit some labs.
+An update copies from `course` to the learner's `folder`. `course` may be a *handout*, a version that an
+instructor has prepared for a class, which may omit some labs.
 """
 
 from __future__ import annotations
@@ -33,10 +34,12 @@ def obsolete_files(course: Path, folder: Path, absent_names: Iterable[str]) -> l
     if not is_handout(course):
         return absent
 
-    # The learner keeps the files and notes of labs that the handout omits.
-    released = _lab_ids(course) | {""}  # "" stands for the files that belong to no lab
-    unreleased = _lab_ids(folder) - released
-    return [name for name in absent if lab_of(name) in released and lab_of_notes(name) not in unreleased]
+    # The learner keeps the labs that the handout omits. That includes their notes, such as
+    # "labs/notes/09_raft.md", which are outside the lab's folder.
+    released = _lab_ids(course) | {""}  # `lab_of` returns "" for a file outside the labs' folders
+    omitted = _lab_ids(folder) - released
+    notes_to_keep = {name for name in absent if lab_of_notes(name) in omitted}
+    return [name for name in absent if lab_of(name) in released and name not in notes_to_keep]
 
 
 def _lab_ids(course: Path) -> set[str]:
@@ -46,8 +49,9 @@ def _lab_ids(course: Path) -> set[str]:
 def files_of_old_layout(folder: Path, moves: Mapping[str, str], received_names: Container[str]) -> list[str]:
     """Return the old names of the moved files that `folder` has not yet received under their new names.
 
-    `moves` maps old names to new ones. A lab without ``checks.py`` has the new layout already, so a file with
-    an old name in it is the learner's own.
+    `moves` maps old names to new ones. The old layout had ``checks.py`` and its helper modules at the top of
+    a lab's folder; the new one has them in ``checks/`` and ``support/``. Only labs that still have
+    ``checks.py`` count. In any other lab, a file that happens to have an old name is the learner's own.
     """
     return [
         old

@@ -4,6 +4,10 @@ This is the first step of ``merge``. A released cell has an id such as ``ex-01-3
 the fifth cell and the learner has answered it, the result includes::
 
     CellOrigin(id="ex-01-3", digest=<the starter code's digest>, cell_index=4, edited=True)
+
+Two hashes reveal an edit. A cell's *digest* is computed from its current text. Its *checksum*, in the format
+of the grading tool nbgrader, was stored in its metadata at release, so editing the text does not change it.
+``was_released_as(cell, text)`` tests whether `text` matches that checksum.
 """
 
 from __future__ import annotations
@@ -51,8 +55,9 @@ def find_origins(
 
     present = set(id_by_index.values())
     deleted = [CellOrigin(cell_id, digest) for cell_id, digest in base.items() if cell_id not in present]
-    # Without ids, an edited cell cannot be distinguished from a deleted one. Treat a missing cell as deleted
-    # only if the release has not changed it, so that the learner receives all new text.
+    # Some editors replace all cell ids. `released_ids` then recognizes only unedited cells and exercises, so
+    # other edited cells look deleted. Treat a missing cell as deleted only if the release has not changed it,
+    # so that the learner receives all new text.
     if has_lost_ids(cells):
         deleted = [origin for origin in deleted if origin.digest == new_digests.get(origin.id)]
     return origins + deleted
@@ -63,7 +68,7 @@ def _digest_before_edit(
 ) -> str:
     """Return the digest of the text that the learner started from, or "" if it is unknown."""
     for new_cell in new:
-        if was_released_as(cell, new_cell.source):  # the cell still has its original checksum
+        if was_released_as(cell, new_cell.source):  # the new release still has that text
             return new_cell.digest
     if received_digest:
         return received_digest

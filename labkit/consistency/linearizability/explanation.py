@@ -33,24 +33,28 @@ def build_counterexample(
 ) -> Contradiction:
     """Build a counterexample from one object's operations, which are known not to be linearizable.
 
-    Shrinking starts from `suspects`. `is_violation` tests whether a candidate is still a violation.
+    `suspects` is a first guess at the core: the operations that the checker found in conflict, or could not
+    order. `is_violation` tests whether a shrunk history is still not linearizable.
     """
     shrinker = ViolationShrinker(operations, model, is_violation)
     core = shrinker.find_core(suspects)
     explainer = CoreExplainer(core, model, key=shrinker.completed[0].key)
-    supporting_writes, outcome = explainer.supporting_writes(shrinker.weakened_outside(core))
-    culprit = outcome.stuck
+
+    # Try to order the core and its supporting writes. The attempt gets as far as `dead_end.order`. There,
+    # the object has one of the values in `dead_end.states`, and the culprit cannot come next.
+    supporting_writes, dead_end = explainer.supporting_writes(shrinker.weakened_outside(core))
+    culprit = dead_end.stuck  # its type allows None, but the explainer always names an operation
     explanation = reason(culprit, core, operations, model) if culprit else ""
     return Contradiction(
-        sentence=_sentence(key, culprit, outcome.states, core, explanation),
+        sentence=_sentence(key, culprit, dead_end.states, core, explanation),
         core=core,
-        possible=supporting_writes,
-        order=outcome.order,
+        possible=supporting_writes,  # shown as writes that possibly took effect
+        order=dead_end.order,
         stuck=culprit,
-        states=outcome.states,
+        states=dead_end.states,
         key=key,
-        judged=len(operations),
-        remark=_possible_values(outcome.states),
+        judged=len(operations),  # so that the report can count the operations that it omits
+        remark=_possible_values(dead_end.states),
     )
 
 
@@ -64,7 +68,9 @@ def _sentence(
     headline = f"not linearizable: {where}{described(culprit)} by {culprit.process} cannot be ordered"
     if explanation:
         return f"{headline}; {explanation}"
-    if len(core) == 1 or not states:  # states computed without the weakened writes would mislead
+    # A culprit that is alone in the core, such as a read of a value that nobody wrote, is wrong whatever the
+    # writes did. `states` ignores most of those writes, so listing it would mislead.
+    if len(core) == 1 or not states:
         return f"{headline}; no order of the other operations explains it"
     return headline + _possible_values(states)
 

@@ -19,7 +19,9 @@ then illegal. It backtracks, and succeeds with write(2), write(1), read:
     write(2), write(1)    read          none              1         the read is legal
 
 An *indeterminate* write, one without a response, may take effect once or never. Trying every subset of these
-writes is expensive, so the search uses one only when it stops making progress without it.
+writes is expensive, so the search is depth-first over the completed writes, and sets aside each point at
+which it could also place an indeterminate one. It revisits such a point only when it *stalls*: it has nothing
+else to try, or has got no further for a while.
 
 This is Wing and Gong's algorithm ("Testing and verifying concurrent objects", 1993) with Lowe's cache of
 visited configurations ("Testing for linearizability", 2017).
@@ -55,7 +57,7 @@ SearchNode = tuple[int, int, int, frozenset[int], Trail]
 Configuration = tuple[int, int, int]
 """The part of a node that is its cache key: (next_return, placed, state)."""
 Move = tuple[SearchNode, int, bool]
-"""A write to try at a node: (node, index, is_indeterminate).
+"""A legal write to try at a node: (node, index, is_indeterminate).
 
 (node, 2, False) places ``window.completed[2]``, and (node, 2, True) places ``window.indeterminate[2]``.
 """
@@ -104,9 +106,9 @@ class OrderSearch:
         self.visit_once = visit_once
         self.reuse_writes = reuse_writes
 
-        # The work that is left. Each entry of the heap `to_revisit` is a node whose indeterminate writes
-        # are still to be tried: (-next_return, number of used writes, `nodes_visited` at that time, node).
-        self.moves: list[Move] = []  # a stack
+        # The stack of the depth-first search.
+        self.moves: list[Move] = []
+        # A heap of the nodes that are set aside until a stall. Three sort keys precede each node.
         self.to_revisit: list[tuple[int, int, int, SearchNode]] = []
 
         self.visits: dict[Configuration, list[frozenset[int]]] = {}  # the `used` set of each visit
@@ -160,7 +162,7 @@ class OrderSearch:
             call = self.window.calls[index]
             placed |= self.window.bits[index]
 
-        next_state = self.transitions.rows[state][call]
+        next_state = self.transitions.rows[state][call]  # `candidates` proposes only legal writes
         return self._visit(next_return, placed, next_state, used, (trail, write))
 
     def _visit(
@@ -188,7 +190,7 @@ class OrderSearch:
                 self._push_moves((next_return, placed, state, used, trail))
                 return None
 
-            placed ^= bits[next_return]  # the operation is no longer open, which frees its bit
+            placed ^= bits[next_return]  # clear its bit, which a later operation may reuse
             next_return += 1
             if next_return == len(completed):
                 return trail_to_list(trail)
@@ -213,7 +215,8 @@ class OrderSearch:
         self.moves += [
             (node, index, False) for index in self.candidates.completed(next_return, placed, state)
         ]
-        has_unused_writes = self.window.indeterminate_invoked[next_return] > len(used)
+        invoked_count = self.window.indeterminate_invoked[next_return]  # indeterminate writes invoked so far
+        has_unused_writes = invoked_count > len(used)
         if has_unused_writes:
             # Revisit the furthest node first, then the one that used the fewest writes, then the oldest.
             heappush(self.to_revisit, (-next_return, len(used), self.nodes_visited, node))

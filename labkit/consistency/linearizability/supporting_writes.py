@@ -1,8 +1,11 @@
 """Choose the writes to show beside the *core*, the few operations that prove a linearizability violation.
 
-Suppose that the core is write(1), read() = 2, read() = 1, one after another. It is a violation whenever
-write(2) took effect, so that write is not in the core. Without it, however, the first read would seem to be
-the *culprit*, the operation that cannot be ordered. With it, the culprit is the last read, as it should be.
+    |-- write(1) --|  |-- read() = 2 --|  |-- read() = 1 --|      the core
+    |----------------------- write(2) ---------------------|      a supporting write
+
+No matter when write(2) took effect, one of the reads is wrong, so the proof does not need that write. But if
+it were not shown, the first read would seem to be the *culprit*, the operation that cannot be ordered. With
+it, the culprit is the last read, as it should be.
 
 The candidates are the *weakened* writes: those outside the core, with their responses removed.
 """
@@ -43,29 +46,29 @@ class CoreExplainer:
         """
         culprit = max(self.core, key=return_position)
         culprit_only = SearchOutcome(legal=False, nodes=0, stuck=culprit)
-        relevant = _sharing_values_with(self.core, weakened)
-        if len(relevant) > MAX_WEAKENED:
+
+        # 1. Start with the writes whose values occur in the core.
+        candidates = _sharing_values_with(self.core, weakened)
+        if len(candidates) > MAX_WEAKENED:
             return [], culprit_only
 
-        # If the search fails before `culprit`, add the weakened writes that let the search get further.
-        if self._search(relevant).stuck is not culprit:
+        # 2. If the search fails before `culprit`, add the writes that let it get further.
+        if self._search(candidates).stuck is not culprit:
             furthest = self._search(weakened)
-            if furthest.legal is None:
+            if furthest.legal is None:  # out of budget
                 return [], culprit_only
-            needed_ids = {op.id for op in (*relevant, *furthest.order)}
-            relevant = [op for op in weakened if op.id in needed_ids]
+            needed_ids = {op.id for op in (*candidates, *furthest.order)}
+            candidates = [op for op in weakened if op.id in needed_ids]
 
-        relevant = self._without_irrelevant(relevant)
+        # 3. Drop the writes that make no difference.
+        relevant = self._without_irrelevant(candidates)
         outcome = self._search(relevant)
         if outcome.stuck is None:
             return [], culprit_only
         return relevant, outcome
 
     def _without_irrelevant(self, relevant: list[Operation]) -> list[Operation]:
-        """Keep a weakened operation only if it affects the culprit or the possible preceding states.
-
-        This only improves the explanation: the core is a violation with or without those operations.
-        """
+        """Drop each write without which the search still reaches the same dead end."""
         culprit, states = self._dead_end(relevant)
         if culprit is None:
             return relevant
