@@ -13,8 +13,8 @@ The steps are one of three things:
 - An *excerpt*: the most relevant steps of a *timed* run, a simulation with a clock, and a summary of it.
 - A *unit test*: the calls that a check made to a single node.
 
-A step's *position* is its place in this list, from 1. In an excerpt, ``step.number`` is its *step number* in
-the whole run: the step at position 2 may be step number 1,375.
+A step's *listed number* is the one in the left column. In an excerpt, ``step.number`` is its *position* in
+the whole run: the step that is listed as 2 may be at position 1,375.
 """
 
 from __future__ import annotations
@@ -112,7 +112,7 @@ class Counterexample:
 
     @property
     def ranking(self) -> list[int]:
-        """For an excerpt, all its step numbers, with the most relevant step first. Else empty."""
+        """For an excerpt, the steps' positions in the run, with the most relevant step first. Else empty."""
         return self._run_summary.ranking
 
     @property
@@ -122,7 +122,7 @@ class Counterexample:
     # -- selecting steps --
 
     def numbered(self, last: int | None = None) -> list[tuple[int, FormattedStep]]:
-        """Return (position, step) pairs, in order."""
+        """Return (listed number, step) pairs, in order."""
         return select_steps(self.steps, self.ranking, limit=last).steps
 
     def key_steps(self, count: int) -> list[tuple[int, FormattedStep]]:
@@ -130,15 +130,15 @@ class Counterexample:
 
         A report opens with these. ``ranking`` decides which other steps it adds, if there is room.
         """
-        key_numbers = self._run_summary.key_steps[:count]
-        return [(position, step) for position, step in self.numbered() if step.number in key_numbers]
+        key_positions = self._run_summary.key_steps[:count]
+        return [(number, step) for number, step in self.numbered() if step.number in key_positions]
 
     def position_of(self, step: int | str) -> int | None:
-        """Return the position of the step whose step number is `step`, or None if it is not listed."""
-        for position, formatted in enumerate(self.steps, start=1):
-            step_number = formatted.number or position
-            if step_number == step:
-                return position
+        """Return the listed number of the step at position `step` of the run, or None if it has none."""
+        for number, formatted in enumerate(self.steps, start=1):
+            position_in_run = formatted.number or number
+            if position_in_run == step:
+                return number
         return None
 
     # -- text --

@@ -92,7 +92,7 @@ class FormattedStep:
     printed: tuple[str, ...] = field(default=(), compare=False)
     """The handler's output. It is not serialized, so a ``print`` cannot change a counterexample's hash."""
     number: int | None = None
-    """The step's number in the whole run, if it ``is_in_excerpt``."""
+    """The step's position in the whole run, if it ``is_in_excerpt``."""
     leaders_before: tuple[NodeId, ...] = field(default=(), compare=False)
     leaders_after: tuple[NodeId, ...] = field(default=(), compare=False)
     """The nodes that declare that they lead. Like ``Counterexample.replicas``, these are not hashed."""
@@ -148,7 +148,7 @@ class FormattedStep:
 
     @property
     def when(self) -> str:
-        """The step's time and number in the run, formatted as a suffix, or "" if the time is unknown."""
+        """The step's time and position in the run, formatted as a suffix, or "" if the time is unknown."""
         if self.at_ms is None:
             return ""
         position = f" (step {self.number})" if self.is_in_excerpt else ""

@@ -50,7 +50,7 @@ def view(value: Any, opened: set[int] | None = None) -> Any:
 
     Lists become tuples, dicts become sorted (key, value) pairs, and unknown objects become strings.
 
-    By default, an object without its own ``__repr__`` becomes "<Lock object>". Pass ``opened=set()`` to
+    By default, an object without its own ``__repr__`` shows only its class. Pass ``opened=set()`` to
     *open* such objects, which shows their attributes: "Lock(owner='c1')". The set collects their ids, so
     calls that share it open each object only once.
     """

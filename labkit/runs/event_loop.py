@@ -57,11 +57,11 @@ SERIAL = 1
 class TimedRuntime(Interception):
     """Processes pending events in order of time. ``Simulation`` adds the methods that inject faults.
 
-    It inherits from two classes:
+    It extends ``Interception``, which extends ``Runtime``:
 
     - ``Runtime`` starts members (``_boot``) and client operations (``_invoke``). It keeps the trace, where
       ``_log`` adds a *row* to ``_rows``: (time, kind, node, peer, data, id).
-    - ``Interception``, its subclass, lets a test drop or hold an arriving message (``_intercept``).
+    - ``Interception`` lets a test drop or hold an arriving message (``_intercept``).
     """
 
     def __init__(

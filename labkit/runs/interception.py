@@ -120,8 +120,8 @@ class Interception(Runtime):
     def _add(self, rule: Rule) -> Rule:
         """Install a drop, hold or copy rule, and announce it in the trace.
 
-        Figures read the kind of each announcement to tell how long a rule was active: from "copy" to
-        "end copy" for a copy rule, and from "other" to "lift" for the rest.
+        A copy rule starts with an announcement of the kind "copy", and ends with "end copy". The other rules
+        start with "other", and end with "lift".
         """
         self._rules.append(rule)
         self._is_intercepting = True

@@ -267,8 +267,8 @@ class ScriptedSimulation(Simulation):
     #     _play
     #         _offer_to_rules if a message arrives, or _invoke if a client starts an operation
     #         _apply, once the handler has returned its effects
-    #             _before_effects
-    #                 _apply_crash_rules
+    #             _before_effects, if a crash is due or ``_inspects_effects`` is set
+    #                 _apply_crash_rules, unless a crash is already due
 
     def _play(self, event: PendingEvent) -> None:
         """Process an event, and count it for ``_position``, so that a replay can put calls between events."""

@@ -200,17 +200,7 @@ class Space:
         else:
             after = self._intern(member_index, result.state)
         required = (message_bit | RESTART_BIT) if restarts_used else message_bit
-        return Edge(
-            required=required,
-            after=after,
-            emitted=emitted,
-            facts=facts,
-            restarts_used=restarts_used,
-            step=step,
-            effect_count=effect_count,
-            queued=queued,
-            violation=violation,
-        )
+        return Edge(required, after, emitted, facts, restarts_used, step, effect_count, queued, violation)
 
     def _emit(
         self, member_id: NodeId, step: ScheduleStep, effects: list[Effect]

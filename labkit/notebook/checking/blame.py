@@ -31,7 +31,7 @@ def advice_for_part(job: Job, failure: Verdict) -> str:
 
     A *suspect* is an exercise that the failed check uses, and that fails its own checks. The advice names:
 
-    1. the first suspect that is at fault, or else
+    1. the first suspect that still fails with stubs for the earlier suspects and all later exercises, or else
     2. an exercise whose reference solution makes the check pass, or else
     3. the first suspect.
     """

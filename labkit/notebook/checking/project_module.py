@@ -51,10 +51,8 @@ def project_module(lab: Lab) -> types.ModuleType:
     has_required_classes = all(name in loaded.namespace for name in project.classes)
     if loaded.problems and not has_required_classes:
         raise ProjectError("\n".join(loaded.problems))
-    for warning in (
-        *loaded.omissions,
-        *loaded.problems,
-    ):  # skipped statements, then cells or files that raised
+    # Report the skipped statements, and then the cells or files that raised.
+    for warning in (*loaded.omissions, *loaded.problems):
         print(f"! {warning}")
 
     loaded.namespace[LAB_ATTRIBUTE] = lab

@@ -32,7 +32,7 @@ def graded_statements(bundle: Bundle) -> list[TopLevelStatement]:
     """Return the statements of the program's modules, and those of its sections that may affect an answer."""
     sources = own_sources(bundle.sections)
     needed = select(sources).needed
-    # The loader cannot tell what the student's modules need from a main file, so it then runs all of it.
+    # If there are modules, the loader runs the whole main file, since it cannot tell what they need from it.
     main_runs_whole = bundle.modules and main_file(bundle.sections)
 
     statements = statements_in(module.source for module in bundle.modules)
