@@ -58,11 +58,11 @@ class NodeHarness:
         storage: Mapping[str, Any],
     ):
         self.id = id
-        self.system = (id, *peers, *clients)  # the ids of all members
         self._role = role
         self._peers = tuple(peers)
+        self.system = (id, *self._peers, *clients)  # the ids of all members
         # The handle calls the node, which may be in another process. "by hand" is the node's random seed.
-        self._handle = program.handle(role, id, tuple(peers), self.system, "by hand")
+        self._handle = program.handle(role, id, self._peers, self.system, "by hand")
         # Attribute snapshots are only needed to explain a failure, so the grader's first run skips them.
         self._records_state = getattr(program, "records_state", True) and trial().explains
 
