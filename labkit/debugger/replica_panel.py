@@ -57,5 +57,5 @@ def _violation_position(timeline: Timeline) -> int:
     if not marks or any(mark.row is None for mark in marks):
         return len(timeline.steps) - 1
 
-    # A mark's *origin* is the step that set its value. Wait for the last origin, if any could be found.
+    # A mark's *origin* is the step that set its value or made its claim. Wait for the last one found.
     return max((timeline.index(origin.step) for origin in timeline.evidence.origins), default=0)

@@ -43,7 +43,7 @@ class Timeline:
     `prefix` and `rows` are only for a run that the debugger has re-executed, as after dropping a message:
 
     - `prefix` is a timeline that `steps` extends. Its lookup tables are reused.
-    - `rows` replaces each ``step.row`` with the row in the re-executed run, to which `violation` refers.
+    - `rows` has each step's row in the re-executed run, to which `violation` refers.
     """
 
     def __init__(

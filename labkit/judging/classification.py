@@ -6,7 +6,7 @@ the state of the running check.
 A failure is reported under a ``title``, with advice (``look_at``) and a citation (``source``). These are the
 check's own, unless a more specific ``Requirement`` was violated. Two attributes are called ``rule``:
 
-    violation.rule       the Requirement that a failed ``expect(..., rule=...)`` named, or None
+    violation.rule       the Requirement from ``expect(..., rule=...)`` or ``with requirement:``, or None
     counterexample.rule  a string: the violated invariant's name or, for a failed assertion, a title
 """
 

@@ -39,8 +39,9 @@ class Each(StrEnum):
     """The ways to divide a case into *variants*, which are numbered from 0 and get one run each.
 
     Messages are *similar* if they have the same class, flags and empty fields: Vote(3, granted=True) is
-    similar to Vote(4, granted=True), but not to Vote(3, granted=False). A handler call is *distinct* unless
-    an earlier one received and sent similar messages and saved the same fields (see ``sweep_moments``).
+    similar to Vote(4, granted=True), but not to Vote(3, granted=False). A handler call that sends or saves is
+    *distinct* unless an earlier one received and sent similar messages and saved the same fields. A call that
+    saves is compared only with those of its own phase (see ``sweep_moments``).
     """
 
     # These vary the moment of the fault.

@@ -13,6 +13,7 @@ must limit its waits, because an earlier fault may keep it from its goal.
 To save runs, a sweep groups messages and steps (handler calls) into *kinds*. Messages of one kind have the
 same class, flags and empty fields: a granted Vote and a refused Vote are one class, but two kinds. Steps of
 one kind receive and send the same kinds of messages and save the same fields, as repeated heartbeats do.
+A step that saves is of a new kind in each phase.
 
 A ``Case`` is one choice of fault, target and phase. With the phases [elect, replicate] and the target n1,
 ``glitches()`` adds two cases. They have ``each=Each.STEP``, so there is a run for each kind of step:

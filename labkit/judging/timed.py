@@ -69,15 +69,15 @@ def play_one(
 def _replay_minimized(scenario: TimedScenario, saved: Counterexample, original_signature: object) -> None:
     """Replay the minimized run, and raise if it fails. `original_signature` is None if the original passed.
 
-    The minimized run replaces the original one in the debugger, unless only the original fails. In that case,
-    the caller reports the failure.
+    The minimized run replaces the original one in the debugger, unless only the original shows a bug. In that
+    case, the caller reports the failure.
     """
     omitted = [OmittedPeriod(kind, first_us, last_us) for kind, first_us, last_us in saved.setup["omitted"]]
     outcome = scenario.attempt(omitted)
     violation = outcome.violation
     if not violation or not _shows_bug(scenario, outcome, original_signature):
-        both_runs_pass = original_signature is None
-        if both_runs_pass:
+        original_passed = original_signature is None
+        if original_passed:
             scenario.store_for_debugger(outcome.run, violation=None, omitted=omitted)
         return
 

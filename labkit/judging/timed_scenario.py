@@ -153,7 +153,7 @@ class TimedScenario:
         message = assertion_text(error) if self.current.is_own_test else str(error)
         if not isinstance(error, CheckViolation):
             return Violation(self.current.check.title, message)
-        requirement = error.rule  # from ``expect(..., rule=...)``, or None
+        requirement = error.rule  # from ``expect(..., rule=...)`` or ``with requirement:``, or None
         title = requirement.title if requirement else self.current.check.title
         return Violation(
             title,

@@ -10,7 +10,7 @@ It distinguishes statements by how the loader, which extracts a program from a n
 
                                         LOADED_BY_DEFAULT  is_always_loaded
     import, def, class, ``SIZE = 3``    yes                yes
-    ``run = simulate(Server)``          yes                no (it calls a notebook function, or awaits)
+    ``run = simulate(Server)``          yes                no (it calls labkit's notebook API, or awaits)
     loops, ``if``, ``with``, calls      no                 no
 """
 

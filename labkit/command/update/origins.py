@@ -55,9 +55,9 @@ def find_origins(
 
     present = set(id_by_index.values())
     deleted = [CellOrigin(cell_id, digest) for cell_id, digest in base.items() if cell_id not in present]
-    # Some editors replace all cell ids. `released_ids` then recognizes only unedited cells and exercises, so
-    # other edited cells look deleted. Treat a missing cell as deleted only if the release has not changed it,
-    # so that the learner receives all new text.
+    # Some editors discard all cell ids and metadata. `released_ids` then recognizes only unedited cells and
+    # exercises, so other edited cells look deleted. Treat a missing cell as deleted only if the release has
+    # not changed it, so that the learner receives all new text.
     if has_lost_ids(cells):
         deleted = [origin for origin in deleted if origin.digest == new_digests.get(origin.id)]
     return origins + deleted
