@@ -188,8 +188,10 @@ def _adds_own_id(node: ast.AST) -> bool:
     match node:
         case ast.Compare() | ast.Lambda():  # a filter or a sort key
             return False
-        case ast.BinOp(left=kept, op=ast.Sub()) | ast.Call(func=ast.Attribute(value=kept, attr="difference")):
-            return _adds_own_id(kept)
+        case ast.BinOp(op=ast.Sub()) | ast.Call(func=ast.Attribute(attr="difference")):  # may remove it again
+            return False
+        case ast.comprehension(ifs=conditions) if conditions:  # may filter it out again
+            return False
         case ast.List(items) | ast.Tuple(items) | ast.Set(items) if "self.id" in map(ast.unparse, items):
             return True
     return any(map(_adds_own_id, ast.iter_child_nodes(node)))

@@ -14,6 +14,8 @@ from labkit.mistakes.class_mistakes import class_mistakes
         ("[p for p in self.peers if p not in [self.id]]", False),
         ("sorted(set(self.peers) - {self.id})", False),
         ("sorted(set(self.peers).difference({self.id}))", False),
+        ("sorted({self.id, *self.peers} - {self.id})", False),
+        ("[p for p in (self.id, *self.peers) if p != self.id]", False),
         ("[*self.peers, self.id]", True),
         ("[self.id, *self.peers]", True),
         ("sorted(self.peers + (self.id,))", True),
