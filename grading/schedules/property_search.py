@@ -102,14 +102,14 @@ class ShortestSearch(PropertySearch):
     def _can_stop(self) -> bool:
         return self._wanted <= self.schedules.keys()
 
-    def _register_unless_subsumed(self, covers: dict[int, int], emitted: int) -> bool:
+    def _register_unless_subsumed(self, seen: dict[int, int], emitted: int) -> bool:
         """Record a state, unless an earlier one has the same node states and at least the same messages.
 
-        `emitted` is the state's sent messages, as a bit set. `covers` maps the bit sets of the earlier
+        `emitted` is the state's sent messages, as a bit set. `seen` maps the bit sets of the earlier
         states that have the same node states to their indexes.
         """
-        is_subset_of_earlier = any(known | emitted == known for known in covers)
+        is_subset_of_earlier = any(known | emitted == known for known in seen)
         if is_subset_of_earlier:
             return False
-        covers[emitted] = len(self.states)
+        seen[emitted] = len(self.states)
         return True
