@@ -90,5 +90,5 @@ def turning_points(timeline: FailureTimeline, outline: Sequence[RunStep]) -> lis
 
 
 def _has_listed_updates(step: RunStep) -> bool:
-    """Whether a sheet would list any of the step's updates. It only counts those of private attributes."""
+    """Whether a sheet would list any of the step's updates. It never lists private attributes."""
     return bool(changed_attributes(step) and state_changes(step.state_before, step.state_after).listed)

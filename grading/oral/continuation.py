@@ -89,13 +89,13 @@ class FailedSchedule:
             run.follow(self.script, program.classes)
             stuck = run.continue_with(continuation)
             harm = wrong_read(run.history) or self._wrong_result(run)
-            has_raised = bool(run.violation)  # without invariants, only an exception is a violation
-            if stuck and continuation.requires_progress and not harm and not has_raised:
+            was_aborted = bool(run.violation)  # by an exception or a message storm
+            if stuck and continuation.requires_progress and not harm and not was_aborted:
                 harm = no_progress(stuck, run.now_us, self.clients.progress_ms, continuation.servers)
             mark_crashes(program.calls, run)
             if harm:
                 return Observation(program.calls, run, RerunResult.FAILS, harm)
-            result = RerunResult.INCONCLUSIVE if has_raised or stuck else RerunResult.PASSES
+            result = RerunResult.INCONCLUSIVE if was_aborted or stuck else RerunResult.PASSES
             return Observation(program.calls, run, result)
         return Observation(program.calls)  # the run stopped at its limit
 
@@ -121,7 +121,7 @@ class FailedSchedule:
 
 
 class _ContinuedRun(ScriptedSimulation):
-    """A simulation without invariants. Only an exception stops it, and becomes its `violation`."""
+    """A simulation without invariants. An exception or a message storm still stops it, as a `violation`."""
 
     def __init__(self, program: MeteredProgram, schedule: FailedSchedule) -> None:
         experiment = schedule.experiment

@@ -1,6 +1,7 @@
 """Run tasks in parallel processes, for the ``--jobs`` option of ``grade``, ``oral`` and ``soak``.
 
-Each worker has its own share of the cores. No worker outlives Ctrl-C, an error or the death of its parent.
+Each worker has its own share of the cores, if there are enough and the system supports CPU affinity.
+No worker outlives Ctrl-C, an error or the death of its parent.
 The workers are not sandboxed: a task that runs a student's code starts the sandbox itself.
 """
 
