@@ -49,16 +49,17 @@ class Unit:
     lab: str
     """The lab's number. A worker opens that lab again, in the course at `root`."""
     design: str
-    """The program's name: "reference", or "reference+shuffled" for a variant."""
+    """The design's name, such as "reference". A variant appends its changes, as in "reference+shuffled"."""
     program: Section | Bundle
     """The program's source code."""
     seed: str
     """The base seed, from which each check derives the seeds of its runs."""
     budget: str
-    """The name of the factor that scales the number of runs per check."""
+    """A key of ``verdict.BUDGETS``, such as "public". It scales the number of runs per check."""
     digest: str
     """A hash of the inputs that determine the unit's result."""
     variant: Variant | None = None
+    """None if the program is an unchanged design."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,12 +77,14 @@ class Done:
 
 
 def soak_project(lab: CourseLab, seeds: int = SEEDS, budget: str = "public", jobs: int = 1) -> int:
-    """Run every unit that has not yet passed, using `jobs` processes. Return the number of failed checks."""
+    """Run every unit that has not yet passed, using `jobs` processes. Return the number of failed checks.
+
+    `seeds` is the number of seeds for the reference solution.
+    """
     if seeds < 1 or REFERENCE not in designs(lab):
         raise CourseError(f"a soak test of lab {lab.id} needs at least one seed, and programs/{REFERENCE}.py")
-    return _run_pending(
-        lab, [*_design_units(lab, seeds, budget), *_variant_units(lab, seeds, budget)], budget, jobs
-    )
+    units = [*_design_units(lab, seeds, budget), *_variant_units(lab, seeds, budget)]
+    return _run_pending(lab, units, budget, jobs)
 
 
 def soak_variants(lab: CourseLab, seeds: int, budget: str) -> int:
@@ -92,7 +95,8 @@ def soak_variants(lab: CourseLab, seeds: int, budget: str) -> int:
 
 def _run_pending(lab: CourseLab, units: Sequence[Unit], budget: str, jobs: int) -> int:
     """Run the units that have not passed before, print their results, and return the number of failures."""
-    progress_file = lab.lab.root / "build" / "soak" / f"{lab.id}.txt"
+    course_root = lab.lab.root
+    progress_file = course_root / "build" / "soak" / f"{lab.id}.txt"
     progress_file.parent.mkdir(parents=True, exist_ok=True)
     passed_digests = set()
     if progress_file.exists():
@@ -100,10 +104,10 @@ def _run_pending(lab: CourseLab, units: Sequence[Unit], budget: str, jobs: int) 
     pending = [unit for unit in units if unit.digest not in passed_digests]
     passed_earlier = len(units) - len(pending)
 
-    failures = 0
+    failure_count = 0
     seconds = 0.0
     for number, done in enumerate(map_in_processes(_run, pending, jobs), start=passed_earlier + 1):
-        failures += len(done.failures)
+        failure_count += len(done.failures)
         seconds += done.cpu_seconds
         if not done.failures:
             with progress_file.open("a", encoding="utf-8") as file:
@@ -112,9 +116,10 @@ def _run_pending(lab: CourseLab, units: Sequence[Unit], budget: str, jobs: int) 
 
     print(
         f"lab {lab.id}: {len(units)} combinations of program and seed "
-        f"({passed_earlier} passed earlier), {budget} budget, {failures} not passed, {seconds:.0f} CPU s"
+        f"({passed_earlier} passed earlier), {budget} budget, {failure_count} not passed, "
+        f"{seconds:.0f} CPU s"
     )
-    return failures
+    return failure_count
 
 
 def _summary(done: Done) -> str:
@@ -182,11 +187,11 @@ def _run(unit: Unit) -> Done:
     lab = open_unbuilt(unit.lab, unit.root)
     runner = Runner(lab, unit.program)
     checks = all_checks(lab)
-    tolerated: tuple[str, ...] = ()
+    may_exceed_limit: tuple[str, ...] = ()
     if unit.variant:
         variants = Variants(lab)
         checks = variants.checks(unit.variant)
-        tolerated = variants.checks_allowed_to_fail(unit.variant)
+        may_exceed_limit = variants.checks_allowed_to_fail(unit.variant)
 
     failures = []
     over_limit = []
@@ -194,7 +199,7 @@ def _run(unit: Unit) -> Done:
     for check in checks:
         result = runner.run(check.name, unit.seed, unit.budget)
         cpu_seconds += result.cpu_seconds
-        if result.verdict.rejects and check.name in tolerated:
+        if result.verdict.rejects and check.name in may_exceed_limit:
             over_limit.append(check.name)
         elif not result.verdict.passed:
             failures.append(_failure_message(unit, result))

@@ -1,7 +1,14 @@
-"""Decide which cells run when a submitted notebook is graded under nbval.
+"""Decide which cells run when a submitted notebook is graded under nbval, a pytest plugin for notebooks.
 
-A cell's id gives its kind. The student's *program* is made of the answer cells and the code that supports
-them, whereas a *demonstration* cell only shows something. The *handout* is the notebook as students got it.
+The *handout* is the notebook as students got it. A cell's id starts with its kind, as in "check-01-3":
+
+    setup, given    imports, and code that the lab provides
+    ex              the student's answer to an exercise
+    check           tests an answer
+    predict         asks the student to guess a result
+    run             a *demonstration*, which only shows something
+
+The student's *program* consists of the answers and the code that supports them.
 """
 
 from __future__ import annotations
@@ -31,8 +38,9 @@ class HandoutCells(NamedTuple):
 def cells_from_handout(lab: CourseLab, submitted: Notebook) -> HandoutCells:
     """Return the original setup and check cells for a submitted notebook."""
     cells = submitted.content.cells
-    original_notebook = lab.parts[submitted.number]
-    handout = [Cell(lab.ids[cell], cell.released) for cell in original_notebook.cells]
+    authors_notebook = lab.parts[submitted.number]  # a lab may have several notebooks
+    # ``released`` is a cell's text as students get it.
+    handout = [Cell(lab.ids[cell], cell.released) for cell in authors_notebook.cells]
     preamble = _code_to_register_program(lab, cells) if lab.project else ""
     check_sources = {cell.id: preamble + cell.source for cell in handout if kind_of(cell.id) == "check"}
     return HandoutCells(_missing_setup_cells(handout, cells), check_sources)
@@ -48,13 +56,14 @@ def _missing_setup_cells(handout: Sequence[Cell], submitted: Sequence[Cell]) -> 
 def cells_worth_running(lab: CourseLab, cells: Sequence[Cell]) -> set[Cell]:
     """Return the program, the cells that the student edited, and the demonstrations that those depend on."""
     chosen: set[Cell] = set()
-    needed_names = {"*"}  # a star import may provide any name
+    needed_names = {"*"}  # ``from m import *`` counts as assigning "*", and may provide any name
     for cell in reversed(cells):  # backwards, so that the use of a name is seen before its definition
         if cell.cell_type != "code" or kind_of(cell.id) == "check":
             continue
-        is_edited = cell_digest(cell.source) not in lab.ids_by_digest
-        defines_needed_name = not needed_names.isdisjoint(Dataflow(parsed(cell.source).text).assigned)
-        # A "predict" cell asks the student to guess a result. The cell that reveals it raises without it.
+        is_edited = cell_digest(cell.source) not in lab.ids_by_digest  # no release had this text
+        assigned_names = Dataflow(parsed(cell.source).text).assigned
+        defines_needed_name = not needed_names.isdisjoint(assigned_names)
+        # The later cell that reveals the result raises an error unless the "predict" cell has run.
         asks_for_prediction = kind_of(cell.id) == "predict"
         if is_in_program(cell) or is_edited or defines_needed_name or asks_for_prediction:
             chosen.add(cell)
@@ -75,13 +84,14 @@ def _code_to_register_program(lab: CourseLab, cells: Sequence[Cell]) -> str:
 
 
 def _project_sources(lab: CourseLab, cells: Sequence[Cell]) -> list[str]:
-    """Return the source of each cell of a project's program, or [] if it is in a file or is not written."""
-    # ``Work`` extracts the program as the grader does, and sorts its cells by their dependencies.
-    work = Work(lab, notebooks={0: cells})  # a project has a single notebook, with the index 0
-    exercise = next(iter(lab.exercises))  # any will do, because they share the program
+    """Return the source of each cell of a project's program, in dependency order."""
+    # ``Work`` extracts the program as the grader does. A project has a single notebook, with the index 0.
+    work = Work(lab, notebooks={0: cells})
+    any_exercise = next(iter(lab.exercises))  # all exercises of a project share the program
     if work.code is None or work.code.file_text or work.code.unwritten:
-        return []
-    sorted_notebook = work.order(exercise)  # the notebook that contains the exercise
-    cells_seen_by_check = sorted_notebook.as_checked(exercise)  # without redefinitions below its check cell
+        return []  # the program is missing, is in a .py file, or has not been written yet
+    sorted_notebook = work.order(any_exercise)
+    # Leave out the redefinitions below the exercise's check cell.
+    cells_seen_by_check = sorted_notebook.as_checked(any_exercise)
     sources = [cell.source for cell in cells_seen_by_check if is_in_program(cell)]
-    return sources[:-1]  # labkit appends a last cell of its own, which marks the classes as answers
+    return sources[:-1]  # the last cell is not the student's: labkit adds it to mark the classes as answers

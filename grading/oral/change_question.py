@@ -3,6 +3,13 @@
 A *change* is a small edit that makes the student's program fail, such as a removed save. The question shows
 its diff. The answer names the violated invariant, the harm ("a lost write"), and the *decisive* step: the
 handler call in which the change causes the failure.
+
+The input is a ``Finding``::
+
+    finding.failure.candidate    the change
+    finding.failure.outcome      the result of the *scenario* (one run of a check) that the change breaks
+    finding.cause                the decisive step, and the run that contains it
+    finding.story                the steps and faults that were chosen to explain the failure
 """
 
 from __future__ import annotations
@@ -27,6 +34,7 @@ class ChangeQuestion(TypedDict):
     place: str
     """The name of the changed cell or file."""
     function: str
+    """The name of the changed function."""
     kind: str
     """The kind of change, a value of ``mutants.MutationKind``."""
     diff: list[DiffLine]
@@ -35,12 +43,13 @@ class ChangeQuestion(TypedDict):
     invariant: str
     """The violated invariant, or "" if only the failure message names the property."""
     milestone: str
-    """The stage of the project that `check` tests. A ``Check`` calls it its ``exercise``."""
+    """The id of the project's exercise that `check` belongs to."""
     check: CheckResult
     """The check that the changed program fails."""
     harm: str
     """The kind of harm that a client saw, such as "a lost write", or ""."""
     harm_text: str
+    """That harm in full sentences, or "" if no client saw any."""
     rows: list[TimelineRow]
     """The events that lead from the decisive step to the failure."""
     rows_min: int
@@ -58,7 +67,7 @@ class ChangeQuestion(TypedDict):
     is_first: bool
     """Whether the change first takes effect in that step."""
     is_decisive: bool
-    """Whether the blame is confirmed: with the change off from there on, the run has no failure at all."""
+    """Whether a rerun confirms that step: it passes if the original code takes over from that step on."""
     violates_at_once: bool
     """Whether that step itself violates the invariant."""
 
@@ -66,22 +75,22 @@ class ChangeQuestion(TypedDict):
 def question_about(finding: Finding) -> ChangeQuestion:
     """Convert a finding to the form that is saved and printed."""
     failure = finding.failure
-    cause = finding.cause
-    decisive_index = cause.place
-    story = finding.story  # the events that were chosen to explain the failure
-    candidate = failure.candidate
+    decisive_step = finding.cause
+    decisive_index = decisive_step.place  # among the run's handler calls
+    story = finding.story
+    change = failure.candidate
     check = failure.outcome.scenario.check
-    harm = cause.run.harm
+    harm = decisive_step.run.harm
     violation = failure.outcome.violation
-    # A scenario's own assertion has no name, so its violation carries the check's title.
+    # ``rule`` is the invariant's name. For a plain assertion in a scenario, it is only the check's title.
     named_violation = violation if violation and violation.rule != check.title else None
     # ``at`` is the violating event's index in the trace, or 0 if no single event is the violation.
     is_about_history = named_violation is not None and not named_violation.at
     return ChangeQuestion(
-        place=candidate.section.name,
-        function=candidate.mutant.function,
-        kind=candidate.mutant.kind,
-        diff=candidate.diff(),
+        place=change.section.name,
+        function=change.mutant.function,
+        kind=change.mutant.kind,
+        diff=change.diff(),
         invariant=named_violation.rule if named_violation else "",
         milestone=check.exercise,
         check=_check_result(finding),
@@ -89,13 +98,13 @@ def question_about(finding: Finding) -> ChangeQuestion:
         harm_text=_harm_text(finding),
         rows=story.rows(),
         rows_min=story.rows_min,
-        contrast=cause.contrast,
-        values=cause.values,
-        is_first=decisive_index == cause.first_affected_index,
-        is_decisive=cause.is_decisive,
+        contrast=decisive_step.contrast,
+        values=decisive_step.values,
+        is_first=decisive_index == decisive_step.first_affected_index,
+        is_decisive=decisive_step.is_decisive,
         violates_at_once=story.violates_at_once,
         is_about_history=is_about_history,
-        report=_report(failure.outcome),
+        report=_failure_message(failure.outcome),
     )
 
 
@@ -107,14 +116,17 @@ def _harm_text(finding: Finding) -> str:
     return " ".join(sentence for sentence in sentences if sentence)
 
 
-def _report(outcome: ScenarioResult) -> str:
+def _failure_message(outcome: ScenarioResult) -> str:
     if outcome.violation:
         return outcome.violation.claim  # the message's first line, without the hints
     return outcome.verdict.what if outcome.verdict else ""
 
 
 def _check_result(finding: Finding) -> CheckResult:
-    """Describe the check's failure. Its counterexample shows the chosen steps, and replays the scenario."""
+    """Describe the failure in the format of a graded check, but without points.
+
+    If the scenario can be replayed, include a counterexample that displays the story's steps.
+    """
     outcome = finding.failure.outcome
     check = outcome.scenario.check
     explanation = outcome.verdict.what if outcome.verdict else ""
@@ -138,7 +150,8 @@ def _check_result(finding: Finding) -> CheckResult:
         what=explanation,
         steps=finding.story.formatted_steps(),
         events=len(finding.cause.run.calls),
-        setup={"name": check.name, "broke": False, **replay.setup},  # the last step is not the violation
+        # With "broke" false, a diagram does not mark the last step as the violation.
+        setup={"name": check.name, "broke": False, **replay.setup},
     )
     result["counterexample"] = counterexample.encoded()
     result["messages"] = [brief(message) for message in messages_of(counterexample)]

@@ -1,10 +1,9 @@
 """Refuse an update of a handout that could undo the instructor's changes.
 
-The *handout*, in `folder`, is the copy of the course that students get, and `stage` holds its next version.
-Its *source* is the clone or installed package that wrote it. The instructor may have edited the labs there,
-so an update from any other source could undo those edits. For example, an instructor rewords an exercise in
-their clone, and an assistant later runs ``handout`` from an unmodified package. ``require_no_conflict`` stops
-that second command.
+The *handout* is the copy of the course that students get. Its *source* is the clone or installed package that
+wrote it. Suppose that an instructor rewords an exercise in their clone, and writes the handout from it. If an
+assistant later ran the ``handout`` command from an unmodified package, the old wording would return.
+``require_no_conflict`` stops that second command.
 """
 
 from __future__ import annotations
@@ -34,19 +33,24 @@ class HandoutConflict(CourseError):
 def require_no_conflict(
     stage: Path, folder: Path, source: HandoutSource, version: str, changes: Sequence[FileChange]
 ) -> None:
-    """Raise HandoutConflict unless `changes`, which lead from `folder` to `stage`, are an ordinary update."""
+    """Raise HandoutConflict if the update could undo the instructor's changes.
+
+    `folder` holds the current handout, `stage` holds its replacement, and `changes` lists the files that
+    differ. `source` and `version` are those of the grader that is running now.
+    """
     previous_source = stored_source(folder)
     previous_version = read_record(folder).version
 
     _require_same_source(folder, previous_source, source, changes)
     _require_no_downgrade(folder, previous_version, version, changes)
-    _require_no_edits(folder, source, changes)
+    _require_no_edits_in_handout(folder, source, changes)
 
-    # If the record does not identify the source, only the files can show that it was another one.
+    # In two cases, only the files can reveal a different source: the handout names none (None), or it came
+    # from a wheel or archive, all of which count as the same source (PACKAGE_FILE).
     replaced = [change for change in changes if change.action != "added"]
     if previous_source is None:
         _require_published_files(folder, replaced)
-    elif previous_source == PACKAGE_FILE and replaced:  # any wheel or archive
+    elif previous_source == PACKAGE_FILE and replaced:
         _require_new_version(folder, previous_version, version, replaced)
         _require_known_cells(stage, folder, replaced)
 
@@ -70,11 +74,12 @@ def _require_no_downgrade(
 def _require_new_version(
     folder: Path, previous_version: str, version: str, replaced: Sequence[FileChange]
 ) -> None:
+    """Refuse to replace files without an upgrade: the same package would have written the same files."""
     if previous_version == version:
         raise _conflict(folder, "came from another package of the same version", replaced, _USE_SAME_SOURCE)
 
 
-def _require_no_edits(folder: Path, source: HandoutSource, changes: Sequence[FileChange]) -> None:
+def _require_no_edits_in_handout(folder: Path, source: HandoutSource, changes: Sequence[FileChange]) -> None:
     edited = [change for change in changes if change.is_edited]
     if edited:
         raise _conflict(folder, "has edits that this update would replace", edited, _advice_on_edits(source))
@@ -94,7 +99,7 @@ def _require_published_files(folder: Path, replaced: Sequence[FileChange]) -> No
 
 def _require_known_cells(stage: Path, folder: Path, replaced: Sequence[FileChange]) -> None:
     """Refuse to replace a notebook with a cell that no version of this package's labs ever had."""
-    customised = [change for change in replaced if _has_foreign_cells(change.name, stage, folder)]
+    customised = [change for change in replaced if _has_unknown_cells(change.name, stage, folder)]
     if customised:
         problem = "came from another source: it has text that this package's labs never had"
         raise _conflict(folder, problem, customised, _USE_SAME_SOURCE)
@@ -128,12 +133,12 @@ def _unpublished_files(folder: Path, changes: Sequence[FileChange]) -> list[File
     return unpublished
 
 
-def _has_foreign_cells(name: str, stage: Path, folder: Path) -> bool:
+def _has_unknown_cells(name: str, stage: Path, folder: Path) -> bool:
     """Whether the handout has a notebook `name` with a cell that no version of the staged lab had."""
     if not name.endswith(".ipynb"):
         return False
     known_digests: set[str] = set()
     for history in read_history((stage / name).parent).values():
-        known_digests.update(*history.digests.values())
+        known_digests.update(*history.digests.values())  # {cell id: the digests of all its versions}
     handout_cells = released_cells((folder / name).read_bytes())
     return not known_digests.issuperset(handout_cells.values())

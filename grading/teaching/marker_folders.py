@@ -1,14 +1,14 @@
 """Write the HTML pages for each *marker*, a person who grades part of a lab by hand.
 
-The ``marks`` command gives each marker a folder. All its links are relative, so that it can be sent to them::
+An *item* is one such part, for example the design document. The marker enters its points in a *mark sheet*,
+a CSV file with a row per student. The ``marks`` command creates a folder to send to each marker, so all links
+in the folder are relative::
 
     marks/lab24-Ann/
-        24-design-Ann.csv   the *mark sheet* for the *item* "design", with a row per student (``marking.py``)
-        index.html          the work of these students (``write_pages``)
-        rubric.html
-        oral/               their *oral sheets*, the pages for an oral check (``marker_oral_sheets``)
-
-A ``Record`` is the result of grading one submission automatically.
+        24-design-Ann.csv   Ann's mark sheet for the item "24-design" (written by ``marking``)
+        index.html          the work of the students on her mark sheets (written here)
+        rubric.html         the grading criteria (written here)
+        oral/               the pages for her oral checks (written by ``marker_oral_sheets``)
 """
 
 from __future__ import annotations
@@ -44,53 +44,61 @@ def write_pages(
 ) -> None:
     """Write each marker's page with the latest submissions, and the `rubric`, which is Markdown.
 
-    `names` maps student ids to display names.
+    `lab` is an id such as "24". Each record is the result of grading one submission automatically. `names`
+    maps student ids to display names. If `rubric` is "", no rubric page is written.
     """
+    # The students on each mark sheet: {Path("lab24-Ann/24-design-Ann.csv"): {"ada": "Ada Okafor"}}
     listing = read_listing(settings, lab, records)
     title = lab_title(records[0]["assignment"]) if records else f"Lab {lab}"
     items = {item.id: item for item in settings.items(lab)}
 
-    def write_page(path: Path, sheets: Listing, *, is_index: bool) -> None:
+    def write_work_page(path: Path, sheets: Listing, *, is_index: bool) -> None:
+        """Show the work of the students on `sheets`. `is_index` is true for a folder's index.html."""
         students = students_on(sheets)
         sheet_links = []
-        for sheet in sheets:
-            link = (settings.marks_folder / sheet).relative_to(path.parent)
-            sheet_links.append((link, items[item_of(sheet)]))
+        for sheet_path in sheets:
+            link = (settings.marks_folder / sheet_path).relative_to(path.parent)
+            sheet_links.append((link, items[item_of(sheet_path)]))
         page = render(
             "marking.html",
             title=title,
             sheets=sheet_links,
             records=[_for_marker(record) for record in records if record["student"] in students],
             names=names,
-            blocks_of=blocks_of,
+            blocks_of=blocks_of,  # the template calls it to lay out a design document
             has_rubric=is_index and bool(rubric),
             is_index=is_index,
         )
         write_html(path, page)
 
     for folder in folders_of(settings, lab):
-        write_page(folder / INDEX, sheets_in_folder(listing, folder), is_index=True)
+        write_work_page(folder / INDEX, sheets_in_folder(listing, folder), is_index=True)
         if rubric:
-            markdown = mistune.create_markdown(escape=True, plugins=["table"])
-            without_heading = re.sub(r"\A# .*", "", rubric)
-            body = markdown(without_heading)
-            write_html(folder / RUBRIC, render("rubric.html", title=title, body=body))
+            _write_rubric(folder, title, rubric)
 
     # A mark sheet outside the markers' folders has no index.html, so it gets a page next to it.
-    for sheet, students in listing.items():
-        is_in_marker_folder = bool(lab_of_folder(sheet))
+    for sheet_path, students in listing.items():
+        is_in_marker_folder = bool(lab_of_folder(sheet_path))
         if not is_in_marker_folder:
-            page_path = (settings.marks_folder / sheet).with_suffix(PAGE_SUFFIX)
-            write_page(page_path, {sheet: students}, is_index=False)
+            page_path = (settings.marks_folder / sheet_path).with_suffix(PAGE_SUFFIX)
+            write_work_page(page_path, {sheet_path: students}, is_index=False)
+
+
+def _write_rubric(folder: Path, title: str, rubric: str) -> None:
+    to_html = mistune.create_markdown(escape=True, plugins=["table"])
+    without_heading = re.sub(r"\A# .*", "", rubric)
+    body = to_html(without_heading)
+    write_html(folder / RUBRIC, render("rubric.html", title=title, body=body))
 
 
 def _for_marker(record: Record) -> Record:
-    """Copy a record with only the warnings ("flags") that the student sees, and those about marks.
+    """Copy a record without the flags (warnings) that could name other students.
 
-    The other warnings can name other students.
+    Keep the flags that the student sees, and the flags about marks. A flag about a mark starts with the
+    item's title, as in "Lab 24 oral: ...".
     """
-    titles = tuple(f"{item['title']}: " for item in record.get("items", {}).values())
-    flags_about_marks = [flag for flag in record["flags"] if flag.startswith(titles)]
+    item_prefixes = tuple(f"{item['title']}: " for item in record.get("items", {}).values())
+    flags_about_marks = [flag for flag in record["flags"] if flag.startswith(item_prefixes)]
     shown = record.copy()
     shown["flags"] = [*for_student(record)["flags"], *flags_about_marks]
     return shown

@@ -11,8 +11,7 @@ A reply must have exactly the expected structure, stay within the size limits, a
 and operations. Its values must be *plain data*: scalars, Enum members, and tuples, frozensets and messages
 of those.
 
-A running node replies in msgpack. The judge decodes that first, and passes ``Codec.checked`` as `checked`,
-the function that validates each value. Without `checked`, values are decoded here, from their JSON form.
+The error messages have no subject, because the caller prefixes the node's id: "n1 gave an invalid name".
 """
 
 from __future__ import annotations
@@ -30,22 +29,31 @@ from labkit.nodes.node import TIMER_MS_MAX, Effect
 TEXT_MAX = 4_000
 """The number of characters after which a text, such as an error message, is truncated."""
 TEXTS_MAX = 50
+"""The number of strings after which a list of texts is truncated."""
 _SEQUENCES = (list, tuple)
 _ARGUMENT_COUNTS = {
     "send": 2, "save": 1, "append": 2, "sync": 0, "set_timer": 3, "cancel_timer": 1, "ok": 2, "fail": 1,
     "info": 1, "fact": 2, "print": 1, "error": 1, "unwritten": 1,
 }  # fmt: skip
+"""The number of arguments of each effect that ``_read_effect`` accepts. Only error messages use it."""
 
 
 @dataclass(frozen=True, slots=True)
 class Expected:
-    """The classes, node ids (`system`) and invoked operation ids that a node's effects may refer to."""
+    """The classes, nodes and operations that a node's effects may refer to, and how to read their values."""
 
     classes: Mapping[str, type]
+    """The program's message and Enum classes, by name."""
     system: Collection[str]
+    """The ids of all nodes."""
     invoked: Collection[int]
+    """The ids of the client operations that the node was asked to perform."""
     checked: Callable[[Any], Any] | None = None
-    """A function that validates an already decoded value, or None to decode values from JSON."""
+    """A function that returns its argument if that is plain data, and otherwise raises ValueError.
+
+    Pass it if the values are already decoded, as in a running node's msgpack reply. With None, the values
+    must be in their JSON form, such as ``{"message": ["Vote", 3]}``, and decoding validates them.
+    """
 
     def value(self, raw: Any) -> Any:
         """Return the plain data in `raw`. Raises ValueError for anything else."""
@@ -53,10 +61,7 @@ class Expected:
 
 
 def read_effects(raw: Any, expected: Expected) -> list[Effect]:
-    """Validate and return a reply's effects.
-
-    Raises ValueError for an invalid effect. Callers prefix the error message with the node's id.
-    """
+    """Validate and return a reply's effects, each of the form [kind, *arguments]."""
     if type(raw) not in _SEQUENCES:
         raise ValueError("answered without a list of effects")
     read_value = expected.checked or expected.value  # same as ``expected.value``, but saves a call per value
@@ -67,7 +72,7 @@ def read_effects(raw: Any, expected: Expected) -> list[Effect]:
         except ValueError as error:
             raise ValueError(f"answered with a {item[0]} that is invalid: {error}") from error
         if effect is None:
-            _refuse_effect(item)
+            _raise_wrong_kind_or_count(item)
         effects.append(effect)
     return effects
 
@@ -78,7 +83,7 @@ def _read_effect(raw: Any, expected: Expected, read_value: Callable[[Any], Any])
         case "send", peer, body:
             if type(peer) is not str or peer not in expected.system:
                 raise ValueError(f"there is no {read_name(peer)!r} to send to")
-            # The codec validates a message when it builds it.
+            # A ``Message`` object comes from the msgpack decoder, which has already validated it.
             message = body if isinstance(body, Message) else _as_message(read_value(body))
             return "send", peer, message
         case "set_timer", name, min_delay_us, max_delay_us:
@@ -86,11 +91,12 @@ def _read_effect(raw: Any, expected: Expected, read_value: Callable[[Any], Any])
             return "set_timer", read_value(name), min_delay_us, max_delay_us
         case "cancel_timer", name:
             return "cancel_timer", read_value(name)
-        case "fact", key, claim:  # input for invariant checking
+        case "fact", key, claim:  # the node reports a value for the judge's invariant checks
             return "fact", read_value(key), read_value(claim)
-        case "save", fields:
+        case "save", fields:  # persist [name, value] pairs
             return "save", _read_named_values(fields, read_value)
-        case "append", fields, prefix_lengths:  # a save with only the new entries of a log (``log_deltas``)
+        # Like "save", but with only a log's new entries, and the number of old entries that precede them.
+        case "append", fields, prefix_lengths:
             saved = _read_named_values(fields, read_value)
             return "append", saved, _read_named_values(prefix_lengths, read_value)
         # A client operation has succeeded ("ok"), has failed, or has an unknown outcome ("info").
@@ -106,7 +112,7 @@ def _read_effect(raw: Any, expected: Expected, read_value: Callable[[Any], Any])
     return None
 
 
-def _refuse_effect(raw: Any) -> NoReturn:
+def _raise_wrong_kind_or_count(raw: Any) -> NoReturn:
     """Raise ValueError for an effect whose kind is unknown, or whose number of arguments is wrong."""
     has_kind = type(raw) in _SEQUENCES and len(raw) > 0 and type(raw[0]) is str
     if not has_kind or raw[0] not in _ARGUMENT_COUNTS:

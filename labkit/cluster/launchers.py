@@ -1,6 +1,7 @@
 """The registry of *launchers*, the back ends that start node processes: Ray or plain subprocesses.
 
-Each launcher starts on first use. Ray shuts down when it has been idle for a while.
+Each launcher starts on first use. It runs until this process exits, except that Ray shuts down after an idle
+timeout once its last ``hold`` is released.
 """
 
 from __future__ import annotations
@@ -26,9 +27,11 @@ def launcher_for(name: str, address: str | None) -> Launcher:
     `name` is "ray", "subprocess" or "either". "either" means Ray if there is an `address`, or else the
     launcher that LABKIT_CLUSTER names. Without that setting, it tries Ray and falls back to subprocesses.
 
-    For Ray, an `address` of None defaults to LABKIT_RAY_ADDRESS. A local Ray is used if there is no such
-    default, or if `address` is "". Ray normally runs until this process exits. If callers use ``hold``,
-    releasing the last hold starts the idle timeout.
+    `address` says which Ray instance to use:
+
+    - "host:port": the instance at that address.
+    - "": a local instance.
+    - None: the instance at LABKIT_RAY_ADDRESS if that is set, or else a local one.
     """
     if name == "either":
         name = "ray" if address else default_launcher()
@@ -41,7 +44,7 @@ def launcher_for(name: str, address: str | None) -> Launcher:
         if name == "subprocess":
             return _reuse_or_start(name, address)
 
-        idle_seconds()  # reject an invalid setting before anything starts
+        idle_seconds()  # raises if the idle timeout setting is invalid, before anything starts
         if address is None:
             address = default_address()
         launcher = _reuse_or_start(name, address or None)
@@ -76,13 +79,14 @@ def hold(launcher: Launcher) -> Callable[[], None]:
     return lambda: None
 
 
-def _release_ray() -> None:
+def _close_ray() -> None:
     for name, address in list(_running):
         if name == "ray":
             _running.pop((name, address)).close()
 
 
-_idle_timer = IdleTimer(_release_ray)
+_idle_timer = IdleTimer(_close_ray)
+"""Closes Ray after the idle timeout. Its lock also guards changes to ``_running``."""
 
 
 def _ray_or_subprocesses() -> Launcher:
@@ -90,9 +94,9 @@ def _ray_or_subprocesses() -> Launcher:
 
     Once subprocesses are in use, Ray is not tried again, because a failed start can take a minute.
     """
-    is_ray_expected = not windows.IS_WINDOWS or default_address()
+    is_ray_supported = not windows.IS_WINDOWS or default_address()  # Windows uses no local Ray
     are_subprocesses_in_use = ("subprocess", None) in _running
-    if is_ray_expected and not are_subprocesses_in_use:
+    if is_ray_supported and not are_subprocesses_in_use:
         session()  # create the temporary folder first: if that fails, subprocesses cannot run either
         try:
             return launcher_for("ray", address=None)

@@ -1,7 +1,11 @@
 """The real-time order of transactions as edges of a dependency graph, for strict serializability.
 
 If T1 returned before T2 was invoked, the edges lead from T1 to T2. `committed` has the committed transactions
-by *number*, which is the operation id plus one. Only those with the outcome "ok" have a response.
+by *number*, which is the operation id plus one. A transaction whose outcome is unknown may count as committed
+too, but it has no response, so it precedes no other transaction.
+
+``op.invoked`` and ``op.returned`` are positions in the history. ``returned`` is always set if the outcome is
+"ok", so ``returned or 0`` only satisfies the type checker.
 """
 
 from __future__ import annotations
@@ -35,7 +39,8 @@ def compact_real_time_edges(committed: Mapping[int, Operation], first_hub: int) 
 
     Each response gets a hub (an extra node), and the hubs are linked in time order. A transaction has an
     edge to the hub of its response, and an edge from the last hub before its invocation. The hubs are
-    numbered downwards from `first_hub`, which is negative. If T1 returned before T2 was invoked::
+    numbered downwards from `first_hub`, which is negative, so that no hub has a transaction's number. An edge
+    that leaves a hub has the kind "via". If T1 returned before T2 was invoked::
 
         T1 -time-> hub -via-> T2
     """

@@ -34,14 +34,15 @@ class NodePanelRenderer:
     def panels(self, filter_name: str) -> list[NodePanel]:
         """Return the panels, leaving out the nodes that never take a step.
 
-        In a large system, prefer the current step's nodes, and the node that the step filter names, if any.
+        With more than ``MAX_NODES`` nodes, show only a selection around the current step. `filter_name` is
+        the name by which the user filters the steps. If it is a node's id, that node is shown too.
         """
         timeline = self.debugger.timeline
         step = self.debugger.step
-        wanted = {*nodes_near(timeline, [step], MAX_NODES)[:MAX_NODES], step.node, filter_name}
-        return [
-            self._node_panel(node) for node in timeline.nodes if node in wanted and timeline.of_node(node)
-        ]
+        nearby = nodes_near(timeline, [step], MAX_NODES)  # may exceed the limit, as for a broadcast
+        wanted = {*nearby[:MAX_NODES], step.node, filter_name}
+        with_steps = [node for node in timeline.nodes if node in wanted and timeline.of_node(node)]
+        return [self._node_panel(node) for node in with_steps]
 
     def _node_panel(self, node: NodeId) -> NodePanel:
         """Return a node's status, attributes, storage and timers after the current step."""
@@ -76,7 +77,10 @@ class NodePanelRenderer:
 
 
 def is_lab_internal(debugger: Session, node: NodeId, path: Path) -> bool:
-    """Whether the node's value at `path` is private to code that the lab supplies."""
+    """Whether the node's value at `path` is private to code that the lab supplies.
+
+    `path` lists attribute names and keys, such as ``("log", "_entries")`` for ``self.log._entries``.
+    """
     if not any(isinstance(key, str) and key.startswith("_") for key in path):
         return False
     return is_private(debugger.timeline.state(node, debugger.position).attributes, path)

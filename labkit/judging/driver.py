@@ -15,9 +15,12 @@ driver. This one tests that a client's operation completes although a reply is l
 There are two ways to wait for a state. ``require`` fails if the state does not occur, so it is for what the
 specification promises. ``reach`` only ends the run, because a correct design may avoid that state.
 
-A *rule*, such as ``lost``, intercepts the messages that it selects until it is lifted. A *monitor*
-checks invariants after every event. The *minimizer* shortens a failed run, by repeating it without some of
-its faults and operations. ``trial()`` is the state of the running check.
+``drop`` returns a *rule*, here ``lost``. It intercepts the matching messages until it is *lifted* (switched
+off), which ``repair`` does.
+
+A run fails if an ``expect(condition, message)`` does not hold, or if the optional *monitor*, which checks
+invariants after every event, finds a violation. The *minimizer* then shortens the run for the report, by
+repeating it without some of its faults and operations.
 
 A lab adds the steps of its own protocol, such as moving a shard, in a subclass.
 """
@@ -30,7 +33,7 @@ from types import ModuleType
 from typing import Any, TypeVar
 
 from labkit.judging.client_operations import ClientOperations
-from labkit.judging.goals import reach
+from labkit.judging.goals import reach as record_goal
 from labkit.judging.message_selection import (
     describe_selection,
     message_classes,
@@ -62,9 +65,9 @@ Parties = str | Sequence[str] | None
 """Servers or clients: one id, several, or None for all."""
 
 START_MS = 10
-"""How long ``finish`` waits for a client to start its next operation, in addition to ``System.gap_ms``."""
+"""How long a client may take to start a queued operation, beyond its usual pause (``System.gap_ms``)."""
 INSTANT_MS = 0.002
-"""A wait that only separates two faults, since the minimizer tells them apart by time."""
+"""A tiny wait that gives two faults different times, because the minimizer identifies a fault by its time."""
 
 
 class Driver:
@@ -83,8 +86,8 @@ class Driver:
         self.healthy_delay_ms = run.network.default_link.delay_ms
         """The range of message delays that ``repair`` restores."""
         self.tracked: list[Rule] = []
-        """Every rule that the scenario has added, including those that were lifted."""
-        self._rules: list[Rule] = []  # those that the next ``repair`` lifts
+        """Every rule passed to ``track``, even if lifted, for the warning about rules that match nothing."""
+        self._rules_to_lift: list[Rule] = []  # those added since the last ``repair``
         self._client_operations = ClientOperations(run)
 
     # -- time -----------------------------------------------------------------------------------
@@ -113,14 +116,14 @@ class Driver:
 
     def require(self, goal: str, condition: Condition, within_ms: float = 3_000) -> None:
         """Run until `condition()` is true, or else fail. `goal` describes that state."""
-        _require_text(goal)
+        _require_goal_string(goal)
         expect(self.until(condition, within_ms), f"this did not happen within {within_ms:,.0f} ms: {goal}")
 
     def reach(self, goal: str, condition: Condition, within_ms: float = 3_000) -> None:
         """Run until `condition()` is true, or else end this run without a failure, and report the goal."""
-        _require_text(goal)
+        _require_goal_string(goal)
         self.until(condition, within_ms)
-        reach(self.run, goal, condition, within_ms=0)  # records the goal, and ends the run if it was missed
+        record_goal(self.run, goal, condition, within_ms=0)  # ends the run if the goal was missed
 
     def wait_for_leader(self, among: Parties = None, *, within_ms: float | None = None) -> NodeId:
         """Run until exactly one running server of `among`, by default of all, leads. Return it, or else fail.
@@ -147,7 +150,7 @@ class Driver:
         return leader_ids[0]
 
     def _displays(self, ids: Sequence[NodeId]) -> dict[NodeId, Display]:
-        """Return the result of ``__display__`` for each of these nodes that is running."""
+        """Return how each running node of `ids` describes its own state, in its ``__display__`` method."""
         running = (node_id for node_id in ids if self.run.is_up(node_id) and not self.run.is_paused(node_id))
         return {node_id: display_of(getattr(self.run.handle(node_id), "node", None)) for node_id in running}
 
@@ -206,7 +209,8 @@ class Driver:
         for client in clients or self._client_operations.clients:
             while self.pending(client):
                 limit_ms = self.progress_ms if within_ms is None else within_ms
-                if not self._ends_operation(client, start_ms, limit_ms):
+                ended_in_time = self._ends_operation(client, start_ms, limit_ms)
+                if not ended_in_time:
                     self._fail_stuck(client, limit_ms, when)
 
     def call(
@@ -225,21 +229,27 @@ class Driver:
         return self.operations(client)[-1]
 
     def _ends_operation(self, client: NodeId, start_ms: float, limit_ms: float) -> bool:
-        """Run until the client's next pending operation ends. Return False if it exceeds the limit."""
+        """Run until the client's next pending operation ends, and return whether it ended in time.
+
+        `limit_ms` counts from `start_ms`, or from the invocation if that is later. Some labs override this.
+        """
         pending_before = self.pending(client)
 
         def has_ended() -> bool:
             return self.pending(client) < pending_before
 
-        # The operation may still be queued, and its time counts only from its start.
+        # The operation may still be queued, so first wait for its invocation.
         self.until(lambda: self.in_flight(client) or has_ended(), self.run.system.gap_ms + START_MS)
         if operation := self.in_flight(client):
-            start_ms = max(start_ms, (operation.invoked_us or 0) / 1000)
-        return self.until(has_ended, max(0, start_ms + limit_ms - self.run.now_ms))
+            invoked_ms = (operation.invoked_us or 0) / 1000
+            start_ms = max(start_ms, invoked_ms)
+        deadline_ms = start_ms + limit_ms
+        return self.until(has_ended, max(0, deadline_ms - self.run.now_ms))
 
     def _fail_stuck(self, client: NodeId, limit_ms: float, when: str) -> None:
         """Fail because an operation exceeded its limit. A subclass can add its protocol's advice."""
         operation = self.in_flight(client)
+        # An operation without a response prints as "c1: get('x') (unknown)".
         name = str(operation).removesuffix(" (unknown)") if operation else f"{client}'s next operation"
         message = f"{name} did not complete within {limit_ms:,.0f} ms {when}"
         expect(False, message.rstrip(), about=[operation or client])
@@ -274,7 +284,7 @@ class Driver:
 
     def partition(self, side: Parties, other: Parties = None) -> None:
         """Cut the links between `side` and `other`, by default everyone else, including the clients."""
-        if side is None and trial().is_own_test:
+        if side is None and _is_learners_test():
             raise ValueError('side is None, so no link would be cut; pass node ids, as in partition("n1")')
         inside = self.members(side)
         outside = [node_id for node_id in self.members(other) if node_id not in inside]
@@ -324,12 +334,13 @@ class Driver:
         senders = frozenset(self.members(source))
         receivers = frozenset(self.members(to))
         selects = message_predicate(senders, receivers, classes, where)
-        return selects, what or describe_selection(source, to, classes, "some" if where else "")
+        quantifier = "some" if where else ""  # `where` is code, so its condition cannot be put into words
+        return selects, what or describe_selection(source, to, classes, quantifier)
 
     def track(self, rule: Rule) -> Rule:
         """Make ``repair`` lift a rule of the simulator, such as ``run.crash_after_sending(...)``."""
         self.tracked.append(rule)
-        self._rules.append(rule)
+        self._rules_to_lift.append(rule)
         return rule
 
     def repair(self) -> None:
@@ -339,8 +350,8 @@ class Driver:
         """
         self._await_start()
         run = self.run
-        while self._rules:
-            self._rules.pop().lift()
+        while self._rules_to_lift:
+            self._rules_to_lift.pop().lift()
         run.heal()
         # `tail` is the probability of an unusually long delay.
         run.set_link(delay_ms=self.healthy_delay_ms, loss=0, duplication=0, tail=0)
@@ -366,6 +377,11 @@ class Driver:
             self.until(lambda: False, within_ms=0)
 
 
+def _is_learners_test() -> bool:
+    """Whether the running check is a test that a learner wrote, rather than one of the lab's checks."""
+    return trial().is_own_test
+
+
 def _why_no_single_leader(leader_ids: Sequence[NodeId], displays: dict[NodeId, Display]) -> str:
     if leader_ids:
         return f"{' and '.join(leader_ids)} each claim to lead; pass only servers that can reach each other"
@@ -375,7 +391,7 @@ def _why_no_single_leader(leader_ids: Sequence[NodeId], displays: dict[NodeId, D
     return "none of them leads. A leader must say so in its __display__, with show.leads(True)"
 
 
-def _require_text(goal: object) -> None:
+def _require_goal_string(goal: object) -> None:
     if not isinstance(goal, str):
         raise TypeError('describe the goal first, as in driver.require("a reply is lost", lambda: ...)')
 
@@ -411,17 +427,20 @@ def drive(
             "verify(lambda program: drive(program, system, scenario), load_project())"
         )
 
-    judges = RunJudges(monitor, judge, scenario if isinstance(scenario, Series) else None)
+    # A ``Series`` is a set of scenarios, such as one for each server to crash. It ignores `runs`.
+    series = scenario if isinstance(scenario, Series) else None
+    judges = RunJudges(monitor, judge, series)  # combines the monitor and the judge into one verdict per run
     runner = ScenarioRunner(
         program,
         system,
         link,
+        # `view` adds the lab's own tables to a failure report. Its argument `what` is the failure message.
         judge=JudgeWithView(judges.verdict, view) if view else judges.verdict,
         new_driver=lambda run: driver(run, judges.monitor_of(run)),
     )
-    if isinstance(scenario, Series):  # numbered scenarios; the series decides which ones run
+    if isinstance(scenario, Series):
         runner.run_series(scenario)
-    elif trial().is_own_test:
+    elif _is_learners_test():
         runner.run_learners_scenario(scenario, runs)
     else:
         runner.run_lab_scenario(scenario, runs)

@@ -33,7 +33,8 @@ RunText = Callable[[str, str, dict[str, Any]], None]
 class OwnModules:
     """An importer for `sources`, a mapping from file name to text. Call ``install`` first.
 
-    `main` names the file or notebook that `namespace` belongs to. The modules can import that file too.
+    `main` is the name of the program's main file or notebook, and `namespace` holds its globals. The other
+    modules can import the main file too.
     """
 
     def __init__(
@@ -42,13 +43,13 @@ class OwnModules:
         self._sources = sources
         self._run_text = run
         self._main = main
-        self._other_import = namespace["__builtins__"]["__import__"]
+        self._original_import = namespace["__builtins__"]["__import__"]
         self._attempted: set[str] = set()  # the files that have started to run, even if they failed
-        # The files that are running or have succeeded. The kit finds their globals under the name FILES.
+        # The module and the globals of each file that is running or has run without an error.
         self._imported = {main: sys.modules[namespace["__name__"]]}
         self._namespaces = {main: namespace}
         self._shared_globals = {
-            FILES: self._namespaces,
+            FILES: self._namespaces,  # lets labkit find all of the program's files from any one of them
             "__builtins__": namespace["__builtins__"] | {"__import__": self},
         }
 
@@ -60,13 +61,13 @@ class OwnModules:
         """Import a module. A learner's file never takes the place of one that the lab provides."""
         file = f"{name}.py"
         if is_given(name) or (file not in self._sources and file not in self._imported):
-            return self._other_import(name, *args, **kwargs)
+            return self._original_import(name, *args, **kwargs)
         if file not in self._imported:
             self._load(file)
         return self._imported[file]
 
     def run_main(self, source: str) -> list[str]:
-        """Run the main file, and return its error, if any."""
+        """Run the main file, and return a list with its error message, or [] on success."""
         return _errors_of(self._main, lambda: self._run(self._main, source, self._namespaces[self._main]))
 
     def load_remaining(self) -> list[str]:
@@ -113,7 +114,7 @@ class OwnModules:
             raise
 
     def _run(self, file: str, source: str, namespace: dict[str, Any]) -> None:
-        """Run a whole file. Raise RuntimeError if it starts an experiment or exceeds the time limit."""
+        """Run a file. Raise RuntimeError if it is too slow, or starts a simulation, cluster or check."""
         try:
             with experiments_forbidden(), time_limit():
                 self._run_text(source, file, namespace)

@@ -16,7 +16,7 @@ from labkit.nodes import handle, running
 from labkit.nodes.print_capture import LineRecorder
 
 OTHER_LINES_MAX = 20
-"""The number of lines that a program may log outside its handlers, as in a function that a check calls."""
+"""The number of lines that a program may write to stderr, including log lines, outside its handlers."""
 
 
 class StepStream:
@@ -51,11 +51,13 @@ class StepStream:
         """Do nothing, because the original stream does not belong to the program."""
 
     def __getattr__(self, name: str) -> Any:
+        # ``self._original`` would call this method again, forever, if ``__init__`` has not run.
         return getattr(object.__getattribute__(self, "_original"), name)
 
 
 def _is_in_handler() -> bool:
     """Whether the caller is part of the running handler. Another thread may write while a handler runs."""
+    # ``LocalHandle._run`` calls the handlers, so look for it on this thread's stack.
     frame: FrameType | None = sys._getframe(1)
     while frame is not None and frame.f_code is not handle.LocalHandle._run.__code__:
         frame = frame.f_back

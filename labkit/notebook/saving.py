@@ -2,9 +2,9 @@
 
 A widget's output may include a static picture or text as a fallback. If the widget's state is missing from
 the file, JupyterLab ignores the fallback and says "model not found". JupyterLab itself drops that state once
-the widget's kernel has ended (``get_state_sync`` in @jupyter-widgets/base-manager). References to widgets
-without state are therefore removed. If no output refers to any of the state, the state is removed too: the
-kit's placeholders need none.
+the widget's kernel has ended (``get_state_sync`` in @jupyter-widgets/base-manager). Such a *dead* widget is
+therefore removed from its output, which leaves the fallback. If no output uses the saved state, the state is
+removed too. labkit's own widgets do not need it, because they render into plain HTML outputs.
 
 The extension also installs ``home_link``, which points an open notebook at the student's home page.
 """
@@ -23,7 +23,10 @@ STATE = "application/vnd.jupyter.widget-state+json"
 
 
 def drop_dead_widgets(model: dict[str, Any], **_: Any) -> None:
-    """Before a course notebook is saved, replace each widget that has no state with its static fallback."""
+    """Before a course notebook is saved, replace each widget that has no state with its static fallback.
+
+    `model` is Jupyter's description of the file: ``{"type": "notebook", "content": <the notebook>}``.
+    """
     notebook = model.get("content")
     if model.get("type") != "notebook" or not isinstance(notebook, dict) or not _is_course_notebook(notebook):
         return
@@ -33,10 +36,11 @@ def drop_dead_widgets(model: dict[str, Any], **_: Any) -> None:
     outputs = _widget_outputs(notebook)
     dead_outputs = [data for data in outputs if data[VIEW].get("model_id") not in widget_states]
     for data in dead_outputs:
-        has_fallback = len(data) > 1
+        has_fallback = len(data) > 1  # any MIME type besides VIEW
         if has_fallback:
             del data[VIEW]
-    if len(dead_outputs) == len(outputs):
+    is_state_unused = len(dead_outputs) == len(outputs)
+    if is_state_unused:
         metadata.pop("widgets", None)
 
 

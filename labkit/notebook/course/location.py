@@ -19,8 +19,11 @@ from labkit.notebook.course.folder import (
 COURSE = "distributed-systems"
 """The default name of the folder that ``labkit lab`` creates."""
 PACKED = Path(__file__).resolve().parents[2] / "course"
-"""The labs and data sets bundled with the installed package. A Git checkout has them at its root instead."""
-SOLUTIONS = PACKED.parents[1] / "labkit_solutions"
+"""``labkit/course``: the labs and data sets that are bundled with the installed package.
+
+A Git checkout has them at its root instead, which is ``PACKED.parents[1]``.
+"""
+SOLUTIONS = PACKED.parents[1] / "labkit_solutions"  # next to the labkit package
 """The reference solutions, if a self-study learner has installed them (grading/pyproject.toml)."""
 
 
@@ -32,7 +35,7 @@ def course_root(*places: Path) -> Path:
     """
     if nearby := course_around(*places, Path.cwd()):
         return nearby
-    copies = copies_in(Path.cwd())
+    copies = copies_in(Path.cwd())  # the subfolders that ``labkit lab`` created, under any name
     if len(copies) == 1:
         return copies[0]
     if lab_folders(PACKED):
@@ -58,7 +61,10 @@ def course_around(*places: Path) -> Path | None:
 
 
 def renamed_course(parent: Path) -> Path | None:
-    """Return the course folder directly inside `parent`, or None. Raise CourseError if there are several."""
+    """Return the subfolder of `parent` that ``labkit lab`` created, whatever its name is now, or None.
+
+    Raise CourseError if there are several.
+    """
     copies = copies_in(parent)
     if len(copies) > 1:
         raise CourseError(
@@ -79,5 +85,5 @@ def is_in_package(path: Path) -> bool:
 
 
 def folder_in_home(name: str = PACKED.name) -> Path:
-    """Return a folder in ``~/.labkit``, by default the one for work with the installed package's labs."""
+    """Return ``~/.labkit/<name>``. The default, ``~/.labkit/course``, is for work with the bundled labs."""
     return Path(os.path.expanduser("~"), ".labkit", name)
