@@ -13,6 +13,7 @@ from typing import NamedTuple
 from grading.oral.candidates import Candidate
 from grading.oral.harm import NO_PROGRESS, WRONG_RESULT
 from grading.oral.observation import Observation
+from grading.oral.observed_steps import observed_steps
 from grading.oral.switch import SwitchOff, arguments_text
 from labkit.loading.bundle import Bundle
 
@@ -119,11 +120,12 @@ def _blamed_index(run: Observation, indexes: Sequence[int]) -> int:
     if run.harm.witness:  # the stuck operation
         stall_start_us = max(stall_start_us, run.harm.witness.invoked_us or 0)
     last = run.calls[indexes[-1]].event
+    # The steps have the simulation's time. The calls have only their node's clock, which may be skewed.
+    calls_before_stall = sum(step.time_us < stall_start_us for step in observed_steps(run))
 
     def is_alike(index: int) -> bool:
         event = run.calls[index].event
-        local_time_us = run.calls[index].clock_us or 0  # differs from the trace's time by any clock skew
-        is_during_stall = local_time_us >= stall_start_us
+        is_during_stall = index >= calls_before_stall
         return is_during_stall and (event.node, type(event.data)) == (last.node, type(last.data))
 
     return next(filter(is_alike, indexes), indexes[-1])
