@@ -22,7 +22,7 @@ def delayed_saves(
     send then loses a vote that the reply has promised.
     """
     for index, moved in enumerate(block):
-        save = _movable_save(moved, savers, senders)
+        save = _movable_save(moved, savers, senders)  # `moved` itself, or a statement inside it
         if save is None:
             continue
         through_send = _through_first_send(block[index + 1 :], senders)
@@ -39,6 +39,7 @@ def delayed_saves(
             reordered = (
                 source.at(SourceSpan.of(following, send)) + "\n" + indent + source.at(SourceSpan.of(moved))
             )
+            # Only a run that executes the save can tell this mutant from the original program.
             trigger = Trigger(SourceSpan.of(save), is_statement=True, when=When.EXECUTED)
             yield Change(SourceSpan.of(moved, send), reordered, MutationKind.SAVE_DELAYED, trigger)
 

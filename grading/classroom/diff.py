@@ -1,4 +1,4 @@
-"""``labkit-grader diff``: list the scores that changed in the last regrade, and why, and changed marks.
+"""``labkit-grader diff``: explain the scores that changed in the last regrade, and list changed marks.
 
 For example::
 
@@ -22,12 +22,15 @@ from labkit.nodes.plain import counted
 
 
 def differences(store: Store, lab: str = "") -> Iterator[str]:
-    """Yield the lines of a report that compares the last two gradings of each submission."""
+    """Yield the lines of a report that compares the last two gradings of each submission.
+
+    `lab`, such as "9" or "09", limits the report to one lab.
+    """
     regraded = 0
     changed = 0
     marks: list[str] = []
     for key in sorted(store.history):
-        _, assignment = key
+        _student, assignment = key
         assignment_lab = assignment[:2]  # "09" for "09_raft"
         if lab and assignment_lab != lab.zfill(2):
             continue
@@ -87,8 +90,8 @@ def _changed_marks(store: Store, key: Key) -> Iterator[str]:
     history = [store.read(key, version).get("items", {}) for version in versions]
     for name, item in latest["items"].items():
         texts = [mark_text(items[name]) for items in history if name in items]
-        marks = [text for text in texts if text]
-        marks.append(mark_text(item) or "not marked")
+        marks = [text for text in texts if text]  # skip the versions in which it was not marked
+        marks.append(mark_text(item) or "not marked")  # but always end with its current state
         marks = [mark for mark, _ in groupby(marks)]  # drop consecutive repeats
         if len(marks) > 1:
             yield printable(f"{label(latest)}: {item['title']}: {' -> '.join(marks)}")
@@ -103,17 +106,17 @@ def _is_same_grading(old: Record, new: Record) -> bool:
 def _changed_checks(old: Record, new: Record) -> Iterator[str]:
     before = _checks(old)
     after = _checks(new)
-    for key, check in (before | after).items():
-        was = before[key]["points"] if key in before else 0
-        now = after[key]["points"] if key in after else 0
+    for check_id, check in (before | after).items():
+        was = before[check_id]["points"] if check_id in before else 0
+        now = after[check_id]["points"] if check_id in after else 0
         if was == now:
             continue
 
-        question, _ = key
+        question, _ = check_id
         line = f"  {question} {check['title']}: {was:g} -> {now:g}"
-        if key not in before:
+        if check_id not in before:
             line += " (new check)"
-        elif key not in after:
+        elif check_id not in after:
             line += " (removed check)"
         yield line
 
@@ -140,6 +143,6 @@ def _cause(old: Record, new: Record, check_points_changed: bool) -> str:
     """Say which inputs differ. New code or checks are named only if some check's points have changed."""
     causes = {"digest": "the submission", "checks_digest": "the checks"} if check_points_changed else {}
     causes["timestamp"] = "the submission time"
-    changed = [name for key, name in causes.items() if old.get(key) != new.get(key)]
+    changed = [name for field, name in causes.items() if old.get(field) != new.get(field)]
     subject = " and ".join(changed) or "the settings"
     return f"{subject} changed"

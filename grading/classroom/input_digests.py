@@ -24,10 +24,11 @@ class InputDigests(NamedTuple):
 def input_digests(location: Location, grading: Grading, checks_digest: str) -> InputDigests:
     """Return the digests for grading the submission at `location` with the options in `grading`."""
     settings = grading.settings
-    files_digest = "" if location.problem else fingerprints.of_files(location.folder, location.assignment)
+    is_gradable = not location.problem  # `problem` is a message that says why it is not
+    files_digest = fingerprints.of_files(location.folder, location.assignment) if is_gradable else ""
 
     parts = [checks_digest, location.problem or files_digest, location.folder.name, str(settings.timezone)]
-    if not location.problem:
+    if is_gradable:
         parts += other_files(location.folder)  # they are not graded, but a warning may name them
     if weights := settings.weights(location.lab):
         parts.append(repr(weights.encoded()))

@@ -8,9 +8,10 @@ A unique identifier outweighs a name, so two students with the same name are tol
 >>> compare(student, Person.of([("name", "Ada Okafor"), ("canvas", "99")]))
 Evidence(strength=<Strength.NONE: 0>, doubt='Ada Okafor has another Canvas ID (99)')
 
-``KINDS`` has the kinds of unique identifier. They include "student" (a student ID), "id" (an ID of unknown
-origin) and ``SERVICE_KINDS``, the IDs that a learning management system such as Canvas issues itself.
-``Person.texts(kind)`` gives identifiers as they were written, and ``Person.values(kind)`` normalizes them.
+A ``Person`` is a list of (kind, text) pairs. ``texts(kind)`` returns the texts as they were written, and
+``values(kind)`` as a normalized set. The kinds "name" and "alias" (another name that the roster lists for the
+person) need not be unique. All other kinds are unique identifiers, and ``KINDS`` maps them to their labels.
+Among those, ``SERVICE_KINDS`` are the IDs that Canvas, Moodle and Brightspace issue.
 """
 
 from __future__ import annotations
@@ -18,12 +19,14 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 from itertools import product
-from typing import NamedTuple
 
 from grading.classroom.names import Strength, compare_names, folded, overlap
 from grading.classroom.person import KINDS, SERVICE_KINDS, Person, conflict
 
-NUMERIC_KINDS = frozenset({*SERVICE_KINDS, "student", "id"})
+STUDENT_ID = "student"
+GENERIC_ID = "id"
+"""The kind for a column whose heading is just "ID". It may hold any of the other identifiers."""
+NUMERIC_KINDS = frozenset({*SERVICE_KINDS, STUDENT_ID, GENERIC_ID})
 """Unlike an email address or a login, these identifiers can be equal by coincidence."""
 REUSED_KINDS = frozenset({"moodle"})
 """Moodle reuses its participant numbers for groups and for other assignments."""
@@ -36,51 +39,49 @@ class Evidence:
     """The result of comparing two people."""
 
     strength: Strength = Strength.NONE
-    """From weakest to strongest: NONE, GUESS, three better matches by name, ALIAS, ID."""
+    """From weakest to strongest: NONE, GUESS, FAMILY_NAME_UNCLEAR, SPELLING, NAME, ALIAS, ID."""
     doubt: str = ""
     """A warning for the instructor, which explains an uncertain match or a rejected near match."""
 
 
-class _IdComparison(NamedTuple):
-    shared: list[str]
-    """The kinds of unique identifier in which two people agree, in the order of ``KINDS``."""
-    differing: str
-    """The first kind in which they disagree, or ""."""
+def compare(student: Person, row: Person) -> Evidence:
+    """Return the evidence that a student and a roster row are the same person."""
+    shared_kinds = [kind for kind in KINDS if student.values(kind) & row.values(kind)]
+    differing_kind = conflict(student, row)  # the first of KINDS in which they disagree, or "" if none
 
-
-def compare(one: Person, other: Person) -> Evidence:
-    """Return the evidence that `one` (a student) and `other` (a roster row) are the same person."""
-    ids = _IdComparison(
-        shared=[kind for kind in KINDS if one.values(kind) & other.values(kind)],
-        differing=conflict(one, other),
-    )
     # One person may have two email addresses, but two Canvas IDs mean two people.
-    if ids.shared and ids.differing not in SERVICE_KINDS:
-        return _evidence_from_ids(student=one, row=other, ids=ids)
-    if ids.differing:
-        return _rejection(student=one, row=other, ids=ids)
-    return _evidence_from_names(student=one, row=other)
+    service_ids_differ = differing_kind in SERVICE_KINDS
+    if shared_kinds and not service_ids_differ:
+        return _evidence_from_ids(student, row, shared_kinds, differing_kind)
+    if differing_kind:
+        return _rejection(student, row, shared_kinds, differing_kind)
+    return _evidence_from_names(student, row)
 
 
-def _rejection(student: Person, row: Person, ids: _IdComparison) -> Evidence:
-    """Rate two different people. If they look alike, say why the row was rejected."""
-    if ids.shared or name_strength(student, row) != Strength.NONE:
-        name = row.name or "a similar row"
-        return Evidence(doubt=f"{name} {_difference(row, ids.differing)}")
-    return Evidence()
-
-
-def _evidence_from_ids(student: Person, row: Person, ids: _IdComparison) -> Evidence:
+def _evidence_from_ids(
+    student: Person, row: Person, shared_kinds: list[str], differing_kind: str
+) -> Evidence:
     """Rate two people who share a unique identifier, and warn if their names or student IDs disagree."""
-    label = KINDS[ids.shared[0]]
+    label = KINDS[shared_kinds[0]]
 
-    if NUMERIC_KINDS.issuperset(ids.shared) and names_differ(student, row):
-        strength = Strength.NONE if REUSED_KINDS.issuperset(ids.shared) else Strength.ID
+    may_be_coincidence = NUMERIC_KINDS.issuperset(shared_kinds)
+    if may_be_coincidence and names_differ(student, row):
+        shares_only_reused_number = REUSED_KINDS.issuperset(shared_kinds)
+        strength = Strength.NONE if shares_only_reused_number else Strength.ID
         return Evidence(strength, f"the same {label} belongs to {row.name}")
 
-    if ids.differing == "student" and ids.shared[0] not in SERVICE_KINDS:
-        return Evidence(Strength.ID, f"the row with the same {label} {_difference(row, ids.differing)}")
+    shares_service_id = shared_kinds[0] in SERVICE_KINDS  # KINDS lists those first
+    if differing_kind == STUDENT_ID and not shares_service_id:
+        return Evidence(Strength.ID, f"the row with the same {label} {_difference(row, differing_kind)}")
     return Evidence(Strength.ID)
+
+
+def _rejection(student: Person, row: Person, shared_kinds: list[str], differing_kind: str) -> Evidence:
+    """Rate two different people. If they look alike, say why the row was rejected."""
+    if shared_kinds or name_strength(student, row) != Strength.NONE:
+        name = row.name or "a similar row"
+        return Evidence(doubt=f"{name} {_difference(row, differing_kind)}")
+    return Evidence()
 
 
 def _evidence_from_names(student: Person, row: Person) -> Evidence:
@@ -90,7 +91,7 @@ def _evidence_from_names(student: Person, row: Person) -> Evidence:
 
     strength = name_strength(student, row)
     name = row.name
-    if strength == Strength.NONE and student.values(*SERVICE_KINDS) & row.values("id"):
+    if strength == Strength.NONE and student.values(*SERVICE_KINDS) & row.values(GENERIC_ID):
         subject = name or "its row"
         return Evidence(Strength.GUESS, f"only the number in the ID column matches {subject}")
     if strength == Strength.GUESS:
@@ -104,16 +105,13 @@ def _difference(row: Person, kind: str) -> str:
 
 
 def _matches_alias(person: Person, other: Person) -> bool:
-    """Return True if either of these matches holds after normalization.
+    """Whether `person` has a text that `other` lists as an alias, or as another kind of identifier.
 
-    - A name or alias of `person` equals an alias or unique identifier of `other`, excluding Moodle numbers.
-    - A generic ID of `person` equals the student ID or login of `other`.
+    For example, the name "aokafor" matches the login "aokafor", and the generic ID 417 the student ID 417.
     """
-    ids = other.values(*KINDS.keys() - REUSED_KINDS)
-    return bool(
-        person.values("name", "alias") & (ids | other.values("alias"))
-        or person.values("id") & other.values("student", "login")
-    )
+    other_ids = other.values(*(KINDS.keys() - REUSED_KINDS))
+    matching_names = person.values("name", "alias") & (other_ids | other.values("alias"))
+    return bool(matching_names or person.values(GENERIC_ID) & other.values(STUDENT_ID, "login"))
 
 
 def name_strength(person: Person, other: Person) -> Strength:

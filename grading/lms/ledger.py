@@ -1,4 +1,4 @@
-"""Track the outcome of every file that ``collect`` reads, so that none is dropped silently.
+"""Track the fate of every file that ``collect`` reads, so that none is dropped silently.
 
 An ``Upload`` is one downloaded file, together with the student who submitted it.
 """
@@ -15,30 +15,29 @@ from labkit.nodes.plain import counted
 
 
 class Fate(IntEnum):
-    """The outcome of collecting a file. An archive's outcome is the highest value among its members.
-
-    NAMED means that the file was rejected and is listed in a message to the instructor.
-    """
+    """The outcome of collecting a file. An archive's fate is the highest value among its members."""
 
     IGNORED = 1
+    """A hidden or tool-generated file, or the download's own metadata."""
     ATTRIBUTED = 2
     """A student's file that is not graded: a report, an earlier attempt or another lab's notebook."""
     COLLECTED = 3
     NAMED = 4
+    """A rejected file, which a message to the instructor mentions by name."""
 
 
 class Ledger:
-    """Records each file's outcome, and the messages about files that were not collected."""
+    """Records each file's fate, and the messages about files that were not collected."""
 
     def __init__(self, messages: list[str]) -> None:
         self._messages = messages
         self._fates: dict[int, tuple[File, Fate]] = {}
-        """The outcomes by ``id(file)``. Each entry holds on to its file, so that the id is not reused."""
+        """The fates by ``id(file)``. Each entry holds on to its file, so that the id is not reused."""
         self.hidden = 0
         """The number of hidden or tool-generated files, which are counted but not tracked individually."""
 
     def enter(self, uploads: Iterable[Upload], fate: Fate) -> None:
-        """Record an outcome for these files, unless a higher ``Fate`` value is already recorded."""
+        """Record a fate for these files, unless a higher ``Fate`` value is already recorded."""
         for upload in uploads:
             file = upload.file.outer or upload.file  # an archive counts as one file
             _, earlier_fate = self._fates.get(id(file), (file, fate))

@@ -2,10 +2,13 @@
 
 The plugin calls ``make_plan`` when the session starts. For ``pytest --nbval-lax class/``, the ``Plan`` lists
 the work in ``class/ada/`` and ``class/ben/``, and *claims* those folders: pytest's own search skips them.
-``Collectors`` then yields a collector for each notebook and, with ``--lab-judge``, for each student's lab.
+``Collectors`` then yields a collector for each notebook. With ``--lab-judge``, the grader's own checks award
+the points instead of the notebooks' check cells, so each student's lab gets a collector too.
 
-A ``Student`` is a name and a set of files. Reading those gives a ``StudentWork``, which has a ``LabWork``
-for each lab, whose `submission` holds the parsed notebooks.
+Submissions are found first, and then read:
+
+1. ``find_students`` returns a ``ClassFolder``, with a ``Student`` (a name and files) for each student.
+2. ``read_work`` parses one student's files into a ``StudentWork``, which has a ``LabWork`` for each lab.
 
 In a parallel run (xdist), every process builds the same plan by itself.
 """
@@ -36,21 +39,25 @@ SKIPPED_BY_DEFAULT = ("build", "CVS", "dist", "venv")
 """The folder names that pytest normally skips, but that could be a student's login."""
 INSTRUCTORS_TESTS = "tests"
 """A folder with this name is left to pytest, unless it holds course notebooks."""
+ALL_LABS = ""
+"""The value of `only_lab` if the run is not limited to one lab, such as "09"."""
 
 
 @dataclass
 class Plan:
-    """The submissions of a run. pytest must not collect the `claimed` files and folders by itself."""
+    """The submissions of a run. An empty ``Plan()`` grades nothing, and leaves every file to pytest."""
 
     root: Path = Path()
+    """The folder of the whole class."""
     students: list[StudentWork] = field(default_factory=list)
     labs: list[CourseLab] = field(default_factory=list)
-    """The labs that appear in the table of students."""
+    """The labs that appear in the table of the students' points."""
     unowned: list[str] = field(default_factory=list)
     """The files that belong to no student."""
     claimed: set[Path] = field(default_factory=set)
+    """The files and folders that pytest must not collect by itself."""
     with_problems: list[StudentWork] = field(default_factory=list)
-    """The students whose problems are reported as a failing test."""
+    """The students with files that could not be graded. Each of them gets a failing test that says why."""
     judge: Judge | None = None
     """Awards the points with ``--lab-judge``. Without it, the notebooks' check cells do."""
     adaptation: Adaptation = field(default_factory=Adaptation)
@@ -71,28 +78,33 @@ def make_plan(config: pytest.Config) -> Plan:
         return Plan()
 
     labs = {lab_id: open_lab(lab_id, course) for lab_id in all_labs(course)}
-    only_lab = open_lab(option.only_lab, course).id if option.only_lab else ""
-    folder = find_students(arguments, labs, partial(_is_excluded, config))
-    with_course_files = [student for student in folder.students if _course_files(student, labs)]
-    if not with_course_files and not option.lab_judge:
+    only_lab = open_lab(option.only_lab, course).id if option.only_lab else ALL_LABS
+    found = find_students(arguments, labs, partial(_is_excluded, config))
+    submitters = [student for student in found.students if _lab_files(student, labs)]
+    if not submitters and not option.lab_judge:
         return Plan()
-    if not folder.students:
-        raise pytest.UsageError(f"No submission was found in {folder.root}.")
-    claimed = _paths_to_claim(folder, with_course_files, labs)
-    _refuse_students_options(config, claimed)
+    if not found.students:
+        raise pytest.UsageError(f"No submission was found in {found.root}.")
+    claimed = _paths_to_claim(found, submitters, labs)
+    _refuse_student_pytest_config(config, claimed)
 
     scratch = _scratch_folder(config)
-    plan = Plan(folder.root, unowned=folder.unowned, claimed=claimed, adaptation=adaptation_of(config))
+    plan = Plan(found.root, unowned=found.unowned, claimed=claimed, adaptation=adaptation_of(config))
     for lab_id, weights in plan.adaptation.labs.items():
         labs[lab_id] = weights.apply(labs[lab_id])
     if option.lab_judge:
-        budget = option.lab_budget or "hidden"  # as many runs of each check as ``grade`` makes
-        plan.judge = new_judge(course, option.lab_host, budget, arguments, scratch, settings_path(config))
+        plan.judge = _make_judge(config, course, arguments, scratch)
         plan.claimed.update(arguments)
 
-    _add_students(plan, folder, labs, only_lab, scratch)
+    _add_students(plan, found, labs, only_lab, scratch)
     plan.labs = _labs_in_table(plan.students, labs, only_lab)
     return plan
+
+
+def _make_judge(config: pytest.Config, course: Path, arguments: list[Path], scratch: Path) -> Judge:
+    # A budget sets how many runs each check makes. ``labkit-grader grade`` uses the one named "hidden".
+    budget = config.option.lab_budget or "hidden"
+    return new_judge(course, config.option.lab_host, budget, arguments, scratch, settings_path(config))
 
 
 def _scratch_folder(config: pytest.Config) -> Path:
@@ -103,13 +115,14 @@ def _scratch_folder(config: pytest.Config) -> Path:
 
 
 def _add_students(
-    plan: Plan, folder: ClassFolder, labs: Mapping[str, CourseLab], only_lab: str, scratch: Path
+    plan: Plan, found: ClassFolder, labs: Mapping[str, CourseLab], only_lab: str, scratch: Path
 ) -> None:
-    for student in folder.students:
-        student_work = read_work(folder, student, labs, only_lab, scratch)
+    """Read each student's files, and fill in ``plan.students`` and ``plan.with_problems``."""
+    for student in found.students:
+        student_work = read_work(found, student, labs, only_lab, scratch)
         plan.students.append(student_work)
-        # Without --lab-judge, a folder that has no course files may not be a student's at all.
-        if student_work.problems and (plan.judge or _course_files(student, labs)):
+        # Without --lab-judge, a folder that has no file for any lab may not be a student's at all.
+        if student_work.problems and (plan.judge or _lab_files(student, labs)):
             plan.with_problems.append(student_work)
 
 
@@ -125,7 +138,7 @@ def _existing_arguments(config: pytest.Config) -> list[Path]:
     return existing
 
 
-def _refuse_students_options(config: pytest.Config, claimed: set[Path]) -> None:
+def _refuse_student_pytest_config(config: pytest.Config, claimed: set[Path]) -> None:
     """Stop if pytest took options from a configuration file, such as pytest.ini, in a student's folder."""
     if config.inipath and config.inipath.parent in claimed and config.getini("addopts"):
         raise pytest.UsageError(
@@ -135,9 +148,10 @@ def _refuse_students_options(config: pytest.Config, claimed: set[Path]) -> None:
 
 
 def _labs_in_table(
-    students: list[StudentWork], labs: Mapping[str, CourseLab], only_lab: str
+    all_work: list[StudentWork], labs: Mapping[str, CourseLab], only_lab: str
 ) -> list[CourseLab]:
-    submitted_lab_ids = {lab_id for student in students for lab_id in student.lab_ids}
+    """Return the chosen lab, or else all submitted labs. Labs without public points are left out."""
+    submitted_lab_ids = {lab_id for student_work in all_work for lab_id in student_work.lab_ids}
     ids = [only_lab] if only_lab else sorted(submitted_lab_ids)
     return [labs[lab_id] for lab_id in ids if labs[lab_id].public_points]
 
@@ -164,24 +178,25 @@ def _has_gradable_file(path: Path) -> bool:
     return any(file.suffix in GRADABLE_SUFFIXES for file in all_files)
 
 
-def _course_files(student: Student, labs: Mapping[str, CourseLab]) -> list[Path]:
+def _lab_files(student: Student, labs: Mapping[str, CourseLab]) -> list[Path]:
+    """Return the student's notebooks and archives that belong to one of the labs."""
     return [path for path, upload in student.notebooks().items() if lab_of(upload, labs)]
 
 
 def _paths_to_claim(
-    folder: ClassFolder, with_course_files: list[Student], labs: Mapping[str, CourseLab]
+    found: ClassFolder, submitters: list[Student], labs: Mapping[str, CourseLab]
 ) -> set[Path]:
-    """Return the paths that only this plugin collects.
+    """Return the paths that only this plugin collects. `submitters` are the students with a file for a lab.
 
     In a class, these are the students' whole folders, since one student's ``conftest.py`` or tests could stop
-    the whole run. If there is only one student, pytest still runs the other tests and notebooks.
+    the whole run. If there is only one submitter, pytest still runs the other tests and notebooks.
     """
-    if len(with_course_files) <= 1:
-        return {path for student in with_course_files for path in _course_files(student, labs)}
-    possible_students = (student for student in folder.students if student.name != INSTRUCTORS_TESTS)
-    return {
-        path for student in (*with_course_files, *possible_students) for path in folder.own_paths(student)
-    }
+    if len(submitters) <= 1:
+        return {path for student in submitters for path in _lab_files(student, labs)}
+
+    # A folder without a file for any lab may still be a student's.
+    possible_students = (student for student in found.students if student.name != INSTRUCTORS_TESTS)
+    return {path for student in (*submitters, *possible_students) for path in found.own_paths(student)}
 
 
 class Collectors:
@@ -197,13 +212,15 @@ class Collectors:
             for lab_work in student_work.labs:
                 yield from self._lab_collectors(lab_work)
         for student_work in self._plan.with_problems:
-            student_name = student_work.student
-            path = self._plan.root / student_name
-            unreadable = UnreadableNotebook.from_parent(
-                self._session, path=path, nodeid=self._new_node_id(path)
-            )
-            unreadable.problem = "\n".join(map(printable, student_work.problems))
-            yield unreadable
+            yield self._problem_collector(student_work)
+
+    def _problem_collector(self, student_work: StudentWork) -> pytest.Collector:
+        """Return a collector whose test fails with the reasons why files could not be graded."""
+        student_name = student_work.student
+        path = self._plan.root / student_name
+        unreadable = UnreadableNotebook.from_parent(self._session, path=path, nodeid=self._new_node_id(path))
+        unreadable.problem = "\n".join(map(printable, student_work.problems))
+        return unreadable
 
     def _lab_collectors(self, lab_work: LabWork) -> Iterator[pytest.Collector]:
         for parsed_notebook in lab_work.submission.notebooks:
@@ -225,11 +242,12 @@ class Collectors:
             yield judged
 
     def _new_node_id(self, path: Path) -> str:
+        """Return an unused pytest node id: the relative path, without pytest's separator "::"."""
         rootdir = self._session.config.rootpath
         base = rootdir if path.is_relative_to(rootdir) else self._plan.root.parent
         relative_path = Path(os.path.relpath(path, base)).as_posix()
         node_id = printable(relative_path).replace("::", "_")
-        while node_id in self._used_node_ids:  # the members of a group share their files
+        while node_id in self._used_node_ids:  # students who work as a group have the same paths
             node_id += "+"
         self._used_node_ids.add(node_id)
         return node_id

@@ -1,7 +1,12 @@
-"""Create a class's settings file and the secret used to derive the random seeds for grading.
+"""``labkit-grader init``: set up the folder in which an instructor grades one class.
 
-A *class folder* holds both. `root` is the course that the grader uses: a Git clone, or ``PACKED``, the copy
-in the installed package.
+This *class folder* gets two files::
+
+    course.toml      the settings, such as due dates, and the path of the secret
+    course-secret    the secret: a random string from which the seeds for grading are derived
+
+Throughout, `root` is the directory of the course itself. It is a Git clone, or equals ``PACKED`` if the
+grader was installed as a package. A clone has settings of its own, in ``grading/course.toml``.
 """
 
 from __future__ import annotations
@@ -23,42 +28,49 @@ SECRET_LINE = re.compile(r"(?m)^([ \t]*(?:grading\.)?secret[ \t]*=).*$")
 def initialise_here(root: Path, *, new_secret: bool = False) -> Iterator[str]:
     """Make the current folder a class folder, and yield status messages.
 
-    Without a ``course.toml``, a folder uses the settings and the secret of the grader's clone. Both are
-    copied, so that a class that relied on them keeps its due dates and, unless `new_secret`, its seeds.
+    The instructor may already have graded here with the clone's settings and secret, which apply wherever
+    there is no ``course.toml``. The folder therefore starts with copies of them, so that the due dates and
+    seeds stay the same. With `new_secret`, it gets a random secret instead of the copy.
     """
-    file = Path("course.toml")
-    clone_file = sources_of(root) / "course.toml"
-    has_clone_settings = root != PACKED and clone_file.is_file()
+    class_toml = Path("course.toml")
+    clone_toml = sources_of(root) / "course.toml"
+    has_clone_settings = root != PACKED and clone_toml.is_file()
     if not has_clone_settings:
-        yield from initialise(root, file)
-    elif Path.cwd().resolve() in (root.resolve(), clone_file.parent.resolve()):  # we are in the clone
-        yield from initialise(root, settings_file(root))
+        yield from initialise(root, class_toml)
+        return
+
+    is_in_clone = Path.cwd().resolve() in (root.resolve(), clone_toml.parent.resolve())
+    if is_in_clone:
+        active_toml = settings_file(root)  # ./course.toml if it exists, or else `clone_toml`
+        yield from initialise(root, active_toml)
     else:
-        yield from _initialise_from_clone(root, file, clone_file, new_secret=new_secret)
+        yield from _initialise_from_clone(root, class_toml, clone_toml, new_secret=new_secret)
 
 
-def _initialise_from_clone(root: Path, file: Path, clone_file: Path, *, new_secret: bool) -> Iterator[str]:
+def _initialise_from_clone(
+    root: Path, class_toml: Path, clone_toml: Path, *, new_secret: bool
+) -> Iterator[str]:
     """Like ``initialise``, but start from the clone's settings and secret instead of the defaults."""
-    clone_settings = read_settings(root, file=clone_file)
-    if not file.exists():
-        file.write_text(_with_own_secret(clone_file), encoding="utf-8")
-        yield f"Created {file}. Add the due dates and your late policy there."
+    clone_settings = read_settings(root, file=clone_toml)
+    if not class_toml.exists():
+        class_toml.write_text(_text_with_local_secret(clone_toml), encoding="utf-8")
+        yield f"Created {class_toml}. Add the due dates and your late policy there."
         has_only_defaults = clone_settings == Settings(secret=clone_settings.secret)
         if not has_only_defaults:
             yield (
-                f"It has the settings of {clone_file}, which applied here until now. "
+                f"It has the settings of {clone_toml}, which applied here until now. "
                 "Check that they still fit."
             )
 
     clone_has_secret = clone_settings.is_secret
-    copies_secret = clone_has_secret and not new_secret
-    yield from initialise(root, file, earlier_secret=clone_settings.secret_file if copies_secret else None)
+    secret_to_copy = clone_settings.secret_file if clone_has_secret and not new_secret else None
+    yield from initialise(root, class_toml, secret_to_copy)
 
 
-def initialise(root: Path, file: Path, earlier_secret: Path | None = None) -> Iterator[str]:
+def initialise(root: Path, file: Path, secret_to_copy: Path | None = None) -> Iterator[str]:
     """Create the settings `file` and the secret file that it refers to, and yield status messages.
 
-    The secret is a copy of `earlier_secret`, or else random.
+    `secret_to_copy` is the path of another secret file. Without it, the new secret is random.
     Existing settings and an existing non-empty secret are never overwritten.
     """
     try:
@@ -66,12 +78,12 @@ def initialise(root: Path, file: Path, earlier_secret: Path | None = None) -> It
             file.parent.mkdir(parents=True, exist_ok=True)
             file.write_text(default_settings(), encoding="utf-8")
             yield f"Created {file}. Add the due dates and your late policy there."
-        yield from _create_secret(root, file, earlier_secret)
+        yield from _create_secret(root, file, secret_to_copy)
     except OSError as error:
         raise CourseError(f"{error.filename} cannot be created: {error.strerror}") from error
 
 
-def _create_secret(root: Path, file: Path, earlier_secret: Path | None) -> list[str]:
+def _create_secret(root: Path, file: Path, secret_to_copy: Path | None) -> list[str]:
     """Create the secret that the settings `file` names, unless it exists. Return status messages."""
     path = named_secret(root, file)
     if path is None:
@@ -79,30 +91,30 @@ def _create_secret(root: Path, file: Path, earlier_secret: Path | None) -> list[
     if path.exists() and path.read_bytes().strip():
         return [f"{path} already exists and was kept, because another secret could change grades."]
 
-    _write_secret(path, earlier_secret)
+    _write_secret(path, secret_to_copy)
     messages = [f"Created {path}. Do not share it with students, and keep it until all grades are final."]
-    if earlier_secret:
+    if secret_to_copy:
         messages.append(
-            f"It is a copy of {earlier_secret}, so a class that was graded with that secret keeps its seeds. "
+            f"It is a copy of {secret_to_copy}, so a class that was graded with that secret keeps its seeds. "
             f"If this is a new class, delete {path} and run: labkit-grader init --new-secret"
         )
     return messages
 
 
-def default_settings() -> str:
-    """Return the text of a new ``course.toml``, with comments that explain every setting."""
-    return _with_own_secret(GRADING / "course.toml")
-
-
-def _write_secret(path: Path, earlier_secret: Path | None) -> None:
-    """Write a copy of `earlier_secret`, or a random secret, to a new file that only its owner can read."""
+def _write_secret(path: Path, secret_to_copy: Path | None) -> None:
+    """Write a copy of `secret_to_copy`, or a random secret, to a new file that only its owner can read."""
     path.parent.mkdir(parents=True, exist_ok=True)
-    content = earlier_secret.read_bytes() if earlier_secret else f"{secrets.token_hex(32)}\n".encode()
+    content = secret_to_copy.read_bytes() if secret_to_copy else f"{secrets.token_hex(32)}\n".encode()
     path.unlink(missing_ok=True)
     with open(path, "xb", opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
         file.write(content)
 
 
-def _with_own_secret(file: Path) -> str:
-    """Return the text of a settings file, changed to name a secret in the same folder."""
+def default_settings() -> str:
+    """Return the text of a new ``course.toml``, with comments that explain every setting."""
+    return _text_with_local_secret(GRADING / "course.toml")
+
+
+def _text_with_local_secret(file: Path) -> str:
+    """Return the text of a settings file, with the path of its secret replaced by "course-secret"."""
     return SECRET_LINE.sub(r'\1 "course-secret"', file.read_text(encoding="utf-8-sig"))

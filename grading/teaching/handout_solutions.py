@@ -2,7 +2,7 @@
 
 The instructor names a lab ("04") or one of its notebooks ("04a"). The solutions go to ``answers.json`` in the
 lab's folder, which maps exercise ids to source code. Those that were released earlier stay. Throughout,
-`root` is the instructor's complete course, and `course` or `folder` is the students' copy.
+`root` is the instructor's complete course, and `course` is the students' copy.
 """
 
 from __future__ import annotations
@@ -27,6 +27,7 @@ def solved_by(root: Path, name: str) -> tuple[CourseLab, set[str]]:
     if not notebooks:
         raise CourseError(f"Lab {lab.id} has no notebook {name}; it has {', '.join(lab.cells_by_notebook)}.")
     cells = (cell for file in notebooks for cell in lab.cells_by_notebook[file])
+    # A check cell is named after the id that it checks.
     checked_ids = (cell.name for cell in cells if cell.kind == "check")
     return lab, {exercise for exercise in checked_ids if exercise in lab.exercises}
 
@@ -40,10 +41,13 @@ def release_solutions(root: Path, name: str, course: Path) -> Path:
 
 
 def solutions_to_release(
-    root: Path, folder: Path, labs: Mapping[str, CourseLab], requested: Sequence[str]
+    root: Path, course: Path, labs: Mapping[str, CourseLab], requested: Sequence[str]
 ) -> dict[str, set[str]]:
-    """Map each lab to the exercises whose solutions are already released, or are `requested` ("04,05a")."""
-    to_release = {lab_id: _released_exercises(lab, folder) for lab_id, lab in labs.items()}
+    """Map each lab's id to the exercises whose solutions are already released or are now requested.
+
+    `labs` has the labs that are handed out, by id. `requested` is a list such as ``["04,05a", "06"]``.
+    """
+    to_release = {lab_id: _released_exercises(lab, course) for lab_id, lab in labs.items()}
     for text in requested:
         for name in text.split(","):
             lab, exercises = solved_by(root, name)

@@ -10,12 +10,14 @@ from labkit.nodes.trace import Event
 from labkit.runs.runtime import Derive
 
 FAILURE_KINDS = {"error": RAISED, "unwritten": UNWRITTEN, "storm": STORM}
-"""Maps each kind of log row that reports a failure to the name of the violated invariant.
+"""The failures that a node's log file can report, each with the name of the invariant that it violates.
 
-A handler raised an exception ("error") or reached an exercise that the student has not written ("unwritten"),
-or a node filled its log ("storm").
+- "error": a handler raised an exception.
+- "unwritten": a handler reached an exercise that the student has not written.
+- "storm": the node filled its log file.
 
-In a trace, all of these become "error" events, whose ``id`` is the position of their kind in this dict.
+The order matters. When ``merge`` combines the log files into a trace, it gives all three the event kind
+"error", and stores the position in this dict (0, 1 or 2) in ``Event.id``.
 """
 
 
@@ -37,7 +39,7 @@ def check_invariants(
 
 
 def record_facts(facts: FactBook, event: Event, index: int, derive: Iterable[Derive]) -> Iterator[Violation]:
-    """Add to `facts` those of the trace's event number `index`, and yield the violations that it causes."""
+    """Add the event's facts to `facts`, and yield its violations. `index` is its position in the trace."""
     if event.kind == "error":
         invariant = list(FAILURE_KINDS.values())[event.id]
         yield Violation(invariant, event.data, index)
@@ -65,7 +67,7 @@ class InvariantMonitor:
     def observe(self, event: Event) -> None:
         """Record the event's facts, and notice the first violation of the run.
 
-        The event's index in the trace is not known yet. ``check_invariants`` finds it in the merged trace.
+        The event's index is unknown until the logs are merged, so 0 is a placeholder.
         """
         new_violations = list(record_facts(self.facts, event, index=0, derive=self._derive))
         if not new_violations or self.has_violation:

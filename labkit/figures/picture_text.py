@@ -7,7 +7,8 @@ The texts compete for space, and are placed in this order:
 3. The labels of messages, such as "Vote(3)".
 
 A ``LabelLayout`` keeps track of the occupied space. A label that would cover anything is left out. Every
-area is a ``Segment``, a line with a thickness. The diagram's events are in ``scene.moments``.
+area is a ``Segment``, a line with a thickness. The diagram's events are in ``scene.moments``. Each node
+has a horizontal line, and *outward* is the direction, up or down, away from the middle of the diagram.
 """
 
 from __future__ import annotations
@@ -95,8 +96,8 @@ def _place_notes(layout: LabelLayout, geometry: DiagramGeometry) -> list[_Placed
     """Reserve space for the notes in `layout`, and return those that fit."""
     note_layout = NoteLayout(layout)
     notes = []
-    for index, outward, text in notes_of(geometry.scene):
-        x, y = geometry.centre(geometry.scene.moments[index])
+    for event_index, outward, text in notes_of(geometry.scene):
+        x, y = geometry.centre(geometry.scene.moments[event_index])
         if area := note_layout.place_note(text, x, y, outward):
             notes.append(_PlacedNote(text, area, event_x=x, event_y=y))
     return notes
@@ -112,8 +113,9 @@ def _place_step_labels(layout: LabelLayout, geometry: DiagramGeometry) -> None:
         other_step_xs = [geometry.x(other.at) for other in of_same_node if other is not event]
         candidates = []
         for lines in label.versions:
-            for block in candidates_around(lines, x, y, label.preferred_side):
-                candidates.append(without_labels_spanning(other_step_xs, block))
+            for placed_lines in candidates_around(lines, x, y, label.preferred_side):
+                # A line of text that extends past another step would seem to belong to that step.
+                candidates.append(without_labels_spanning(other_step_xs, placed_lines))
         layout.add_best(candidates)
 
 
@@ -149,6 +151,7 @@ def _draw_note(note: _PlacedNote) -> list[str]:
 
 
 def _draw_label(label: Label) -> str:
+    """Draw a label along its segment, rotated about its centre if the segment slopes."""
     x1, y1, x2, y2, _ = label.area
     if y1 == y2:
         return text_at(x1, y1 + BASELINE, label.text, **HALO)

@@ -1,8 +1,8 @@
-"""The data model of a space-time diagram: events (moments), messages (arrows) and faults (spans).
+"""The data model of a space-time diagram: events, messages (arrows) and faults (spans).
 
-Handlers are atomic, so an event and its effects form one ``SceneEvent``. Moments from a trace have times in
-milliseconds; those from a counterexample have only step numbers. The static image, the text form and the
-interactive view are all rendered from the ``Scene`` alone.
+A *moment* is a ``SceneEvent``: one event together with its handler's effects, since handlers are atomic. In a
+scene of a trace, times are in milliseconds; in a scene of a counterexample, they are step numbers. The static
+image, the text form and the interactive view are all rendered from the ``Scene`` alone.
 """
 
 from __future__ import annotations
@@ -98,7 +98,7 @@ class Span(NamedTuple):
 
 @dataclass(slots=True)
 class Scene:
-    """The contents of a space-time diagram, in chronological order. ``spans`` holds only the faults.
+    """The contents of a space-time diagram, in chronological order.
 
     ``unit`` is the unit of all its times: "ms" or "step".
     """
@@ -108,8 +108,8 @@ class Scene:
     nodes: tuple[str, ...]
     moments: list[SceneEvent] = field(default_factory=list)
     arrows: list[Arrow] = field(default_factory=list)
-    spans: list[Span] = field(default_factory=list)
-    leaders: list[Span] = field(default_factory=list)
+    spans: list[Span] = field(default_factory=list)  # the faults: "down", "paused" and "cut"
+    leaders: list[Span] = field(default_factory=list)  # the spans of kind "leads"
 
     @property
     def ends(self) -> tuple[float, float]:

@@ -6,14 +6,15 @@ and the state changes::
     1  n1 → n2  Ping(1)  sends n1 Pong(1)
                          state: count 0→1
 
-A counterexample is either a *schedule*, with every step of a short run, or an *excerpt* of a long run.
+The steps arrive as ``Numbered``: a sequence of (step number, ``FormattedStep``) pairs. Each of a step's
+effects is an ``EffectLine``. ``shortened(effects, limit)`` keeps the most important ones, and replaces the
+others by *gaps*: placeholders such as "(3 effects not shown)".
 """
 
 from __future__ import annotations
 
 import textwrap
 from collections.abc import Sequence
-from typing import NamedTuple
 
 from labkit.nodes import wording
 from labkit.nodes.effect_line import EffectLine
@@ -33,38 +34,31 @@ HEAD_COLUMN_WIDTH = 40
 _SENT_MESSAGE_MAX = VALUE_MAX // 2
 """A sent message with a longer text may be shown by its class alone."""
 STATE_LINES_MAX = 3
-"""The usual level of *detail*: the number of lines for a step's state changes. It limits its effects too."""
+"""The number of lines for a step's state changes, unless the caller asks for a more compact listing."""
 MARGIN = " " * 9
+"""The indentation of the lines below a head."""
 
-
-class _EffectLimits(NamedTuple):
-    """How many effects a step lists. A schedule gets more: its steps are few, and any effect may matter."""
-
-    in_excerpt: int
-    in_schedule: int
-
-
-_EFFECT_LIMITS = {
-    1: _EffectLimits(in_excerpt=1, in_schedule=4),
-    2: _EffectLimits(in_excerpt=3, in_schedule=5),
-}
-"""The limits at the low levels of detail. At any other level, all stored effects are listed."""
+# A compact listing also shows fewer effects. These map the lines for a step's state to its number of effects.
+_EFFECTS_IN_EXCERPT = {1: 1, 2: 3}
+"""For steps that were selected from a long run."""
+_EFFECTS_IN_WHOLE_RUN = {1: 4, 2: 5}
+"""For a short run that is listed in full. Its steps are few, and any effect may matter."""
 
 
 def listing(steps: Numbered, state_lines_per_step: int, focus: FormattedStep | None) -> list[str]:
     """Return the lines of `steps`.
 
-    The step in `focus` gets at least ``STATE_LINES_MAX`` lines for its state changes.
+    A `state_lines_per_step` below ``STATE_LINES_MAX`` makes the listing compact. `focus` is the most relevant
+    step, if there is one, and is never made compact.
     """
     head_texts = heads(steps)
     width = min(HEAD_COLUMN_WIDTH, max(map(len, head_texts), default=0)) + len(MARGIN)
     lines = []
     for position, (number, formatted) in enumerate(steps):
-        detail = max(state_lines_per_step, STATE_LINES_MAX) if formatted is focus else state_lines_per_step
-        later_steps = steps[position + 1 :]
-        results = _effect_texts(formatted, later_steps, detail) + _state_texts(formatted, detail)
-        if formatted.note:
-            results.append(formatted.note)
+        state_lines = state_lines_per_step
+        if formatted is focus:
+            state_lines = max(state_lines, STATE_LINES_MAX)
+        results = _result_texts(formatted, steps[position + 1 :], state_lines)
         head = f"  {number:>3}  {head_texts[position]}"
         if _fits_beside(head, results, width):
             lines += _results_beside(head, results, width)
@@ -79,7 +73,7 @@ def brief_listing(steps: Numbered) -> list[str]:
     lines = []
     for number, formatted in steps:
         head = formatted.text(brief(formatted.step.message, VALUE_MAX))
-        effects = [_without_long_message(line) for line in shortened(formatted.effects, limit=1)]
+        effects = [_without_long_message(effect) for effect in shortened(formatted.effects, limit=1)]
         results = [formatted.missing_effects_note, *effects, formatted.state_text(limit=1), formatted.note]
         summary = "; ".join(text for text in results if text)
         lines += _results_below(f"  {number:>3}  {head}", [summary])
@@ -87,56 +81,64 @@ def brief_listing(steps: Numbered) -> list[str]:
     return lines
 
 
-def _without_long_message(line: EffectLine) -> str:
-    """Return the text of a line, with only the class of a long message."""
-    if len(line.message) > _SENT_MESSAGE_MAX:
-        return wording.sends(line.peers, f"{line.message_class}(…)")
-    return line.text
+def _without_long_message(effect: EffectLine) -> str:
+    """Return an effect's text, with a long message abbreviated: "sends n1 Pong(…)"."""
+    if len(effect.message) > _SENT_MESSAGE_MAX:
+        return wording.sends(effect.peers, f"{effect.message_class}(…)")
+    return effect.text
 
 
-def _effects_limit(formatted: FormattedStep, detail: int) -> int:
-    limits = _EFFECT_LIMITS.get(detail)
-    if limits is None:
-        return EFFECTS_MAX
-    return limits.in_excerpt if formatted.is_in_excerpt else limits.in_schedule
+def _result_texts(formatted: FormattedStep, later_steps: Numbered, state_lines: int) -> list[str]:
+    results = _effect_texts(formatted, later_steps, state_lines) + _state_texts(formatted, state_lines)
+    if formatted.note:
+        results.append(formatted.note)
+    return results
 
 
-def _one_effect_per_row(lines: Sequence[EffectLine]) -> list[list[EffectLine]]:
-    """Let each gap (a count of omitted effects) share a row: "saves term = 2; (3 effects not shown)"."""
-    rows: list[list[EffectLine]] = [[]]
-    for line in lines:
-        shares_row = line.is_gap or all(earlier.is_gap for earlier in rows[-1])
-        if shares_row:
-            rows[-1].append(line)
-        else:
-            rows.append([line])
-    return rows
-
-
-def _effect_texts(formatted: FormattedStep, later: Numbered, detail: int) -> list[str]:
+def _effect_texts(formatted: FormattedStep, later_steps: Numbered, state_lines: int) -> list[str]:
     """Return a line for each effect that fits."""
-    effects = shortened(formatted.effects, _effects_limit(formatted, detail))
-    texts = [formatted.missing_effects_note]
-    for row in _one_effect_per_row(effects):
-        texts.append("; ".join(_with_reference(line, later) for line in row))
+    effects = shortened(formatted.effects, _effects_limit(formatted, state_lines))
+    texts = [formatted.missing_effects_note]  # says that there are no effects, or unknown ones; often ""
+    for group in _grouped_with_gaps(effects):
+        texts.append("; ".join(_with_reference(effect, later_steps) for effect in group))
     return [text for text in texts if text]
 
 
-def _with_reference(line: EffectLine, later: Numbered) -> str:
-    """Replace a long sent message by the number of the step that delivers this very message."""
-    if len(line.message) > _SENT_MESSAGE_MAX:
-        for number, delivery in later:
-            if delivery.message_id in line.ids:
-                return wording.sends(line.peers, f"{line.message_class} (see {number})")
-    return line.text
+def _effects_limit(formatted: FormattedStep, state_lines: int) -> int:
+    limits = _EFFECTS_IN_EXCERPT if formatted.is_in_excerpt else _EFFECTS_IN_WHOLE_RUN
+    return limits.get(state_lines, EFFECTS_MAX)
+
+
+def _grouped_with_gaps(effects: Sequence[EffectLine]) -> list[list[EffectLine]]:
+    """Group the effects by output line. A gap joins a neighbour: [gap, a, b, gap] -> [[gap, a], [b, gap]]."""
+    groups: list[list[EffectLine]] = [[]]
+    for effect in effects:
+        joins_last_group = effect.is_gap or all(earlier.is_gap for earlier in groups[-1])
+        if joins_last_group:
+            groups[-1].append(effect)
+        else:
+            groups.append([effect])
+    return groups
+
+
+def _with_reference(effect: EffectLine, later_steps: Numbered) -> str:
+    """Return an effect's text. A long message refers to the step that delivers it: "Pong (see 7)"."""
+    if len(effect.message) > _SENT_MESSAGE_MAX:
+        for number, delivery in later_steps:
+            if delivery.message_id in effect.ids:  # a broadcast has one message id for each recipient
+                return wording.sends(effect.peers, f"{effect.message_class} (see {number})")
+    return effect.text
 
 
 def _state_texts(formatted: FormattedStep, lines_max: int) -> list[str]:
-    """Return as many state changes as fit on `lines_max` lines, but at least one, as one text."""
+    """Return one text with as many state changes as fit on `lines_max` lines, or [] if nothing changed.
+
+    The text has at least one change, even if that is too long.
+    """
     if not formatted.change_texts():
         return []
-    for limit in range(max(1, len(formatted.changes)), 0, -1):
-        text = formatted.state_text(limit)
+    for change_count in range(max(1, len(formatted.changes)), 0, -1):
+        text = formatted.state_text(limit=change_count)
         if len(_wrapped(MARGIN + text)) <= lines_max:
             break
     return [text]
@@ -144,7 +146,7 @@ def _state_texts(formatted: FormattedStep, lines_max: int) -> list[str]:
 
 def _fits_beside(head: str, results: Sequence[str], width: int) -> bool:
     """Whether there are results, and they fit beside a column of heads that has this `width`."""
-    if not results or len(head) + 2 > width:
+    if not results or len(head) + 2 > width:  # two spaces separate the columns
         return False
     return all(width + len(text) <= SIDE_BY_SIDE_WIDTH for text in results)
 

@@ -68,8 +68,8 @@ class Rule:
             self._run._redeliver(source, destination, sequence)
 
     def _record(self, delivery: Delivery, message: Any) -> None:
-        """List a selected message, and keep it for ``release`` unless the rule drops it."""
+        """List a selected message, and keep it for ``release`` if the action is HOLD or COPY."""
         source, destination, _ = delivery
         self.messages.append((source, destination, message))
-        if self._action != DROP:
+        if self._action != DROP:  # CRASH and WATCH rules do not use this method
             self._held.append(delivery)

@@ -1,7 +1,7 @@
 """Find the files of one kind in a lab's folder, such as its given code or its checks. Nothing is run.
 
-*Given* code is the code that a lab provides to learners. A lab with several notebooks labels them with a
-letter and a topic, such as ``b_log``::
+*Given* code is provided to learners, and *hidden* checks are only for the grader. A lab with several
+notebooks labels them with a letter and a topic, such as ``b_log``::
 
     file                    kind      module name
     given.py                given     given
@@ -32,7 +32,7 @@ _DUPLICATE_NAME = re.compile(r"(?P<original>\w+)(?: \(.*\)| \d+| copy(?: \d+)?| 
 
 
 def files_of(folder: Path, name: str) -> list[Path]:
-    """Return the files of the kind `name` in a lab's folder, in the order of its notebooks.
+    """Return the files of one kind in a lab's folder, in notebook order. `name` is the kind, as in "given".
 
     Duplicates that a file manager or JupyterLab made are left out, because they would override the original.
     """
@@ -56,6 +56,25 @@ def ignored_checks(folder: Path) -> list[Path]:
     return sorted(_flat_check_files(folder)) if _is_package(folder / CHECKS) else []
 
 
+def is_checks(module: str) -> bool:
+    """Whether a module's name is reserved for checks: ``checks`` or ``checks_*``."""
+    return module == CHECKS or module.startswith(f"{CHECKS}_")
+
+
+def module_name(path: Path) -> str:
+    """Return the name under which other checks import a file.
+
+    This is ``checks.driver`` for ``checks/driver.py``, and ``hidden_b_log`` for ``b_log/hidden.py``.
+    """
+    packages = [folder.name for folder in takewhile(_is_package, path.parents)]
+    if CHECKS in packages:
+        outermost_first = reversed(packages[: packages.index(CHECKS) + 1])
+        return ".".join([*outermost_first, path.stem]).removesuffix(".__init__")
+
+    is_for_later_notebook = re.match("[b-z]_", path.parent.name)
+    return f"{path.stem}_{path.parent.name}" if is_for_later_notebook else path.stem
+
+
 def _given_files(folder: Path) -> list[Path]:
     top_level = [path for path in folder.glob("given*.py") if is_given(path.stem)]
     return top_level + _in_notebook_folders(folder, "given")
@@ -77,11 +96,6 @@ def _in_notebook_folders(folder: Path, kind: str) -> list[Path]:
     return list(folder.glob(f"[a-z]_*/{kind}.py"))
 
 
-def is_checks(module: str) -> bool:
-    """Whether a module's name is reserved for checks: ``checks`` or ``checks_*``."""
-    return module == CHECKS or module.startswith(f"{CHECKS}_")
-
-
 def _declares_checks(path: Path) -> bool:
     try:
         return bool(DECLARATION.search(path.read_bytes()))
@@ -94,7 +108,7 @@ def _is_package(folder: Path) -> bool:
 
 
 def _files_in_package(package: Path) -> list[Path]:
-    """Return the Python files of a package and its subpackages, except hidden files such as ``._a.py``."""
+    """Return the Python files of a package and its subpackages, except dotfiles such as ``._a.py``."""
     paths = list(package.glob("[!.]*.py"))
     for folder in package.iterdir():
         if folder.name.isidentifier() and _is_package(folder):
@@ -106,20 +120,6 @@ def _is_duplicate(path: Path) -> bool:
     """Whether the file has a name like ``given (1).py`` or ``given-Copy1.py``, next to ``given.py``."""
     match = _DUPLICATE_NAME.fullmatch(path.stem)
     return match is not None and path.with_stem(match["original"]).exists()
-
-
-def module_name(path: Path) -> str:
-    """Return the name under which other checks import a file.
-
-    This is ``checks.driver`` for ``checks/driver.py``, and ``hidden_b_log`` for ``b_log/hidden.py``.
-    """
-    packages = [folder.name for folder in takewhile(_is_package, path.parents)]
-    if CHECKS in packages:
-        outermost_first = reversed(packages[: packages.index(CHECKS) + 1])
-        return ".".join([*outermost_first, path.stem]).removesuffix(".__init__")
-
-    is_for_later_notebook = re.match("[b-z]_", path.parent.name)
-    return f"{path.stem}_{path.parent.name}" if is_for_later_notebook else path.stem
 
 
 @lru_cache(maxsize=512)

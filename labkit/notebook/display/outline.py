@@ -9,8 +9,8 @@ how to debug it. Further failures usually have the same cause, so they are only 
       debug           debug("9.8", ...)                    ``commands``
       ✗ committed entries survive                          ``further``
 
-A *verdict* is the result of one check, and its ``what`` is the message. A *counterexample* lists the steps
-(handler calls) that lead to a failure. An exercise is *unwritten* while it raises NotImplementedError.
+The names on the right are properties of ``Outline``. A ``Verdict`` is the result of one check, and
+``verdict.what`` is its message. A *counterexample* lists the steps (handler calls) that lead to a failure.
 """
 
 from __future__ import annotations
@@ -37,27 +37,33 @@ from labkit.notebook.display.verdict_fields import (
 from labkit.notebook.display.verdict_fields import command as command
 from labkit.runs.search import COMPLETE, INCOMPLETE
 
-MARKS = {"passed": "✓", "failed": "✗", "unwritten": "○", "waits": "○", "not exercised": "?", "unknown": "?"}
-"""The sign for each status of a verdict. A question mark means that the check was inconclusive."""
+MARKS = {
+    "passed": "✓",
+    "failed": "✗",
+    "unwritten": "○",  # the check's exercise still raises NotImplementedError
+    "waits": "○",  # the check needs another exercise, which is unwritten
+    "not exercised": "?",
+    "unknown": "?",
+}
+"""The mark for each status of a verdict. A check with "?" is *inconclusive*, and is listed as a failure."""
 NOT_STARTED = ("unwritten", "waits")
-"""The statuses of a check whose own exercise is unwritten, or that waits for another unwritten one."""
+"""The statuses of a check that is blocked by an unwritten exercise."""
 COVERAGE = {
     EvidenceOutcome.SEARCH_COMPLETE: COMPLETE,
     EvidenceOutcome.SEARCH_INCOMPLETE: INCOMPLETE,
     EvidenceOutcome.GOALS_MISSED: MISSED,
 }
-"""The outcomes that even a one-line pass shows, because they limit what it proves."""
-
-
+"""Notes on how much a pass proves, as in "all 3 checks passed · search incomplete in 1 check"."""
 PRINTING_STEPS = 5
 """If no counterexample shows printed output, a report lists the output of at most this many steps."""
 
 
 class Printed(NamedTuple):
-    """The output of a learner's handlers: a heading, and the printed lines of each step."""
+    """The output of a learner's handlers."""
 
     heading: str
     steps: tuple[tuple[str, tuple[str, ...]], ...]
+    """A (description of the step, printed lines) pair for each step."""
 
 
 @dataclass(frozen=True)
@@ -70,6 +76,7 @@ class Outline:
     exercise: str
     verdicts: tuple[Verdict, ...]
     warnings: tuple[str, ...] = ()
+    """Some are an ``Omission``, a ``str`` which says that the loader skipped a statement an answer needs."""
     left: int = 0
     """The number of checks that are still to run, or were skipped after a failure."""
     whole: bool = False
@@ -111,22 +118,19 @@ class Outline:
     @cached_property
     def failures(self) -> list[Verdict]:
         """The verdicts of the failed checks, followed by those of the inconclusive ones."""
-        others = (verdict for verdict in self.verdicts if verdict.status not in ("passed", *NOT_STARTED))
-        return sorted(others, key=lambda verdict: verdict.status != "failed")
+        failures = (verdict for verdict in self.verdicts if _is_failure(verdict))
+        return sorted(failures, key=lambda verdict: verdict.status != "failed")
 
     # -- the first lines -------------------------------------------------------------------------
 
     @property
     def first_warnings(self) -> list[str]:
-        """The warnings that precede the result, because they may explain every failure.
-
-        Each is an ``Omission``: a statement that the answer needs was skipped when its cell was loaded.
-        """
+        """The omissions, if a check failed. They precede the result, since they may explain the failure."""
         return [warning for warning in self.warnings if isinstance(warning, Omission) and self.has_failed]
 
     @property
     def mark(self) -> str:
-        """The sign of the overall result."""
+        """The mark of the overall result."""
         if self.failures:
             return MARKS[self.failures[0].status]
         return MARKS["passed" if self.passed else "waits"]
@@ -134,19 +138,19 @@ class Outline:
     @property
     def result(self) -> str:
         """The overall result, such as "Exercise 9.8: 2 of 5 checks passed"."""
-        return f"{name_of(self.exercise)}: {self._outcome()}"
+        return f"{name_of(self.exercise)}: {self._result_summary()}"
 
-    def _outcome(self) -> str:
+    def _result_summary(self) -> str:
         total = len(self.verdicts) + self.left
         if self.is_unwritten:
             return self.verdicts[0].what
-        # A "main cause" is a general problem, such as code that does not load. The failures that it caused
-        # were merged into one verdict, whose title names the problem.
+        # If one problem breaks many checks, such as code that does not load, their failures arrive merged
+        # into one verdict. It has a ``main_cause``, and its title names the problem.
         if self.first and main_cause(self.first):
             return self.first.check.title
         if self.passed:
-            count = "the check" if total == 1 else f"all {total} checks"
-            return " · ".join([f"{count} passed", *self._coverage_notes()])
+            subject = "the check" if total == 1 else f"all {total} checks"
+            return " · ".join([f"{subject} passed", *self._coverage_notes()])
         if total == 1 and self.failures:
             return "the check failed" if self.mark == MARKS["failed"] else "the check was inconclusive"
         return f"{len(self.passes)} of {counted(total, 'check')} passed"
@@ -160,10 +164,10 @@ class Outline:
 
     @property
     def first(self) -> Verdict | None:
-        """The failure that the report explains."""
-        return next(self._uncollapsed_failures(), None)
+        """The first failure that is not ``collapsed``, if any. The report explains only this one."""
+        return next(self._explainable_failures(), None)
 
-    def _uncollapsed_failures(self) -> Iterator[Verdict]:
+    def _explainable_failures(self) -> Iterator[Verdict]:
         return (verdict for verdict in self.failures if verdict.check.name not in self.collapsed)
 
     @property
@@ -190,7 +194,7 @@ class Outline:
 
     @property
     def last(self) -> int | None:
-        """How many of the counterexample's steps are shown, or None for all."""
+        """The most steps to show, or None for all: the `last` argument of ``Counterexample.numbered``."""
         return None if self.whole else SHOWN
 
     @property
@@ -202,7 +206,7 @@ class Outline:
 
     @property
     def further(self) -> list[Verdict]:
-        """The failures that are only listed, except those that stopped at the first one's exception."""
+        """The other failures, which are only listed. Repeats of one exception go to ``footnotes``."""
         others = (verdict for verdict in self.failures if verdict is not self.first)
         return [verdict for verdict in others if not self._repeats_exception(verdict)]
 
@@ -215,7 +219,7 @@ class Outline:
 
     @property
     def footnotes(self) -> Iterator[str]:
-        """Yield a line for each group of checks that got no verdict of its own."""
+        """Yield a line for each group of checks that the report counts instead of listing."""
         if stopped := sum(map(self._repeats_exception, self.failures)):
             yield f"{counted(stopped, 'more check')} stopped at the same exception"
         if not self.is_unwritten:
@@ -232,8 +236,8 @@ class Outline:
 
     @property
     def other_warnings(self) -> list[str]:
-        """The remaining warnings. An exercise that seems unwritten gets only omissions, which may be why."""
-        if self.is_unwritten:
+        """The warnings at the end of the report."""
+        if self.is_unwritten:  # only omissions matter: skipped code can make an exercise seem unwritten
             return [warning for warning in self.warnings if isinstance(warning, Omission)]
         return [warning for warning in self.warnings if warning not in self.first_warnings]
 
@@ -250,9 +254,14 @@ class Outline:
 
     def _first_with_output(self) -> Verdict | None:
         """Return a check in which a handler printed something, preferably a failed one."""
-        others = [verdict for verdict in self.verdicts if verdict.status in ("passed", *NOT_STARTED)]
-        candidates = [*self._uncollapsed_failures(), *others]
+        others = [verdict for verdict in self.verdicts if not _is_failure(verdict)]
+        candidates = [*self._explainable_failures(), *others]
         return next((verdict for verdict in candidates if verdict.printed), None)
+
+
+def _is_failure(verdict: Verdict) -> bool:
+    """Whether the check failed or was inconclusive."""
+    return verdict.status not in ("passed", *NOT_STARTED)
 
 
 def name_of(exercise: str) -> str:

@@ -1,8 +1,12 @@
 """Remember the cells that this kernel has executed, so that a check can build the program from them.
 
-A cell that came with the notebook has an *original id* that starts with its kind: ``ex-01-3`` holds exercise
-1.3, and "setup" and "given" cells hold code that the lab provides. A cell without such an id has the
-kind ``OWN``: the learner added the cell, or the front end replaced its id.
+A cell has two ids, which are usually equal:
+
+- The *original id* is the one that it had when the lab was released. It starts with the cell's kind:
+  ``ex-01-3`` holds exercise 1.3, and "setup" and "given" cells hold code that the lab provides.
+- The *editor's id* arrives with each execution. Some notebook editors make up their own ids, or send none.
+
+``kind_of`` returns ``OWN`` for any id that is not an original one, as for a cell that the learner added.
 """
 
 from __future__ import annotations
@@ -23,26 +27,26 @@ class Recorder:
 
     def __init__(self) -> None:
         self._cells: dict[str, ExecutedCell] = {}
-        self._released: dict[str, str] = {}  # maps the source of a cell to its original id
+        """The executions, oldest first. The key is the editor's id, or else the original id or the source."""
+        self._released: dict[str, str] = {}
+        """Maps the source of each cell that came with the lab to its original id. Filled on first use."""
 
     def note(self, source: str, id: str | None, *, is_in_notebook: bool = True) -> str:
-        """Record a cell's latest execution, and return the cell's id in the original notebook.
+        """Record a cell's latest execution, and return its original id (see ``_identify``).
 
-        `id` comes from the front end, which may have replaced the original id (such as ``ex-01-3``). The cell
-        is then identified by its source. If the source is not recognized either, return `id` unchanged (""
-        for None). A cell that ``use_answers`` loaded is not in the notebook, so it is never compared with it.
+        `id` is the editor's id. `is_in_notebook` is False for code that was loaded from another notebook.
         """
-        original_id = id or ""
-        if kind_of(original_id) == OWN:
-            original_id = self._original_id(source) or _answer_id(source) or original_id
-        key = id or original_id or f"executed {source}"
+        cell_id = self._identify(source, editor_id=id or "")
+        key = id or cell_id or f"executed {source}"
         self._cells.pop(key, None)  # a cell that runs again moves to the end
+
+        # The time is compared with the notebook's last save, to detect unsaved work. None turns that off.
         ran_at = time.time() if id and is_in_notebook else None
-        self._cells[key] = ExecutedCell(Cell(original_id, source), when=ran_at)
-        return original_id
+        self._cells[key] = ExecutedCell(Cell(cell_id, source), when=ran_at)
+        return cell_id
 
     def sections(self) -> tuple[Section, ...]:
-        """Return the executed cells that belong to the learner's program, as bundle sections."""
+        """Return the executed cells of the learner's program, as sections of code for the loader."""
         return tuple(program_cells(self.cells()))
 
     def cells(self) -> list[Cell]:
@@ -62,7 +66,14 @@ class Recorder:
         shell = notebook_shell()
         return tuple(program_warnings(self._cells.values(), notebook_file(shell) if shell else None, classes))
 
-    def _original_id(self, source: str) -> str | None:
+    def _identify(self, source: str, editor_id: str) -> str:
+        """Return a cell's original id. If it has none, return `editor_id`, which is "" if none was sent."""
+        is_original = kind_of(editor_id) != OWN
+        if is_original:
+            return editor_id
+        return self._id_by_source(source) or _exercise_cell_id(source) or editor_id
+
+    def _id_by_source(self, source: str) -> str | None:
         """Find the original id of the cell with this source. Search the working directory's notebooks."""
         if not self._released:
             for path in Path.cwd().glob("*.ipynb"):
@@ -70,13 +81,13 @@ class Recorder:
         return self._released.get(source.strip())
 
 
-def _answer_id(source: str) -> str:
+def _exercise_cell_id(source: str) -> str:
     """If `source` answers an exercise, return that exercise's cell id, such as ``ex-01-3``, or else ""."""
-    answered = answered_in(source)
+    answered = answered_in(source)  # ["1.3"] for a cell with @exercise("1.3")
     if not answered:
         return ""
     lab, _, number = answered[0].partition(".")
-    return f"ex-{int(lab):02d}-{number}" if lab else ""
+    return f"ex-{int(lab):02d}-{number}" if lab else ""  # a mistyped id such as ".3" names no lab
 
 
 def _original_ids_in(path: Path) -> dict[str, str]:

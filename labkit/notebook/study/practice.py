@@ -51,7 +51,7 @@ def practice(
         if not isinstance(session, Practice):
             raise ValueError("a schedule question takes no answer=...; show it to see the possible steps")
         session.number = number or session.last_shown()
-        session.submit(_typed_answers(answer, session.question.parts))
+        session.submit(_answer_texts(answer, session.question.parts))
     elif number is not None:
         session.show(number)
     else:
@@ -66,6 +66,7 @@ class Practice(QuestionSequence):
         self.questions = _read_questions(lab)
         super().__init__(lab, [question.fingerprint for question in self.questions])
         self.has_schedules = has_puzzles(lab)
+        """Whether the lab also has *puzzles*, the questions for ``practice(..., schedules=True)``."""
         self.marks: list[MarkedAnswer] = []
         """The result for each part of the question. It is empty until all answers have been graded."""
         self.problems: dict[int, str] = {}
@@ -81,8 +82,8 @@ class Practice(QuestionSequence):
         self.problems = {}
 
     def last_shown(self) -> int:
-        """The number of the question that was shown last, in any notebook."""
-        # A question's turn is a sequence number for the last time that it was seen.
+        """The number of the question that was shown last, in any notebook, or 1 in strict mode."""
+        # There is one turn for each question. [2, 0, 1] means that question 3 was shown, and then question 1.
         turns = [seen.turn for seen in self._load_history()]
         latest_turn = max(turns)  # 0 if no question has been shown
         if latest_turn == 0 and not is_strict():
@@ -151,7 +152,7 @@ def _unanswered_message(part: Part) -> str:
     return f"This part has no answer yet. {part.instruction}"
 
 
-def _typed_answers(answer: Any, parts: Sequence[Part]) -> list[str]:
+def _answer_texts(answer: Any, parts: Sequence[Part]) -> list[str]:
     """Convert `answer` to one string per question part.
 
     `answer` may be a list, a dict keyed by part letter, or a string separated by semicolons or newlines.
@@ -160,24 +161,25 @@ def _typed_answers(answer: Any, parts: Sequence[Part]) -> list[str]:
     letters = list(ascii_lowercase[:count])
     if isinstance(answer, Mapping):
         by_letter = {str(key).strip("() ").lower(): value for key, value in answer.items()}
-        answer = [by_letter[letter] for letter in letters] if sorted(by_letter) == letters else None
+        has_right_keys = sorted(by_letter) == letters
+        answer = [by_letter[letter] for letter in letters] if has_right_keys else None  # None raises below
     elif isinstance(answer, str):
         answer = re.split(r";\n?|\n", answer.strip().removesuffix(";"))
 
     if not isinstance(answer, list | tuple) or len(answer) != count:
         example = ", ".join(f'"answer to ({letter})"' for letter in letters)
         raise UnreadableAnswer(f"this question has {count} parts, so pass answer=[{example}]")
-    return [_as_typed(value, part) for value, part in zip(answer, parts, strict=True)]
+    return [_answer_text(value, part) for value, part in zip(answer, parts, strict=True)]
 
 
-def _as_typed(value: Any, part: Part) -> str:
+def _answer_text(value: Any, part: Part) -> str:
     """Convert a Python value to the text that a student would type for it."""
     if isinstance(value, list | tuple):
         return ", ".join(map(str, value)) or "none"
     if isinstance(value, set | frozenset):
         if part.type == "vector":
             raise UnreadableAnswer(f"a set has no order; write {value} as a list, in square brackets")
-        return _as_typed(sorted(map(str, value)), part)
+        return _answer_text(sorted(map(str, value)), part)
     if isinstance(value, bool):
         return "yes" if value else "no"
     return str(value)

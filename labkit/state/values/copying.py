@@ -9,17 +9,25 @@ A node is copied after each step, so a snapshot shares its unchanged parts with 
 >>> first["term"], second["term"], second["log"] is first["log"]
 (1, 2, True)
 
-A snapshot is made of dicts, lists, tuples, sets and immutable values, such as messages. An object becomes an
-``Instance``, which is a dict of its attributes. A container with attributes becomes ``Extended``, and
-anything else becomes ``Text``. These types can also occur in the input, since the debugger copies snapshots.
+A snapshot is for display, so it does not always keep a value's type::
+
+    original                                in the snapshot
+    a scalar, an enum member, a message     the same object
+    a dict, list, tuple or set              a copy (a deque becomes a list)
+    an object with attributes               ``Instance``: a dict of the attributes, with the class's name
+    a container subclass with attributes    ``Extended``: a dict, list or set that also has ``.attributes``
+    anything else, such as a function       ``Text``: a string that describes it
+    a cyclic reference                      ``OMITTED``
+
+The types on the right can also occur in the input, since the debugger takes snapshots of snapshots.
 """
 
 from __future__ import annotations
 
+import itertools
 from collections import Counter, deque
 from collections.abc import Callable, Collection, Iterator
 from enum import Enum
-from itertools import count
 from operator import is_not
 from random import Random
 from types import ModuleType
@@ -33,9 +41,9 @@ from labkit.state.values.snapshot_types import MISSING, OMITTED, Extended, Insta
 DEPTH_MAX = 30
 """A snapshot omits the values that are nested more deeply."""
 SCALARS = frozenset({type(None), bool, int, float, str, bytes})
-_CONTAINERS = frozenset({dict, list, tuple, set})
+_PLAIN_CONTAINERS = frozenset({dict, list, tuple, set})
 _LIBRARIES = frozenset({"builtins", "fractions", "decimal", "datetime", "pathlib", "uuid", "numpy"})
-"""The packages whose objects are shown by their ``repr``, rather than by their fields."""
+"""The packages whose objects are shown by their ``repr``, rather than by their attributes."""
 
 
 def snapshot(value: Any, previous: Any = MISSING, rules: Rules | None = None) -> Any:
@@ -51,15 +59,16 @@ class Rules(NamedTuple):
     immutable: tuple[type, ...] = ()
     """The classes whose objects need no copy."""
     private_names: Callable[[type], frozenset[str]] = lambda _cls: frozenset()
-    """Returns the fields of a class that are hidden."""
+    """Given a class, returns the names of the attributes that are copied but not displayed."""
     member_text: Callable[[Any], str] = repr
-    """Formats the snapshot of a mutable object in a set."""
+    """Returns the text that stands for a mutable object in a set, given that object's snapshot."""
 
 
 class _Copier:
     """Takes one snapshot. Each object is copied once, and a reference to an enclosing one is omitted.
 
-    In each method, `previous` is the part of the previous snapshot that corresponds to `value`, or MISSING.
+    In each method, `previous` is the part of the previous snapshot that corresponds to `value`. It is
+    MISSING if `value` is new.
     """
 
     def __init__(self, rules: Rules) -> None:
@@ -69,10 +78,10 @@ class _Copier:
         self._originals: list[Any] = []  # holding an original keeps its id unique
 
     def copy(self, value: Any, previous: Any, depth: int) -> Any:
-        kind: type = type(value)
-        if kind in SCALARS or is_message(value) or issubclass(kind, self._immutable):
+        cls: type = type(value)
+        if cls in SCALARS or is_message(value) or issubclass(cls, self._immutable):
             return value
-        if kind in _CONTAINERS and is_unchanged(value, previous):
+        if cls in _PLAIN_CONTAINERS and is_unchanged(value, previous):
             return previous
         if depth > DEPTH_MAX:
             return OMITTED
@@ -82,15 +91,14 @@ class _Copier:
             self._originals.append(value)
             self._copies[address] = OMITTED  # what a cyclic reference finds while the copy is being made
             try:
-                self._copies[address] = self._new_copy(value, previous, depth + 1)
+                self._copies[address] = self._copy_by_type(value, previous, depth + 1)
             except Exception:  # a learner's container or property may raise
-                self._copies[address] = Text(f"<{kind.__name__} that cannot be shown>")
+                self._copies[address] = Text(f"<{cls.__name__} that cannot be shown>")
         return self._copies[address]
 
-    def _new_copy(self, value: Any, previous: Any, depth: int) -> Any:
-        if isinstance(value, Instance):  # an object's attributes, usually from ``_live_attributes``
-            copied = Instance(self._copy_dict(value, previous, depth), value.class_name, value.private)
-            return previous if is_unchanged(copied, previous) else copied
+    def _copy_by_type(self, value: Any, previous: Any, depth: int) -> Any:
+        if isinstance(value, Instance):  # the input is itself a snapshot
+            return self._copy_attributes(value, previous, depth)
         if isinstance(value, dict | list | deque | set):
             return self._copy_container(value, previous, depth)
         if isinstance(value, frozenset):
@@ -110,15 +118,15 @@ class _Copier:
             items = self._copy_set(value, previous, depth)
         else:
             items = self._copy_sequence(list(value), previous, depth)
-        if type(value) in _CONTAINERS:
+        if type(value) in _PLAIN_CONTAINERS:
             return items
 
         # A subclass of a container may also have attributes.
-        attributes = value.attributes if isinstance(value, Extended) else self._live_attributes(value)
+        attributes = value.attributes if isinstance(value, Extended) else self._uncopied_attributes(value)
         if not attributes:
             return items
         previous_attributes = getattr(previous, "attributes", MISSING)
-        copied = extended(items, self._new_copy(attributes, previous_attributes, depth))
+        copied = extended(items, self._copy_attributes(attributes, previous_attributes, depth))
         return previous if is_unchanged(copied, previous) else copied
 
     def _copy_set(self, value: Collection[Any], previous: Any, depth: int) -> set[Any]:
@@ -128,61 +136,69 @@ class _Copier:
         Equal texts are numbered to keep them apart: "Peer(id=1)", "Peer(id=1) #2".
         """
         members = set(value)
-        texts = Counter[str]()
-        old_members = previous if isinstance(previous, set | frozenset) else ()
-        for member in members.difference(old_members):  # the previous snapshot has checked the others
+        text_counts = Counter[str]()
+        previous_members = previous if isinstance(previous, set | frozenset) else ()
+        # A member that the previous snapshot kept as it is needs no replacement now either.
+        for member in members.difference(previous_members):
             copied = member if is_frozen(member) else self.copy(member, MISSING, depth)
             if _has_instance(copied):
                 text = self._rules.member_text(copied)
-                texts[text] += 1
+                text_counts[text] += 1
                 members.discard(member)
-                members.add(Text(text if texts[text] == 1 else f"{text} #{texts[text]}"))
+                members.add(Text(text if text_counts[text] == 1 else f"{text} #{text_counts[text]}"))
         return members
 
     def _copy_tuple(self, value: tuple[Any, ...], previous: Any, depth: int) -> Any:
         items = self._copy_sequence(list(value), previous, depth)
-        is_standard = type(value) is tuple or is_named_tuple(value)
-        if is_standard and not any(map(is_not, items, value)):
-            return value  # it is immutable throughout
+        is_plain_or_named = type(value) is tuple or is_named_tuple(value)
+        if is_plain_or_named and not any(map(is_not, items, value)):
+            return value  # no item needed a copy, so the tuple needs none
         constructor = getattr(value, "_make", tuple)  # a named tuple keeps its class
         return constructor(items)
 
     def _copy_dict(self, value: dict[Any, Any], previous: Any, depth: int) -> dict[Any, Any]:
-        old = previous if isinstance(previous, dict) else {}
-        items = plain_dict(value)
+        previous_items = previous if isinstance(previous, dict) else {}
+        items = plain_dict(value)  # a shallow copy
         for key, item in items.items():
             if type(item) in SCALARS:
                 continue
-            # A snapshot shares only immutable values with the original, so an identical one needs no copy.
-            before = old.get(key, MISSING)
-            if item is not before:
-                items[key] = self.copy(item, before, depth)
+            # If the previous snapshot holds this very object, the object is immutable and needs no copy.
+            previous_item = previous_items.get(key, MISSING)
+            if item is not previous_item:
+                items[key] = self.copy(item, previous_item, depth)
         return items
 
     def _copy_sequence(self, items: list[Any], previous: Any, depth: int) -> list[Any]:
-        old = list(previous) if isinstance(previous, list | tuple) else []
-        if is_unchanged(items[: len(old)], old):  # fast path: items were only appended
-            return old + [self.copy(item, MISSING, depth) for item in items[len(old) :]]
-        old += [MISSING] * (len(items) - len(old))
-        return [self.copy(item, before, depth) for item, before in zip(items, old, strict=False)]
+        previous_items = list(previous) if isinstance(previous, list | tuple) else []
+        if is_unchanged(items[: len(previous_items)], previous_items):  # fast path: items were only appended
+            return previous_items + [self.copy(item, MISSING, depth) for item in items[len(previous_items) :]]
+        previous_items += [MISSING] * (len(items) - len(previous_items))
+        return [
+            self.copy(item, previous_item, depth)
+            for item, previous_item in zip(items, previous_items, strict=False)
+        ]
 
     def _copy_object(self, value: Any, previous: Any, depth: int) -> Any:
-        kind: type = type(value)
-        if isinstance(value, count):  # the only iterator whose repr shows its position
+        cls: type = type(value)
+        if isinstance(value, itertools.count):  # the only iterator whose repr shows its position
             return as_text(value)
         if callable(value) or isinstance(value, (Random, Iterator, ModuleType, *self._rules.opaque)):
-            name = getattr(value, "__name__", kind.__name__)
+            name = getattr(value, "__name__", cls.__name__)
             return Text(f"<{name}>")
-        attributes = self._live_attributes(value)
-        if not attributes or kind.__module__.partition(".")[0] in _LIBRARIES:
+        attributes = self._uncopied_attributes(value)
+        if not attributes or cls.__module__.partition(".")[0] in _LIBRARIES:
             return as_text(value)
-        return self._new_copy(attributes, previous, depth)  # takes the ``Instance`` branch
+        return self._copy_attributes(attributes, previous, depth)
 
-    def _live_attributes(self, value: Any) -> Instance:
-        """Wrap an object's attributes in an ``Instance``. The values are still the originals."""
-        kind: type = type(value)
+    def _copy_attributes(self, value: Instance, previous: Any, depth: int) -> Any:
+        copied = Instance(self._copy_dict(value, previous, depth), value.class_name, value.private)
+        return previous if is_unchanged(copied, previous) else copied
+
+    def _uncopied_attributes(self, value: Any) -> Instance:
+        """Collect an object's attributes, as the input for ``_copy_attributes``."""
+        cls: type = type(value)
         fields = attributes_of(value)
-        return Instance(fields, kind.__name__, self._rules.private_names(kind) if fields else frozenset())
+        return Instance(fields, cls.__name__, self._rules.private_names(cls) if fields else frozenset())
 
 
 def _has_instance(copied: Any) -> bool:
