@@ -87,7 +87,7 @@ def _exercise_cell_id(source: str) -> str:
     if not answered:
         return ""
     lab, _, number = answered[0].partition(".")
-    return f"ex-{int(lab):02d}-{number}" if lab else ""  # a mistyped id such as ".3" names no lab
+    return f"ex-{int(lab):02d}-{number}"
 
 
 def _original_ids_in(path: Path) -> dict[str, str]:
