@@ -94,9 +94,9 @@ def _ray_or_subprocesses() -> Launcher:
 
     Once subprocesses are in use, Ray is not tried again, because a failed start can take a minute.
     """
-    is_ray_supported = not windows.IS_WINDOWS or default_address()  # Windows uses no local Ray
+    should_try_ray = not windows.IS_WINDOWS or default_address()  # on Windows, only with an address
     are_subprocesses_in_use = ("subprocess", None) in _running
-    if is_ray_supported and not are_subprocesses_in_use:
+    if should_try_ray and not are_subprocesses_in_use:
         session()  # create the temporary folder first: if that fails, subprocesses cannot run either
         try:
             return launcher_for("ray", address=None)

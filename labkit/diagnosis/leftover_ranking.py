@@ -31,7 +31,7 @@ def best_leftovers(context: StallContext, tested_names: Collection[str]) -> list
     candidates.sort(key=lambda leftover: -_score_leftover(leftover, context, tested_names))
     best_by_attribute: dict[str, Leftover] = {}
     for leftover in candidates:
-        # Two entries overlap if they are in the same container, or one's container is inside the other's.
+        # Two entries overlap if their containers' paths, ignoring keys, are equal or one extends the other.
         if not any(leftover.entry.overlaps(shown.entry) for shown in best_by_attribute.values()):
             best_by_attribute.setdefault(leftover.entry.attribute, leftover)
     return list(best_by_attribute.values())[:LEFTOVERS_SHOWN]

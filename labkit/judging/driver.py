@@ -87,7 +87,7 @@ class Driver:
         """The range of message delays that ``repair`` restores."""
         self.tracked: list[Rule] = []
         """Every rule passed to ``track``, even if lifted, for the warning about rules that match nothing."""
-        self._rules_to_lift: list[Rule] = []  # those added since the last ``repair``
+        self._rules: list[Rule] = []  # those that the next ``repair`` lifts; lab 24's driver uses this name
         self._client_operations = ClientOperations(run)
 
     # -- time -----------------------------------------------------------------------------------
@@ -340,18 +340,19 @@ class Driver:
     def track(self, rule: Rule) -> Rule:
         """Make ``repair`` lift a rule of the simulator, such as ``run.crash_after_sending(...)``."""
         self.tracked.append(rule)
-        self._rules_to_lift.append(rule)
+        self._rules.append(rule)
         return rule
 
     def repair(self) -> None:
         """Lift all rules, make all links reliable, and resume or restart all servers.
 
+        Only tracked rules count: those from ``drop``, ``hold`` and ``track``, but not from ``watch``.
         Held messages stay held until their rule's ``release``.
         """
         self._await_start()
         run = self.run
-        while self._rules_to_lift:
-            self._rules_to_lift.pop().lift()
+        while self._rules:
+            self._rules.pop().lift()
         run.heal()
         # `tail` is the probability of an unusually long delay.
         run.set_link(delay_ms=self.healthy_delay_ms, loss=0, duplication=0, tail=0)
