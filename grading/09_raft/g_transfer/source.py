@@ -346,7 +346,8 @@ assert all(ms > 300 for ms in times[KeepsAccepting]) and "unfinished" in output
 # %% [markdown]
 # ## 8. On real processes
 # Four clients submit commands to five processes.
-# One administrator transfers leadership to n2, and later a second one transfers it to n4.
+# Once the first commands have succeeded, the administrator transfers leadership to n2, and then to n4.
+# It waits for one transfer before it asks for the next, because two overlapping requests could keep undoing each other.
 
 # %% predict
 predict("9.T", "How do the transfers affect the clients?",
@@ -358,17 +359,15 @@ predict("9.T", "How do the transfers affect the clients?",
 # %% cluster recorded=handed_over
 work = {f"till{c}": [("submit", None, f"{c}.{n}") for n in range(1, 41)]
         for c in (1, 2, 3, 4)}
-offices = {"office1": [("transfer", None, "n2")],
-           "office2": [("transfer", None, "n4")]}
+moves = {"office": [("transfer", None, "n2"), ("transfer", None, "n4")]}
 cluster = start_cluster(TransferRaft, nodes=5, client=TransferClient,
-                        workload=work | offices, gap_ms=40, delay_ms=(1, 10),
+                        workload=work | moves, gap_ms=40, delay_ms=(1, 10),
                         recorded="handed_over")
-cluster.partition(tuple(offices), (*cluster.system.node_ids, *work))
+cluster.partition(("office",), (*cluster.system.node_ids, *work))
 done = lambda: [op for op in cluster.history
                 if op.f == "submit" and op.outcome == "ok"]
-for administrator, count in (("office1", 40), ("office2", 90)):
-    await cluster.until(lambda: len(done()) >= count)
-    cluster.heal(administrator)
+await cluster.until(lambda: len(done()) >= 4)
+cluster.heal("office")
 await cluster.until(lambda: cluster.finished, timeout_s=90)
 cluster.close()
 
@@ -390,6 +389,8 @@ display(reveal(
 # %% claim solved
 assert len(done()) == 160 and cluster.violation is None
 assert {"n2", "n4"} <= {event.node for event in elections(cluster.trace)}
+first, second = (op for op in cluster.history if op.f == "transfer")
+assert first.returned_us <= second.invoked_us
 
 # %% run
 availability(History([op for op in cluster.history if op.f == "submit"]),
