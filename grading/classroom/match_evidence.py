@@ -44,18 +44,18 @@ class Evidence:
     """A warning for the instructor, which explains an uncertain match or a rejected near match."""
 
 
-def compare(student: Person, row: Person) -> Evidence:
-    """Return the evidence that a student and a roster row are the same person."""
-    shared_kinds = [kind for kind in KINDS if student.values(kind) & row.values(kind)]
-    differing_kind = conflict(student, row)  # the first of KINDS in which they disagree, or "" if none
+def compare(one: Person, other: Person) -> Evidence:
+    """Return the evidence that the student `one` and the roster row `other` are the same person."""
+    shared_kinds = [kind for kind in KINDS if one.values(kind) & other.values(kind)]
+    differing_kind = conflict(one, other)  # the first of KINDS in which they disagree, or "" if none
 
     # One person may have two email addresses, but two Canvas IDs mean two people.
     service_ids_differ = differing_kind in SERVICE_KINDS
     if shared_kinds and not service_ids_differ:
-        return _evidence_from_ids(student, row, shared_kinds, differing_kind)
+        return _evidence_from_ids(one, other, shared_kinds, differing_kind)
     if differing_kind:
-        return _rejection(student, row, shared_kinds, differing_kind)
-    return _evidence_from_names(student, row)
+        return _rejection(one, other, shared_kinds, differing_kind)
+    return _evidence_from_names(one, other)
 
 
 def _evidence_from_ids(
