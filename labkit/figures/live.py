@@ -75,7 +75,7 @@ def source(scripts: tuple[str, ...]) -> str:
 
 
 class Linked(anywidget.AnyWidget):
-    """The base class of these widgets, which links each one to its placeholders on the page."""
+    """The base class of the live widgets. It links each to its placeholders on the page."""
 
     _esm = ""
     _css = stylesheet()
