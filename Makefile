@@ -78,7 +78,8 @@ lint: $(VENV)/dev
 	$(LINT)
 
 bench: $(VENV)/dev
-	@for script in tests/benchmarks/*.py; do echo "== $$script"; $(PY) "$$script" || exit 1; done
+	@failed=0; for script in tests/benchmarks/*.py; do echo "== $$script"; $(PY) "$$script" || failed=1; done; \
+	exit $$failed
 
 # Run the right answers of LAB under many seeds. For a project, SOAK_ARGS="--jobs 2" uses two cores.
 soak: $(VENV)/dev
