@@ -11,6 +11,7 @@ import math
 from collections.abc import Iterator
 from typing import Any
 
+from labkit.figures.guide import duration
 from labkit.figures.svg import circle, line, rect, tag
 from labkit.figures.theme import clean, clip
 
@@ -18,7 +19,6 @@ from . import metrics
 from .metrics import Request
 from .regions import LINKS, NAMES, Link, components, delays_ms
 from .session import Session, Side
-from .tour import duration
 
 WIDTH, MAP_HEIGHT, STRIPS_HEIGHT = 400, 314, 148
 WINDOW_MS = 8000

@@ -6,6 +6,7 @@ import re
 from pathlib import Path
 
 from labkit.figures.display import Figure, stylesheet
+from labkit.figures.guide import duration
 from labkit.figures.svg import picture, rect, tag
 from labkit.figures.theme import clean, clip
 
@@ -13,7 +14,7 @@ from . import drawing
 from .drawing import MAP_HEIGHT, STRIPS_HEIGHT, WIDTH, color, label
 from .metrics import Report
 from .session import Session
-from .tour import duration, narrate
+from .tour import narrate
 
 STYLESHEET = Path(__file__).with_name("explorer.css")
 MARGIN = 20
