@@ -172,7 +172,6 @@ def command(instructor, *options):
 @pytest.mark.slow
 @pytest.mark.ray
 def test_ray_tasks_write_the_same_files_as_one_process(three):
-    pytest.importorskip("ray")
     three.grade("--host", HOST)
     alone = tables()
     Path("grades").rename("alone")

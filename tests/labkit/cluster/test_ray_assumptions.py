@@ -7,6 +7,7 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import suppress
+from importlib.metadata import version
 from pathlib import Path
 
 import psutil
@@ -128,9 +129,7 @@ def test_only_the_ray_errors_that_injected_faults_cause_are_hidden() -> None:
 
 
 def test_the_ray_version_is_supported() -> None:
-    import ray
-
-    assert (2, 61) <= tuple(map(int, ray.__version__.split(".")[:2])) < (3, 0)
+    assert (2, 61) <= tuple(map(int, version("ray").split(".")[:2])) < (3, 0)
 
 
 @pytest.mark.usefixtures("cluster")
@@ -161,6 +160,7 @@ def test_ray_starts_without_a_tpus_metadata_and_without_the_slow_import_of_jsons
     assert done.stdout.endswith("queries: [] jsonschema: False\n"), done.stdout + done.stderr[-2000:]
 
 
+@pytest.mark.usefixtures("cluster")  # the kit starts no cluster if other code has imported Ray first
 def test_the_private_ray_attributes_that_we_use_exist() -> None:
     from ray._private import ray_constants, worker
 
