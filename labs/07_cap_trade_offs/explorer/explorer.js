@@ -23,11 +23,12 @@ async function announce(view) {
   for (const child of view.children_views?.views ?? []) await announce(await child);
 }
 
-/** Show an ordinary ipywidgets box. */
+/** Show an ordinary ipywidgets box, and send back the commands of its HTML. */
 async function showChild(model, root) {
   const manager = model.widget_manager;
   const view = await manager.create_view(await manager.get_model(model.get("child")));
   root.append(view.el);
+  onCommand(root, (command) => model.send(command));
   await announce(view);
   for (const slider of root.querySelectorAll(".widget-slider")) { // ipywidgets gives a slider's handle no name
     slider.querySelector("[role=slider]")?.setAttribute("aria-label", slider.querySelector("label").textContent);

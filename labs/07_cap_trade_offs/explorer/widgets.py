@@ -20,6 +20,7 @@ class ExplorerWidget(Linked):
 
     _esm = module(("core", "guide")) + Path(__file__).with_name("explorer.js").read_text(encoding="utf-8")
     _css = stylesheet() + stylesheet("guide") + STYLESHEET.read_text(encoding="utf-8")
+    _css += STYLESHEET.with_name("pacelc.css").read_text(encoding="utf-8")
     html = traitlets.Unicode().tag(sync=True)
     child = traitlets.Unicode().tag(sync=True)
     box = traitlets.Any()

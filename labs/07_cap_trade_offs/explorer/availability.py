@@ -1,0 +1,61 @@
+"""Availability, as every figure of lab 07 measures it."""
+
+from __future__ import annotations
+
+import statistics
+from collections.abc import Iterable, Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+if TYPE_CHECKING:
+    from .metrics import Request
+
+DEFINITION = "Availability is the share of requests that succeed, of those that start and end during the partition."
+LOWEST = "lowest of reads and writes on any side"
+"""What stands beside a single number for a whole store."""
+
+LONGEST_WAIT_MS = 3000
+"""A request that has waited this long when the partition heals has failed, even if its client still waits."""
+
+
+class SideAvailability(NamedTuple):
+    """The availability of one side of a partition, from 0 to 1; None if no such request was counted."""
+
+    regions: tuple[str, ...]
+    reads: float | None
+    writes: float | None
+
+
+def by_side(
+    requests: Sequence[Request], sides: Iterable[tuple[str, ...]], cut_ms: float, healed_ms: float
+) -> tuple[SideAvailability, ...]:
+    """Measure each of `sides`. For a partition that has not healed, `healed_ms` is the current time."""
+
+    def of(regions: tuple[str, ...], kind: str) -> float | None:
+        chosen = [each for each in requests if each.region in regions and each.kind == kind]
+        return share(chosen, cut_ms, healed_ms)
+
+    return tuple(SideAvailability(side, of(side, "read"), of(side, "write")) for side in sides)
+
+
+def share(requests: Iterable[Request], cut_ms: float, healed_ms: float) -> float | None:
+    """The share of successes among the requests that had time to finish or fail during the partition."""
+    outcomes = []
+    for request in requests:
+        if not cut_ms <= request.start_ms < healed_ms:
+            continue
+        if request.status != "pending" and request.end_ms <= healed_ms:
+            outcomes.append(request.status != "unavailable")
+        elif healed_ms - request.start_ms >= LONGEST_WAIT_MS:
+            outcomes.append(False)
+    return statistics.fmean(outcomes) if outcomes else None
+
+
+def lowest(sides: Iterable[SideAvailability]) -> float | None:
+    """One number for a store: CAP calls it available only if every side can both read and write."""
+    shares = [value for side in sides for value in (side.reads, side.writes) if value is not None]
+    return min(shares, default=None)
+
+
+def percent(value: float | None) -> str:
+    """A share as text, or a dash if nothing was measured."""
+    return "–" if value is None else f"{value:.0%}"
