@@ -16,6 +16,7 @@ from labkit.consistency.models import Register
 from labkit.nodes.history import Operation
 from labkit.nodes.trace import ENDS, Event
 
+from .availability import SideAvailability
 from .regions import NAMES, region_of
 
 Status = Literal["fresh", "stale", "acknowledged", "unavailable", "pending"]
@@ -79,6 +80,7 @@ class Report:
     lost_values: tuple[str, ...] | None
     linearizable: bool | None
     replicas: dict[str, str]
+    sides: tuple[SideAvailability, ...] = ()
 
     @property
     def lost_writes(self) -> int | None:
