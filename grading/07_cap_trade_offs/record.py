@@ -1,4 +1,4 @@
-"""Record the simulated runs that lab 07 shows in place of a store that the learner has not built.
+"""Record the simulated runs that lab 07 shows in the PACELC explorer, and in place of an unbuilt store.
 
     python grading/07_cap_trade_offs/record.py            write labs/07_cap_trade_offs/recorded/simulated/
     python grading/07_cap_trade_offs/record.py --check    fail if the files differ from the reference solution
@@ -33,6 +33,7 @@ def recordings() -> Iterator[tuple[Path, dict[str, Any]]]:
     from experiments.recordings import key_of, path_of
     from experiments.runs import run_scenario
     from experiments.sweeps import SWEEPS
+    from explorer import overview
     from given import STORES
 
     part_a = [s.TAKING_TURNS, s.ONE_WRITER, s.MIXED, s.MIXED_NO_PARTITION, *s.EVERY_PARTITION]
@@ -58,6 +59,7 @@ def recordings() -> Iterator[tuple[Path, dict[str, Any]]]:
         yield path_of(store), entries
     for name, (function, tasks) in SWEEPS.items():
         yield path_of(name), {"rows": [function(*task) for task in tasks]}
+    yield overview.RECORDING, {"rows": overview.measure_choices()}
 
 
 def main() -> int:

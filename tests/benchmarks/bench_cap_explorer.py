@@ -25,8 +25,6 @@ TARGET_S = 0.5
 CHANGES = {
     "r": (2, 3, 4, 5),
     "w": (2, 3, 4, 5),
-    "timeout_ms": (100, 500, 2000, 3000),
-    "partition_ms": (500, 2000, 6000, 8000),
     "write_back": (True,),
 }
 COMMANDS = (

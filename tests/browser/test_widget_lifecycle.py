@@ -276,4 +276,4 @@ def test_the_explorers_have_the_same_life_cycle(run: Run) -> None:
     notebook.page.evaluate(f"{KERNEL}.restart()")
     assert_ended(cap)
     assert_ended(pacelc)
-    expect(pacelc.locator("img")).to_be_visible()
+    expect(pacelc.locator(".cx-grids img:visible")).to_have_count(4)

@@ -9,7 +9,9 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from .metrics import Request
 
-DEFINITION = "Availability is the share of requests that succeed, of those that start and end during the partition."
+DEFINITION = (
+    "Availability is the share of requests that succeed, of those that start and end during the partition."
+)
 LOWEST = "lowest of reads and writes on any side"
 """What stands beside a single number for a whole store."""
 

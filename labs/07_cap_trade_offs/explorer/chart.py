@@ -6,12 +6,13 @@ from collections.abc import Sequence
 from functools import cache
 from typing import Any, NamedTuple
 
-from labkit.figures.theme import FAINT, INK
+from labkit.figures.theme import INK
 from labkit.figures.vega import enable
 
-from .metrics import Report
+from .availability import LOWEST
+from .experiment import Measurement
 
-GUARANTEED, UNREFUTED, VIOLATED = "linearizable", "no violation in this run", "not linearizable"
+GUARANTEED, UNREFUTED, VIOLATED = "linearizable", "no violation in these runs", "not linearizable"
 """The checker can only refute linearizability. A guarantee takes a proof, which ABD has."""
 
 MARKS = {
@@ -25,7 +26,7 @@ class Point(NamedTuple):
     """A measured store. `is_proven` says that its algorithm guarantees linearizability."""
 
     name: str
-    report: Report
+    report: Measurement
     is_proven: bool = False
 
     @property
@@ -45,7 +46,7 @@ def specification(current: Point, trail: Sequence[Point], references: Sequence[P
             "order": order,
             "name": point.name,
             "latency_ms": point.report.mean_ms,
-            "availability": point.report.availability,
+            "availability": point.report.availability or 0,
             "consistency": point.consistency,
         }
         for role, points in roles.items()
@@ -57,13 +58,13 @@ def specification(current: Point, trail: Sequence[Point], references: Sequence[P
 
 
 def _place_labels(rows: Sequence[dict[str, Any]], widest: float) -> None:
-    """Put each label below its point, and lower still if another label is in the way."""
+    """Move each label from its point towards the middle, and further if another label is in the way."""
     placed: list[tuple[float, float]] = []
-    for row in sorted(rows, key=lambda row: -row["availability"]):
-        x, y = row["latency_ms"] / widest, row["availability"] - 0.11
-        for other_x, other_y in sorted(placed, key=lambda label: -label[1]):
-            if abs(x - other_x) < 0.25 and abs(y - other_y) < 0.06:
-                y = other_y - 0.06
+    for row in rows:
+        direction = -1 if row["availability"] > 0.5 else 1
+        x, y = row["latency_ms"] / widest, row["availability"] + 0.12 * direction
+        while any(abs(x - other_x) < 0.25 and abs(y - other_y) < 0.06 for other_x, other_y in placed):
+            y += 0.07 * direction
         placed.append((x, y))
         row["label_y"] = y
 
@@ -75,13 +76,13 @@ def _template() -> dict[str, Any]:
     base = alt.Chart(alt.NamedData("points")).encode(
         x=alt.X(
             "latency_ms:Q",
-            title="Else: mean latency without a partition (ms)",
+            title="Else: mean latency of reads and writes without a partition (ms)",
             scale=alt.Scale(domain=alt.ExprRef("[-0.05 * widest, widest]"), nice=False),
             axis=alt.Axis(tickCount=6),
         ),
         y=alt.Y(
             "availability:Q",
-            title="Partition: availability",
+            title=["Partition: availability", f"({LOWEST})"],
             scale=alt.Scale(domain=[0, 1], padding=26),
             axis=alt.Axis(format="%", values=[0, 0.2, 0.4, 0.6, 0.8, 1]),
         ),
@@ -97,14 +98,17 @@ def _template() -> dict[str, Any]:
     }
     label = {"align": "left", "fontSize": 12}
     chart = alt.layer(
-        trail.mark_line(color=FAINT, strokeDash=[2, 3], strokeWidth=1).encode(order="order:Q"),
         trail.mark_point(filled=True, size=45, opacity=0.5).encode(**marks),
         reference.mark_point(filled=True, size=130, opacity=1).encode(**marks),
         reference.mark_text(dx=-8, color="#57606A", **label).encode(text="name:N", y="label_y:Q"),
         current.mark_point(size=900, color=INK, strokeWidth=2, opacity=1),
         current.mark_point(filled=True, size=240, opacity=1).encode(**marks),
-        current.mark_text(dx=18, dy=-13, color=INK, fontWeight="bold", **label).encode(text="name:N"),
+        current.mark_text(dx=20, color=INK, fontWeight="bold", **label).encode(text="name:N"),
     )
-    title = "PACELC: availability in a partition, latency otherwise"
+    title = alt.Title(
+        "PACELC: availability in a partition, latency otherwise",
+        subtitle="By the CAP theorem, no store at 100% can guarantee linearizability.",
+        subtitleColor=INK,
+    )
     spec: dict[str, Any] = chart.properties(title=title, width=600, height=290, padding=12).to_dict()
     return spec

@@ -1,16 +1,18 @@
-"""The PACELC experiment: one fixed workload, run once on a healthy network and once through a partition."""
+"""The PACELC experiment: one run on a healthy network for latency, and one through a partition."""
 
 from __future__ import annotations
 
-import random
 import statistics
-from dataclasses import replace
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
 from functools import lru_cache
+from itertools import count
 
-from . import metrics
+from . import availability, metrics
+from .counterexamples import Counterexample, counterexample
 from .deployment import FIRST_PRICE, Deployment
-from .metrics import Report, Request
-from .regions import ASIA, NAMES, links_around
+from .metrics import Report
+from .regions import ASIA, NAMES, components, links_around
 from .stores import StoreLike, tunable_store
 
 STEP_MS = 50
@@ -19,39 +21,77 @@ STEP_MS = 50
 WARM_UP_MS = 3000
 """Time for a store to elect a leader before the workload starts."""
 
-WRITE_SHARE = 0.25
-HEALTHY_MS, BEFORE_MS, AFTER_MS, DRAIN_MS = 4000, 500, 1500, 10_000
+HEALTHY_REQUESTS = 30
+SETTLE_MS, AFTER_MS, DRAIN_MS = 300, 1500, 10_000
 TIMEOUT_RANGE_MS, PARTITION_RANGE_MS = (100, 3000), (500, 8000)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Measurement(Report):
+    """A report with the median latencies of reads and of writes on the healthy network."""
+
+    read_ms: float | None
+    write_ms: float | None
+    counterexample: Counterexample | None = None
 
 
 @lru_cache(maxsize=256, typed=True)
 def measure(
     r: int = 1, w: int = 1, timeout_ms: int = 1000, partition_ms: int = 4000, write_back: bool = False
-) -> Report:
-    """Measure the demonstration store with these settings. `write_back` turns on ABD's two phases."""
+) -> Measurement:
+    """Measure the demonstration store with these settings. `write_back` turns on ABD's two phases.
+
+    Stale reads and the verdict also cover a third, scripted run, which always has the default timeout.
+    """
     limits = {"r": (1, 5), "w": (1, 5), "timeout_ms": TIMEOUT_RANGE_MS, "partition_ms": PARTITION_RANGE_MS}
     for (name, (least, most)), value in zip(limits.items(), (r, w, timeout_ms, partition_ms), strict=True):
         if type(value) is not int or not least <= value <= most:
             raise ValueError(f"{name} must be an integer from {least} to {most}, not {value!r}.")
-    return measure_store("The store", tunable_store(r, w, timeout_ms, write_back), partition_ms, timeout_ms)
+    if write_back not in (True, False):
+        raise ValueError(f"write_back must be True or False, not {write_back!r}.")
+    store = tunable_store(r, w, timeout_ms, write_back)
+    measured = measure_store("The store", store, partition_ms, timeout_ms)
+    if found := counterexample(r, w, write_back):
+        stale = sum(each.status == "stale" for each in metrics.requests_of(found.operations, now_ms=0))
+        return replace(
+            measured, stale_reads=measured.stale_reads + stale, linearizable=False, counterexample=found
+        )
+    return measured
 
 
-def measure_store(name: str, store: StoreLike, partition_ms: int, timeout_ms: int = 3000) -> Report:
+def measure_store(name: str, store: StoreLike, partition_ms: int, timeout_ms: int = 3000) -> Measurement:
     """Measure any store whose clients give up within `timeout_ms`.
 
-    Latency comes from the healthy run. Availability is the share of the requests issued during the
-    partition that succeed. Stale reads, lost writes and the verdict cover both runs.
+    Latency comes from the healthy run. In the other run, clients send requests for `partition_ms` after the
+    cut, and the partition heals only when all of those have ended, so that none succeeds by outwaiting it.
+    Stale reads, lost writes and the verdict cover both runs.
     """
-    clients = timeout_ms // (STEP_MS * len(NAMES)) + 2
-    healthy = _run(Deployment(name, store, clients=clients), 0, 0, HEALTHY_MS)
-    cut = _run(Deployment(name, store, clients=clients), BEFORE_MS, partition_ms, AFTER_MS)
-    normal, disturbed = _requests(healthy), _requests(cut)
+    prices = (f"€{price}" for price in count(FIRST_PRICE))
+    healthy = _start(name, store, timeout_ms, next(prices))
+    for step in range(HEALTHY_REQUESTS):  # one at a time: contention would decide whether a read writes back
+        _submit(healthy, step, prices)
+        _drain(healthy)
+        healthy.advance(SETTLE_MS)
+
+    cut, links = _start(name, store, timeout_ms, next(prices)), links_around(ASIA)
+    cut.set_cuts(links)
+    cut_ms = cut.now_ms
+    _run_workload(cut, partition_ms, prices)
+    healed_ms = cut.now_ms
+    cut.set_cuts(frozenset())
+    _run_workload(cut, AFTER_MS, prices)
+
+    normal, disturbed = (metrics.requests_of(run.operations, run.now_ms) for run in (healthy, cut))
+    sides = availability.by_side(disturbed, components(links), cut_ms, healed_ms)
+    del normal[0]  # the first write
     latencies = [request.latency_ms for request in normal]
-    during = [request for request in disturbed if BEFORE_MS <= request.start_ms < BEFORE_MS + partition_ms]
     verdicts = {metrics.linearizable(run.operations) for run in (healthy, cut)}
     lost = [metrics.lost_values(run.operations, run.snapshots, run.run.trace) for run in (healthy, cut)]
-    return Report(
-        availability=statistics.fmean(each.status not in ("unavailable", "pending") for each in during),
+    return Measurement(
+        sides=sides,
+        availability=availability.lowest(sides),
+        read_ms=_median_ms(normal, "read"),
+        write_ms=_median_ms(normal, "write"),
         mean_ms=statistics.fmean(latencies),
         p50_ms=metrics.percentile(latencies, 50),
         p99_ms=metrics.percentile(latencies, 99),
@@ -62,24 +102,36 @@ def measure_store(name: str, store: StoreLike, partition_ms: int, timeout_ms: in
     )
 
 
-def _run(store: Deployment, before_ms: int, partition_ms: int, after_ms: int) -> Deployment:
-    """The register starts empty, because a store with a short timeout may never complete a write."""
-    store.advance(WARM_UP_MS)
-    choices, price = random.Random(0), FIRST_PRICE
-    for step, time_ms in enumerate(range(0, before_ms + partition_ms + after_ms, STEP_MS)):
-        store.set_cuts(links_around(ASIA if before_ms <= time_ms < before_ms + partition_ms else ()))
-        is_write = choices.random() < WRITE_SHARE
-        price += is_write
-        store.submit(NAMES[step % len(NAMES)], f"€{price}" if is_write else None)
+def _start(name: str, store: StoreLike, timeout_ms: int, price: str) -> Deployment:
+    """Start a store and write a first value, without which ABD's reads would have nothing to write back.
+
+    Unlike ``Deployment.initialize``, this allows a timeout that is too short for the acknowledgement.
+    """
+    deployment = Deployment(name, store, clients=timeout_ms // (STEP_MS * len(NAMES)) + 2)
+    deployment.advance(WARM_UP_MS)
+    deployment.submit(NAMES[0], price)
+    _drain(deployment)
+    deployment.advance(SETTLE_MS)
+    return deployment
+
+
+def _submit(store: Deployment, step: int, prices: Iterator[str]) -> None:
+    """The number of regions is odd, so each of them alternates between writes and reads."""
+    store.submit(NAMES[step % len(NAMES)], None if step % 2 else next(prices))
+
+
+def _run_workload(store: Deployment, duration_ms: int, prices: Iterator[str]) -> None:
+    for step in range(duration_ms // STEP_MS):
+        _submit(store, step, prices)
         store.advance(STEP_MS)
+    _drain(store)
+
+
+def _drain(store: Deployment) -> None:
     deadline_ms = store.now_ms + DRAIN_MS
     while store.is_busy and store.now_ms < deadline_ms:
         store.advance(STEP_MS)
-    return store
 
 
-def _requests(store: Deployment) -> list[Request]:
-    return [
-        replace(each, start_ms=each.start_ms - WARM_UP_MS, end_ms=each.end_ms - WARM_UP_MS)
-        for each in metrics.requests_of(store.operations, store.now_ms)
-    ]
+def _median_ms(requests: list[metrics.Request], kind: str) -> float | None:
+    return metrics.percentile([each.latency_ms for each in requests if each.kind == kind], 50)
