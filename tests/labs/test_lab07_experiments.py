@@ -85,6 +85,15 @@ def test_the_primary_and_backup_start_on_the_majority_side_when_all_links_are_al
     assert all(first_roles(given.MajoritySideViews, seed) <= {"n1", "n2", "n3"} for seed in range(30))
 
 
+@pytest.mark.slow
+def test_a_store_that_cannot_write_gets_no_credit_for_the_mix_of_requests(experiments_of) -> None:
+    lab, store = experiments_of(program()), "read ONE, write ALL"
+    scenarios = lab.scenarios.MIXED_NO_PARTITION, lab.scenarios.MIXED
+    runs = [lab.run_stores(replace(scenario, until_ms=4_000), [store]) for scenario in scenarios]
+    assert lab.pacelc_table(*runs).rows[0][1:3] == ["reads 100%, writes 0%"] * 2
+    assert lab.measure(*runs)[store].answered == (("majority side", 0), ("minority side", 0))
+
+
 def test_every_recording_is_smaller_than_one_megabyte() -> None:
     assert max(path.stat().st_size for path in (LAB.lab.folder / "recorded").rglob("*.json")) < 1_000_000
 

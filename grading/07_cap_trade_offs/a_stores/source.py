@@ -47,6 +47,11 @@ cap
 # During a partition, a **CP** store keeps linearizability and gives up availability, and an **AP** store does the opposite.
 # A store can also have neither property.
 # The short proof is in [the notes on the CAP theorem](../notes/07_cap_trade_offs.md).
+#
+# This lab measures availability as the share of requests that succeed, of those that start and end during the partition.
+# It counts reads and writes separately, for each side.
+# Where a store gets a single number, that is the lowest of these shares, because CAP asks for *every* request to succeed.
+# So the CP store scores 0%, although its majority side keeps working.
 
 # %% claim
 tour = cap.tour()
@@ -56,6 +61,7 @@ assert tour.steps["write"].ap.status == conflict.ap.status == "acknowledged"
 assert (tour.steps["write"].ap.value, conflict.ap.value, conflict.ap.region) == ("€4", "€5", "Singapore")
 assert set(tour.ap.replicas.values()) == {"€5"} and tour.ap.lost_writes == 1
 assert tour.cp.linearizable and not tour.ap.linearizable
+assert (tour.cp.availability, tour.ap.availability) == (0, 1) and tour.cp.sides[0][1:] == (1, 1)
 
 # %% [markdown]
 # ## 2. PACELC: latency or consistency
@@ -63,31 +69,70 @@ assert tour.cp.linearizable and not tour.ap.linearizable
 # **PACELC** (Abadi 2012) names both trade-offs: during a **P**artition, choose **A**vailability or **C**onsistency; **E**lse, choose **L**atency or **C**onsistency.
 #
 # The store below has N = 5 replicas.
-# A read waits for R of them and a write waits for W.
-# The chart plots its availability against its latency.
-# Start at R = W = 1, then raise both to 3.
+# A read waits for R of them, its **read quorum**, and a write waits for W.
+# Again, a partition leaves three replicas on Amsterdam's side and two on Singapore's.
+# Make two predictions, and then look at all 25 choices.
+
+# %% predict
+display(predict(
+    "7.3", "Which quorums let Singapore read and Amsterdam write, "
+    "without stale reads?", key="quorum_sizes",
+    options=["R = 2, W = 4", "R = 3, W = 3", "R = 2, W = 3", "none"]))
+predict("7.3", "With R = W = 3, the price is being changed from €3 to €4. "
+        "Ana reads €4. Can Ben still read €3 after that?",
+        key="inversion", options={"no": "no, quorums overlap", "yes": "yes"})
 
 # %% run
 pacelc = pacelc_explorer()
 pacelc
 
+# %% run
+working = [row for row in pacelc.choices() if not row["write_back"]
+           and row["asia_reads"] == row["west_writes"] == 100]
+fresh = [f"R = {row['r']}, W = {row['w']}" for row in working
+         if not pacelc.measure(row["r"], row["w"]).stale_reads]
+display(reveal("quorum_sizes", fresh[0] if fresh else "none",
+               f"{len(working)} choices let both succeed, and {len(fresh)} "
+               "of them had no stale read."))
+found = pacelc.measure(r=3, w=3).counterexample
+display(reveal("inversion", "yes" if found else "no",
+               "Choose R = W = 3 above, without ABD, to see the run."))
+
 # %% [markdown]
-# With R = W = 1, every region stays available and latency is a few milliseconds, but reads can be stale.
-# With R = W = 3, every read quorum overlaps every write quorum, so a read sees every completed write.
-# In return, each operation waits for other continents, and the minority side of a partition is unavailable.
+# Click a cell or move the sliders: try R = W = 1, then R = W = 3, and then R = 2 with W = 4.
+# Then tick *Two phases (ABD)*, the algorithm of Attiya, Bar-Noy and Dolev: every operation first queries R replicas, and then makes sure that W replicas have its value.
+# Can you get a ✓ into the dashed box?
 #
-# R + W > N alone does not make a store linearizable.
-# While a write is in flight, one read can return the new value and a later read the old one.
-# To prevent this, a read must also write its value back to a quorum.
-# Tick *Two phases (ABD)* to see the latency that this adds.
-# Part b of this lab shows the anomaly and its fix step by step.
+# <details><summary>Explanation (open it after you predict)</summary>
+#
+# **During a partition**, a side with k replicas can read if R ≤ k, and can write if W ≤ k.
+# So Singapore reads only if R ≤ 2, and Amsterdam writes only if W ≤ 3.
+# But then R + W ≤ N: the two quorums have no replica in common, and the read is stale.
+# This is the CAP theorem for quorums, and it is why the dashed box lies below the black steps.
+#
+# **Above the steps**, quorums overlap, so a read sees every *completed* write.
+# That is not yet linearizability: while a write is incomplete, one read can return the new value and a later read the old one, which is called a **new-old inversion**.
+# ABD prevents this, because a read writes its value back before it returns.
+# Every operation then needs max(R, W) ≤ k, so R = W = 3 is the only ✓ that keeps even one side working.
+# It is the CP store of section 1, and R = W = 1 without ABD is the AP store.
+#
+# **Without a partition**, the AP store responds in 2 ms.
+# The CP store needs about 190 ms for a read, which is one round trip to a majority, and twice that for a write.
+# Its reads skip the second phase when their replies show that W replicas already have the value.
+#
+# </details>
 
 # %% claim
-fast, quorum = (pacelc.measure(r=size, w=size, timeout_ms=1000, partition_ms=4000, write_back=False) for size in (1, 3))
-atomic = pacelc.measure(r=3, w=3, timeout_ms=1000, partition_ms=4000, write_back=True)
-assert fast.availability == 1 and fast.mean_ms < 10 and fast.stale_reads > 0
-assert quorum.stale_reads == 0 and quorum.mean_ms > 100 and 0.5 < quorum.availability < 1
-assert atomic.linearizable and atomic.mean_ms > quorum.mean_ms
+assert (len(working), fresh) == (6, []) and [op.result for op in found.operations[1:]] == ["€4", "€3"]
+for row in pacelc.choices():
+    r, w = (max(row["r"], row["w"]),) * 2 if row["write_back"] else (row["r"], row["w"])
+    for side, k in (("west", 3), ("asia", 2)):
+        assert (row[f"{side}_reads"], row[f"{side}_writes"]) == (100 * (r <= k), 100 * (w <= k))
+proven = [row for row in pacelc.choices() if row["consistency"] == "linearizable"]
+assert [(row["r"], row["w"]) for row in proven if row["west_reads"] or row["west_writes"]] == [(3, 3)]
+fast, atomic = pacelc.measure(r=1, w=1), pacelc.measure(r=3, w=3, write_back=True)
+assert round(fast.read_ms) == round(fast.write_ms) == 2
+assert 185 < atomic.read_ms < 195 and 1.95 < atomic.write_ms / atomic.read_ms < 2.05
 
 # %% [markdown]
 # ### Run it on Ray, or with your own stores
@@ -108,7 +153,7 @@ assert on_ray.cp.linearizable and on_ray.ap.stale_reads > 0
 # |---|---|
 # | `cap_explorer(cp=STORES["majority"], ap=STORES["last writer wins"])` | uses your stores from labs 05 and 06 |
 # | `cap_explorer(cp=raft_store(), cp_name="Raft")` | uses your Raft store from labs 09 and 10 |
-# | `pacelc_explorer(stores={"Raft": raft_store()})` | adds your Raft store to the PACELC chart |
+# | `pacelc_explorer(stores={"Raft": raft_store()})` | compares your Raft store with the chosen R and W |
 #
 # Any other store works too, if its client handles `read` and `write` operations.
 # Pass `Made(five(MyReplica), MyClient)`, which defines a store with five replicas of that class.
@@ -148,9 +193,14 @@ reveal("lww_read", *read_outcome(lww, "c5"))
 
 # %% [markdown]
 # Each bar is one operation, drawn to scale from request to response, and the grey band is the partition.
+#
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # The bars are thin because the local replica responds in under 2 ms.
 # During the partition, Singapore reads €2 three times while Amsterdam moves on to €5.
 # These are **stale reads**: a newer write had completed before each of them started.
+#
+# </details>
 
 # %% claim
 from experiments.metrics import during_partition, latency_ms
@@ -169,9 +219,13 @@ display(show_history(abd))
 reveal("majority_read", *read_outcome(abd, "c5"))
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # Singapore can reach only two of the five replicas, so its three reads during the partition time out.
 # Amsterdam still reaches a majority and keeps writing.
 # No read is stale, but every successful operation takes almost 400 ms, with or without the partition.
+#
+# </details>
 
 # %% claim
 from experiments.metrics import latency_ms
@@ -184,7 +238,7 @@ assert all(360 < latency_ms(op) < 400 for op in abd.history if op.outcome == "ok
 # Now all four stores go through a partition of four seconds, while Amsterdam keeps writing and Singapore keeps reading.
 # We measure three things.
 #
-# - **Availability**: the share of operations that succeed during the partition.
+# - **Availability**: the share of requests that succeed, of those that start and end during the partition.
 # - **Latency**: the time from request to successful response.
 # - **Staleness**: how out of date a read is, measured from when its value was overwritten to when the read started.
 #
@@ -200,9 +254,15 @@ strips(one_writer)
 # The last two are AP.
 # They respond to every request within a few milliseconds, but staleness in Singapore grows until the partition heals.
 # No store has both full availability and zero staleness.
+#
+# The majority store's reads take about 380 ms, twice as long as those of the CP store in section 1, although both use ABD.
+# Lab 05's client always writes its result back, which is a second round trip; the explorer's store skips it when a majority already has the value.
+# (If your own client makes that optimisation, its reads are faster here too.)
 
 # %% claim
-from experiments.metrics import during_partition, latency_ms
+from experiments.metrics import during_partition, latency_ms, median_latency_ms
+slow_ms, fast_ms = median_latency_ms(one_writer["majority"], "c5"), cap.tour("connected").steps["connected"].cp.latency_ms
+assert 370 < slow_ms < 390 and 1.9 < slow_ms / fast_ms < 2.1
 for store, run in one_writer.items():
     stale = staleness_ms(run)
     if store in ("primary-backup", "majority"):
@@ -233,9 +293,14 @@ reveal("primary_side",
 
 # %% [markdown]
 # Choose other partitions from the menu.
+#
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # Primary-backup is always available on Amsterdam's side, even when Amsterdam is alone: the primary is there, and so is the view service, which can remove an unreachable backup.
 # The majority store is always available on the side with at least three replicas.
 # The AP stores are available everywhere, and their staleness grows to about three seconds on the side without the writer.
+#
+# </details>
 
 # %% claim
 from experiments.metrics import during_partition
@@ -396,12 +461,16 @@ for store, run in partitioned.items():
     display(reveal(f"model_{slug(store)}", strongest_model(run)))
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # Both CP stores are linearizable.
 # Both AP stores are causal in this run, but not sequential: no single order of all operations explains what their clients saw.
 #
 # A history can disprove a guarantee, but it cannot prove one.
 # Neither AP store tracks causal dependencies, so another run could violate causal consistency.
 # In part b, a client that switches replicas does not even read its own write.
+#
+# </details>
 #
 # ### Which models stay available in a partition?
 # Sequential consistency does not.
@@ -426,6 +495,7 @@ assert "your level()" in output
 # A PACELC class has two halves, such as PC/EC or PA/EL.
 # The first half describes a run with a partition, and the second half describes a run without one.
 # `Measured` holds the results of both runs.
+# It has one availability for each side: the lower of those for reads and for writes.
 # Its `trip_ms` is a yardstick for latency: each client needs one round trip to reach a majority of the replicas, and we take the median of those five times.
 
 # %% run

@@ -174,30 +174,25 @@ check("7.6")
 # The experiments in this notebook use the five regions of part a.
 # They are *live runs* of your client once you have written it, and *recorded runs of the reference solution* until then.
 #
+# Part a showed that overlapping quorums are not enough for linearizability, and the same holds for your client.
 # The price is €3, and a client in Amsterdam writes €4 at QUORUM.
 # A partition starts between the two phases, so the new value reaches only two replicas, Amsterdam and Virginia.
 # Ana's own links are not affected, so she can still reach all five replicas. She reads at QUORUM.
 # After her read has completed, Ben reads at QUORUM on the majority side.
-
-# %% predict
-predict("7.5", "Ana reads €4. Can Ben still read €3 after that?",
-        key="inversion", options={"no": "no, quorums overlap", "yes": "yes"})
 
 # %% run
 from experiments import *
 
 quorum = run_scenario("QUORUM", scenarios.PARTIAL_WRITE)
 _, write, ana, ben = quorum.history
-display(show_history(quorum, inversions(quorum)))
-reveal("inversion", "yes" if inversions(quorum) else "no",
-       f"Ana read {ana.result}, then Ben read {ben.result}.")
+show_history(quorum, inversions(quorum))
 
 # %% [markdown]
 # The outcome of the write is unknown.
 # Reporting "failed" would have been wrong, because Ana read its value.
 #
 # Ana read €4 and then Ben read €3, so the history is not linearizable, although R + W = 6 > N = 5.
-# This is a **new-old inversion**.
+# This is the new-old inversion of part a.
 # Ben's quorum overlaps every *completed* write, but this write never completed.
 # Now we run the same schedule at LINEARIZABLE.
 
@@ -244,9 +239,13 @@ display(reveal(
     "both" if len(failed) == 2 else failed[0] if failed else "neither"))
 
 # %% [markdown]
+# <details><summary>Explanation (open it after you predict)</summary>
+#
 # The figure shows the test without a partition.
 # The write reaches the replica in Virginia before the one in Tokyo, so Virginia reads €4 and then Tokyo reads €3.
 # A partition makes it worse: the minority side keeps reading values that were overwritten seconds ago.
+#
+# </details>
 
 # %% claim
 assert failed == ["connected", "partitioned"]
@@ -256,12 +255,12 @@ assert max(staleness_ms(tests["partitioned"]).values()) > 3_000
 # %% [markdown]
 # ## 4. The levels during a partition
 # As in part a, Amsterdam writes, Singapore reads, and Tokyo and Singapore are cut off for four seconds.
-# This time, all four rows come from one store.
+# This time, all four pairs of strips come from one store.
 
 # %% chart
 levels = run_stores(scenarios.ONE_WRITER,
                     ["ONE", "QUORUM", "LINEARIZABLE", "read ONE, write ALL"])
-timelines(levels)
+strips(levels)
 
 # %% [markdown]
 # - At ONE, the store is AP: both regions are fast and available, and reads in Singapore become stale.
@@ -424,40 +423,49 @@ for row in lengths.rows:
 # %% [markdown]
 # ### Every choice of N, R and W
 # ONE, QUORUM and ALL are just names for quorum sizes, so we can try every size.
-# A read waits for R of the N replicas, and a write waits for W.
-# For the prediction, take N = 5, with two replicas on Singapore's side of the partition.
+# A read waits for R of the N replicas, and a write waits for W in each of its phases.
+# Part a drew these grids for five replicas; now they measure your client, with three, four and five.
+# Each side of the partition writes a key that the other side reads.
 
 # %% predict
-predict("7.4", "Which quorums let Singapore read and Amsterdam write, "
-        "without stale reads?", key="quorum_sizes",
-        options=["R = 2, W = 4", "R = 3, W = 3", "R = 2, W = 3", "none"])
+predict("7.4", "A partition splits four replicas into two and two. Which "
+        "sides can write at QUORUM?", key="even_split",
+        options=["both", "one", "neither"])
 
 # %% chart
 sizes = run_sweep("quorum sizes")
 display(quorum_size_chart(sizes))
-ideal = [
-    f"R = {row['r']}, W = {row['w']}" for row in sizes.rows if row["n"] == 5
-    and row["reads"] and row["writes"] and row["staleness"] == 0]
-reveal("quorum_sizes", ideal[0] if ideal else "none",
-       f"{len(ideal)} of the 25 choices meet all three conditions.")
+even = next(row for row in sizes.rows
+            if (row["n"], row["r"], row["w"]) == (4, 3, 3))
+writing = bool(even["writes"]) + bool(even["asia_writes"])
+reveal("even_split", ["neither", "one", "both"][writing],
+       "Choose N = 4, and look at the column W = 3.")
 
 # %% [markdown]
 # Each cell is one simulation, and a dash means that no read succeeded during the partition.
-# Look for an outlined cell that is dark in both availability grids, then try another N with the controls.
+# Try each N with the controls, and look for a cell above the black steps in which one side writes and the other reads.
 #
-# There is no such cell.
-# Singapore can read only if R is at most the number of replicas on its side, and Amsterdam can write only if W is at most the number on the other side.
-# If both are available, then R + W ≤ N, so the quorums need not overlap, and the third grid shows stale reads.
-# This is the CAP theorem for quorum systems.
-# A longer partition increases the staleness, but does not change which cells are available.
+# <details><summary>Explanation (open it after you predict)</summary>
+#
+# There is no such cell, for any N.
+# A side with k replicas reads if R ≤ k, and writes if W ≤ k.
+# If one side writes and the other reads, then R + W ≤ N, and the third grid shows stale reads.
+# A longer partition increases their staleness, but does not change which cells are available.
+#
+# A majority of four is three, so an even split stops QUORUM on both sides.
+# With an odd N, one of the two sides always has a majority.
+#
+# </details>
 
 # %% claim
-assert len(sizes.rows) == 2 * (9 + 16 + 25) and not ideal
+assert len(sizes.rows) == 2 * (9 + 16 + 25) and writing == 0
 shorter = {(row["n"], row["r"], row["w"]): row["staleness"] for row in sizes.rows if row["length"] == 1}
 for row in sizes.rows:
     minority = 1 if row["n"] == 3 else 2
     assert (row["reads"], row["writes"]) == (100 * (row["r"] <= minority), 100 * (row["w"] <= row["n"] - minority))
-    if row["reads"] and row["writes"]:
+    assert (row["west_reads"], row["asia_writes"]) == (100 * (row["r"] <= row["n"] - minority), 100 * (row["w"] <= minority))
+    assert row["r"] + row["w"] <= row["n"] or row["staleness"] == 0
+    if (row["reads"] and row["writes"]) or (row["west_reads"] and row["asia_writes"]):
         assert row["r"] + row["w"] <= row["n"] and row["staleness"] > row["length"] / 2
         assert row["length"] == 1 or row["staleness"] > shorter[row["n"], row["r"], row["w"]]
 

@@ -6,6 +6,7 @@ import statistics
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from explorer.availability import DEFINITION, LOWEST
 from explorer.metrics import Request, strip
 
 from experiments.drawing import Row, chart_of, heatmap, titled
@@ -129,10 +130,9 @@ def availability_by_region(runs: Mapping[str, Mapping[str, Run]], *, cut_off: st
     if cut_off not in options:
         raise ValueError(f"No run cuts off {cut_off!r}. Choose one of {options}.")
     chosen = alt.param("chosen", value=cut_off, bind=alt.binding_select(options=options, name="Cut off: "))
-    regions = list(everything[0].scenario.clients.values())
-    x = alt.X(
-        "region:N", title=None, scale=alt.Scale(domain=regions), axis=alt.Axis(labelAngle=0, labelFontSize=10)
-    )
+    regions = list(dict.fromkeys(row["region"] for row in rows))
+    axis = alt.Axis(labelAngle=0, labelFontSize=10, labelExpr="split(datum.label, ', ')")
+    x = alt.X("region:N", title=None, scale=alt.Scale(domain=regions), axis=axis)
     stores = alt.Scale(domain=list(runs[cut_off]))
     base = chart_of(rows).transform_filter(alt.datum.cut_off == chosen).properties(width=300, height=130)
     left = base.encode(x=x, y=alt.Y("store:N", title=None, scale=stores))
@@ -146,7 +146,7 @@ def availability_by_region(runs: Mapping[str, Mapping[str, Run]], *, cut_off: st
     )
     shown = [row for row in rows if row["cut_off"] == cut_off]
     text = [f"{row['store']} in {row['region']}: {row['availability']}% available" for row in shown]
-    notes = captions(everything)
+    notes = [DEFINITION, *captions(everything)]
     chart = grids.resolve_scale(color="independent").add_params(chosen)
     return titled(
         chart, "During the partition, by region", notes, "\n".join([f"Cut off: {cut_off}", *text, *notes])
@@ -157,10 +157,11 @@ def _regions(run: Run) -> Iterator[Row]:
     stale, operations = staleness_ms(run), during_partition(run)
     for client, region in run.scenario.clients.items():
         reads = [stale[op.id] for op in operations if op.client == client and op.id in stale]
+        kinds = sorted({f"{op.f}s" for op in run.history if op.client == client})
         yield {
             "cut_off": run.scenario.cut_off,
             "store": run.store,
-            "region": region,
+            "region": ", ".join([region, *kinds]),
             "availability": availability(run, client),
             "staleness": round(max(reads) / 1000, 1) if reads else None,
         }
@@ -181,7 +182,7 @@ def pacelc_chart(connected: Mapping[str, Run], partitioned: Mapping[str, Run]) -
             "store": ", ".join(stores),
             "latency": measurements[stores[0]].latency_ms,
             "availability": worse_side,
-            "history": "linearizable" if is_linearizable else "not linearizable",
+            "history": "no violation in this run" if is_linearizable else "not linearizable",
         }
         for (_, worse_side, is_linearizable), stores in points.items()
     ]
@@ -194,17 +195,17 @@ def pacelc_chart(connected: Mapping[str, Run], partitioned: Mapping[str, Run]) -
     )
     y = alt.Y(
         "availability:Q",
-        title="availability on the worse side (%)",
+        title=["availability (%)", LOWEST],
         scale=alt.Scale(domain=[0, 100], padding=24),
     )
     base = chart_of(rows).encode(x=x, y=y)
-    verdicts = ["linearizable", "not linearizable"]
+    verdicts = ["no violation in this run", "not linearizable"]
     marks = base.mark_point(size=140, filled=True, opacity=1).encode(
         color=alt.Color(
-            "history:N", title=None, scale=alt.Scale(domain=verdicts, range=[NODE_COLOURS[2], VIOLATION])
+            "history:N", title=None, scale=alt.Scale(domain=verdicts, range=["#6B7785", VIOLATION])
         ),
         shape=alt.Shape(
-            "history:N", title=None, scale=alt.Scale(domain=verdicts, range=["circle", "triangle"])
+            "history:N", title=None, scale=alt.Scale(domain=verdicts, range=["square", "triangle"])
         ),
     )
     names = base.mark_text(align="left", dx=4, dy=-13, fontSize=12, color=INK).encode(text="store:N")
@@ -214,5 +215,5 @@ def pacelc_chart(connected: Mapping[str, Run], partitioned: Mapping[str, Run]) -
     rules = trips.mark_rule(strokeDash=[4, 4], color=INK).encode(x=x)
     labels = trips.mark_text(align="left", dx=4, color=INK).encode(x=x, y=alt.value(100), text="line:N")
     notes = captions([*partitioned.values(), *connected.values()])
-    chart = alt.layer(rules, labels, marks, names).properties(height=220)
+    chart = alt.layer(rules, labels, marks, names).properties(height=250)
     return titled(chart, "The stores on the PACELC plane", notes, repr(pacelc_table(connected, partitioned)))

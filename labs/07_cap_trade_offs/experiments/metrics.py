@@ -6,6 +6,9 @@ import statistics
 from collections.abc import Container
 from dataclasses import replace
 
+from explorer.availability import share
+from explorer.metrics import request_of
+
 from experiments.runs import Run
 from labkit import Operation, check_linearizable
 from labkit.consistency import staleness
@@ -29,17 +32,31 @@ def latency_ms(operation: Operation) -> float:
 
 def during_partition(run: Run) -> list[Operation]:
     """The operations that both started and ended during the partition."""
-    if run.scenario.partition_ms is None:
-        raise ValueError("This run has no partition. Use a scenario that sets partition_ms.")
-    first_ms, last_ms = run.scenario.partition_ms
+    first_ms, last_ms = _partition_ms(run)
     return [op for op in finished(run) if first_ms * 1000 <= (op.invoked_us or 0) and end_ms(op) <= last_ms]
 
 
-def availability(run: Run, clients: str | Container[str]) -> int:
-    """The percentage of these clients' operations during the partition that succeeded; 0 if none ended."""
+def _partition_ms(run: Run) -> tuple[float, float]:
+    if run.scenario.partition_ms is None:
+        raise ValueError("This run has no partition. Use a scenario that sets partition_ms.")
+    return run.scenario.partition_ms
+
+
+def availability_by_kind(run: Run, clients: str | Container[str]) -> dict[str, int]:
+    """These clients' availability in percent, for "read" and for "write" if any such request was counted."""
     clients = [clients] if isinstance(clients, str) else clients
-    outcomes = [op.outcome == "ok" for op in during_partition(run) if op.client in clients]
-    return round(100 * statistics.fmean(outcomes)) if outcomes else 0
+    cut_ms, healed_ms = _partition_ms(run)
+    requests = [request_of(op, (), healed_ms) for op in run.history if op.client in clients]
+    shares = {
+        kind: share([each for each in requests if each.kind == kind], cut_ms, healed_ms)
+        for kind in ("read", "write")
+    }
+    return {kind: round(100 * value) for kind, value in shares.items() if value is not None}
+
+
+def availability(run: Run, clients: str | Container[str]) -> int:
+    """The lower of these clients' read and write availability, in percent; 0 if no request ended."""
+    return min(availability_by_kind(run, clients).values(), default=0)
 
 
 def median_latency_ms(run: Run, client: str | None = None) -> float | None:

@@ -5,10 +5,13 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from experiments.drawing import Row, chart_of, heatmap, titled
+from explorer import grids
+from explorer.availability import DEFINITION
+
+from experiments.drawing import Row, chart_of, titled
 from experiments.sweeps import Sweep
 from labkit.figures import charts
-from labkit.figures.theme import INK, NODE_COLOURS
+from labkit.figures.theme import NODE_COLOURS
 
 
 def partition_length_chart(sweep: Sweep) -> Any:
@@ -43,41 +46,40 @@ def quorum_size_chart(sweep: Sweep) -> Any:
     seconds = alt.param(
         "seconds", value=lengths[-1], bind=alt.binding_radio(options=lengths, name="Partition length (s): ")
     )
-    rows = [row if row["reads"] else {**row, "staleness": None} for row in sweep.rows]
-    base = (
-        chart_of(rows)
-        .transform_filter((alt.datum.n == n) & (alt.datum["length"] == seconds))
-        .encode(
-            x=alt.X("w:O", title="write quorum W", axis=alt.Axis(labelAngle=0)),
-            y=alt.Y("r:O", title="read quorum R", sort="descending"),
-        )
-        .properties(width=180, height=170)
+    rows = [_grid_row(row) for row in sweep.rows]
+    base = chart_of(rows).transform_filter((alt.datum.n == n) & (alt.datum["length"] == seconds))
+    shade = grids.shade(f"datum.staleness / {lengths[-1]}", hue=35)
+    staleness = grids.cells(base, shade, "isValid(datum.staleness) ? datum.staleness : '–'")
+    chart = alt.hconcat(
+        grids.availability_grid(base, "west", "Amsterdam's side", "2 of 3, 2 of 4, or 3 of 5 replicas"),
+        grids.availability_grid(base, "asia", "Singapore's side", "1 of 3, 2 of 4, or 2 of 5 replicas"),
+        grids.grid(base, [staleness], "Maximum staleness (s)", "in this run; 0 is no guarantee"),
     )
-    frames = base.transform_filter("datum.r + datum.w > datum.n").mark_rect(
-        filled=False, stroke=INK, strokeWidth=2
-    )
-    grids = [
-        heatmap(base, "reads", top=100, scheme="blues", title="read availability, Singapore (%)"),
-        heatmap(base, "writes", top=100, scheme="blues", title="write availability, Amsterdam (%)"),
-        heatmap(
-            base, "staleness", top=lengths[-1], scheme="oranges", title="maximum staleness (s)", empty="–"
-        ),
+    title = "Availability and staleness during a partition, for every R and W"
+    captions = [
+        f"{grids.OVERLAP_LEGEND} {grids.CAP_LEGEND}",
+        f"{DEFINITION} {grids.SHARE_LEGEND}",
+        *sweep.captions,
     ]
-    chart = alt.hconcat(*(grid + frames for grid in grids)).resolve_scale(color="independent")
-    title = "Every choice of R and W during a partition. Outlined cells have R + W > N."
     shown = [row for row in rows if (row["n"], row["length"]) == (counts[-1], lengths[-1])]
     columns = {
         "n": "N",
         "r": "R",
         "w": "W",
         "length": "partition (s)",
-        "reads": "reads available (%)",
-        "writes": "writes available (%)",
+        "west_reads": "Virginia reads (%)",
+        "west_writes": "Amsterdam writes (%)",
+        "asia_reads": "Singapore reads (%)",
+        "asia_writes": "Tokyo writes (%)",
         "staleness": "max. staleness (s)",
     }
-    return titled(
-        chart.add_params(n, seconds), title, sweep.captions, _as_text(shown, columns, sweep.captions)
-    )
+    return titled(chart.add_params(n, seconds), title, captions, _as_text(shown, columns, sweep.captions))
+
+
+def _grid_row(row: Row) -> Row:
+    """A row with the fields that the grids expect. Staleness needs a successful read."""
+    fields = {**dict.fromkeys(grids.SHARES), **row, "asia_reads": row["reads"], "west_writes": row["writes"]}
+    return fields if fields["asia_reads"] or fields["west_reads"] else {**fields, "staleness": None}
 
 
 def _as_text(rows: Sequence[Row], columns: Mapping[str, str], captions: Sequence[str]) -> str:

@@ -16,7 +16,6 @@ from given import (
     answered_of,
     at_level,
     each_of,
-    one_writes_one_reads,
     play,
     replicas_of,
     waits_for,
@@ -51,17 +50,26 @@ def partition_length_row(read: str, write: str, length_ms: int) -> dict[str, Any
 
 
 def quorum_size_row(n: int, r: int, w: int, length_ms: int) -> dict[str, Any]:
-    """Amsterdam writes to `w` of `n` replicas and Singapore reads from `r`, through a partition."""
-    store = Made(replicas_of(n), waits_for(r, w))
-    end_ms = 500 + length_ms
-    run = play(store, one_writes_one_reads(60), cut_ms=(500, end_ms), until_ms=end_ms + 500)
+    """Write to `w` of `n` replicas and read from `r`, on both sides of a partition.
+
+    Amsterdam writes a key that Singapore reads (`writes`, `reads`), and Tokyo one that Virginia reads.
+    """
+    workload: dict[str, Any] = {}
+    for writer, reader, key in (("c1", "c5", "tea"), ("c4", "c2", "coffee")):
+        workload[writer] = [("write ONE", key, f"€{price}") for price in range(60)]
+        workload[reader] = [("read ONE", key)] * 60
+    cut_ms = (600, 600 + length_ms)  # by then, each key has been written
+    run = play(Made(replicas_of(n), waits_for(r, w)), workload, cut_ms=cut_ms, until_ms=cut_ms[1])
+    ended = [op for op in run.history if op.returned_us]
     return {
         "n": n,
         "r": r,
         "w": w,
         "length": length_ms / 1000,
-        "reads": answered_of(run.history, "c5", (500, end_ms)),
-        "writes": answered_of(run.history, "c1", (500, end_ms)),
+        "reads": answered_of(ended, "c5", cut_ms),
+        "writes": answered_of(ended, "c1", cut_ms),
+        "west_reads": answered_of(ended, "c2", cut_ms),
+        "asia_writes": answered_of(ended, "c4", cut_ms),
         "staleness": round(max(ages_of(run).values(), default=0) / 1000, 1),
         "error": run.violation.what if run.violation else "",
     }

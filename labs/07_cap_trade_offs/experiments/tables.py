@@ -7,9 +7,16 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from html import escape
 
-from given import SEARCH, Evidence, Measured, Seen, trips_ms
+from explorer.availability import DEFINITION
+from given import REGIONS, SEARCH, Evidence, Measured, Seen, trips_ms
 
-from experiments.metrics import availability, linearizability, median_latency_ms, staleness_ms
+from experiments.metrics import (
+    availability,
+    availability_by_kind,
+    linearizability,
+    median_latency_ms,
+    staleness_ms,
+)
 from experiments.runs import Run, captions
 from labkit import check_linearizable
 from labkit.consistency import check_causal, check_convergence, check_sequential, check_sessions
@@ -47,7 +54,7 @@ def summary_table(runs: Mapping[str, Run]) -> Table:
     rows = [
         [
             store,
-            *(f"{availability(run, client)}%" for client in clients),
+            *(_reads_and_writes(run, {client}) for client in clients),
             f"{max(staleness_ms(run).values(), default=0) / 1000:.1f} s",
             linearizability(run),
         ]
@@ -57,9 +64,23 @@ def summary_table(runs: Mapping[str, Run]) -> Table:
         "store",
         *(f"availability in {name}" for name in clients.values()),
         "maximum staleness",
-        "history",
+        "this run's history",
     ]
     return Table(header, rows, captions(runs.values()))
+
+
+def _reads_and_writes(run: Run, clients: set[str]) -> str:
+    shares = availability_by_kind(run, clients)
+    return ", ".join(f"{kind}s {percent}%" for kind, percent in shares.items()) or "no request ended"
+
+
+def _sides(run: Run) -> dict[str, set[str]]:
+    """The clients on each side of the partition."""
+    cut_off = set(run.scenario.isolated_members)
+    majority, minority = set(run.scenario.clients) - cut_off, cut_off
+    if len(run.scenario.isolated) > len(REGIONS) / 2:
+        majority, minority = minority, majority
+    return {"majority side": majority, "minority side": minority}
 
 
 def model_verdicts(run: Run) -> dict[str, str]:
@@ -93,12 +114,7 @@ def measure(connected: Mapping[str, Run], partitioned: Mapping[str, Run]) -> dic
     round_trip_ms = round(statistics.median(trips_ms(3)))
     measurements = {}
     for store, run in partitioned.items():
-        minority = set(run.scenario.isolated_members)
-        majority = set(run.scenario.clients) - minority
-        sides = (
-            ("majority side", availability(run, majority)),
-            ("minority side", availability(run, minority)),
-        )
+        sides = tuple((side, availability(run, clients)) for side, clients in _sides(run).items())
         latency = round(median_latency_ms(connected[store]) or 0)
         levels = strongest_model(run), strongest_model(connected[store])
         measurements[store] = Measured(store, sides, *levels, latency, round_trip_ms)  # type: ignore[call-arg]
@@ -119,14 +135,14 @@ def pacelc_table(connected: Mapping[str, Run], partitioned: Mapping[str, Run]) -
     rows = [
         [
             one.store,
-            *(f"{percent}%" for _, percent in one.answered),
+            *(_reads_and_writes(run, clients) for clients in _sides(run).values()),
             one.cut_level,
             f"{one.latency_ms} ms",
             one.peace_level,
         ]
-        for one in measurements
+        for one, run in zip(measurements, partitioned.values(), strict=True)
     ]
-    table = Table(header, rows, captions([*partitioned.values(), *connected.values()]))
+    table = Table(header, rows, [DEFINITION, *captions([*partitioned.values(), *connected.values()])])
     return _with_answers(table, "7.3", "place()", [one.place for one in measurements])
 
 
