@@ -336,6 +336,8 @@ class CourseLab:
         by_title = [check.name for check in self.checks if check.title == key]
         return frozenset(by_name or by_first_title or by_title)
 
+    checks_called = check_names_matching  # the released name
+
     @cached_property
     def column_order(self) -> list[str]:
         """The names of the checks, in the order of their columns in ``grades.csv``."""

@@ -15,7 +15,7 @@ from typing import Any
 
 from labkit.cluster.host import Host
 from labkit.cluster.host.machine import remove
-from labkit.cluster.process import LOCAL_PLACE, LOOPBACK, Spares, Unreachable
+from labkit.cluster.process import LOCAL_PLACE, LOOPBACK, ReleasedLauncherNames, Spares, Unreachable
 from labkit.cluster.ray_actors import ACTOR_OPTIONS, RayProcess, RemoteMachine, live_nodes
 from labkit.cluster.ray_refusals import (
     WITHOUT,
@@ -25,7 +25,7 @@ from labkit.cluster.ray_start import RAY_FOLDER, RETRY_FOLDER, start_or_connect,
 from labkit.cluster.session import ClusterSession
 
 
-class RayLauncher:
+class RayLauncher(ReleasedLauncherNames):
     """Implements ``process.Launcher`` with actors in a local Ray, or in the Ray cluster at `address`.
 
     A *place* identifies a machine. It is ``LOCAL_PLACE`` for a local Ray, or else "0", "1", ... in order of

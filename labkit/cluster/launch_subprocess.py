@@ -22,7 +22,16 @@ from labkit.cluster.environment import child_environment
 from labkit.cluster.host import windows
 from labkit.cluster.host.machine import remove, send_signal, start_time
 from labkit.cluster.host.record import read
-from labkit.cluster.process import KILLED, LOCAL_PLACE, LOOPBACK, HostError, ProcessDied, Spares
+from labkit.cluster.process import (
+    KILLED,
+    LOCAL_PLACE,
+    LOOPBACK,
+    HostError,
+    ProcessDied,
+    ReleasedLauncherNames,
+    ReleasedProcessNames,
+    Spares,
+)
 from labkit.cluster.session import ClusterSession
 
 EXIT_TIMEOUT_S = 5
@@ -47,7 +56,7 @@ def _start_host(session: ClusterSession, stderr: IO[bytes]) -> subprocess.Popen[
     )
 
 
-class PipedProcess:
+class PipedProcess(ReleasedProcessNames):
     """A ``Process`` that is a child process, controlled through its standard input and output.
 
     ``ask`` writes a numbered request and returns a future. A background thread reads the responses, and
@@ -152,7 +161,7 @@ class PipedProcess:
         return f"{KILLED}. Its last output: " + " / ".join(last_lines)
 
 
-class SubprocessLauncher:
+class SubprocessLauncher(ReleasedLauncherNames):
     """A ``Launcher`` that creates child processes."""
 
     def __init__(self, session: ClusterSession) -> None:

@@ -27,6 +27,7 @@ from labkit.cluster.process import (
     ClusterError,
     HostError,
     ProcessDied,
+    ReleasedProcessNames,
     Unreachable,
     wait_for_responses,
 )
@@ -160,7 +161,7 @@ class RemoteMachine:
         return _call_actor(partial(self._agent.ask.remote, command, list(args)), Future())
 
 
-class RayProcess:
+class RayProcess(ReleasedProcessNames):
     """Implements ``process.Process`` with a Ray actor on `machine`, or a local one if `machine` is None.
 
     `place` is the launcher's id for that machine.

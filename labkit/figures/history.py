@@ -104,7 +104,7 @@ class HistoryFigure(Figure):
         self.core = self._marks.core_ids
         self.stuck = self._marks.stuck_id
         self.points = self._marks.points
-        self._captioned_ids = self._marks.ids_to_caption(self.row_name)
+        self.captioned = self._marks.ids_to_caption(self.row_name)  # operation ids
 
     def _ordered_rows(self) -> list[str]:
         """Return the rows' labels: those in ``names`` in the caller's order, then the others, sorted."""
@@ -201,7 +201,7 @@ class HistoryFigure(Figure):
 
         Only one operation of the violation in each row has a caption, so that captions cannot overlap.
         """
-        return cut(self.label(operation), CAPTION_MAX) if operation.id in self._captioned_ids else ""
+        return cut(self.label(operation), CAPTION_MAX) if operation.id in self.captioned else ""
 
     def ends(self, operation: Operation) -> tuple[float, float]:
         """Return the bar's start and end positions. A bar without an end time extends to the right edge."""
@@ -215,6 +215,8 @@ class HistoryFigure(Figure):
     def short_label(self, operation: Operation) -> str:
         """Return a short label for a narrow bar: only the value written or read."""
         return value_label(operation, to_scale=self.places.to_scale)
+
+    gist = short_label  # the released name
 
     def role(self, operation: Operation) -> str:
         """Return "stuck" if the operation cannot be ordered, "core" if it is in the violation, else ""."""

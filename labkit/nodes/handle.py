@@ -30,10 +30,11 @@ from labkit.nodes.view_size import within_size_limit
 from labkit.nodes.views import view
 
 __all__ = [
-    "GIVEN", "KIT", "NON_LEARNER_PREFIXES", "Handle", "LocalHandle", "capture_print", "explain", "hashed",
-    "is_given", "origin", "view",
+    "GIVEN", "KIT", "NON_LEARNER_PREFIXES", "NOT_THEIRS", "Handle", "LocalHandle", "capture_print", "explain",
+    "hashed", "is_given", "origin", "view",
 ]  # fmt: skip
 
+NOT_THEIRS = NON_LEARNER_PREFIXES  # the released name
 MEASURE_EVERY = 128
 """The number of events between two size checks of a node's effects. Checking all would be too slow."""
 

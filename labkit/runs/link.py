@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from functools import lru_cache
 
+from labkit.nodes.attribute_alias import attribute_alias
 from labkit.runs.random_stream import DRAW_RANGE, Stream
 
 
@@ -74,6 +75,13 @@ class Channel:
             thresholds
         )
         self.is_plain = not self.is_fifo and not any(rates)  # the link does nothing but delay messages
+
+    # Released names.
+    tune = configure
+    loss = attribute_alias("loss_threshold")
+    duplication = attribute_alias("duplication_threshold")
+    corruption = attribute_alias("corruption_threshold")
+    tail = attribute_alias("tail_threshold")
 
 
 @lru_cache(maxsize=256)

@@ -49,9 +49,9 @@ class Host:
         self._changes_applied = 0
         self._buffered_changes: dict[int, Change] = {}
 
-    async def ask(self, command: str, args: list[Any]) -> Any:
-        """Run one command from the controller. The result can be serialized with msgpack."""
-        result = COMMANDS[command](self, *args)
+    async def ask(self, command: str, given: list[Any]) -> Any:
+        """Run a command from the controller with the arguments `given`. msgpack can serialize the result."""
+        result = COMMANDS[command](self, *given)
         if asyncio.iscoroutine(result):
             return await result
         return result
@@ -171,3 +171,8 @@ COMMANDS: dict[str, Callable[..., Any]] = {
 def _restore_tuples(values: Mapping[str, Any]) -> dict[str, Any]:
     """Convert list values back to the tuples that they were before msgpack serialized them."""
     return {name: tuple(value) if isinstance(value, list) else value for name, value in values.items()}
+
+
+# Released names.
+CHANGES = LINK_METHODS
+started = start_time

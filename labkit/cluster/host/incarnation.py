@@ -32,6 +32,7 @@ from labkit.cluster.host.node_time import NodeTime
 from labkit.cluster.host.record import MEGABYTE, log_name
 from labkit.cluster.host.sender import MessageSender
 from labkit.cluster.host.wire import Frame
+from labkit.nodes.attribute_alias import attribute_alias
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Effect
@@ -52,6 +53,7 @@ class Incarnation:
         self, program: Program, system: System, settings: IncarnationConfig, network: Network
     ) -> None:
         self.id = settings.id
+        self.number = settings.number
         self.secret = settings.secret
         self.network = network
         self._settings = settings
@@ -87,9 +89,9 @@ class Incarnation:
         """Run ``on_start``, deliver any messages that arrived early, and start the client's workload."""
         sys.stdout = TaggedOutput(lambda line: self._events.add("print", line))
         time_us = self.clock.tick()
-        effects = self.handle.start(self._storage, self._settings.number, self.time.local_us())
+        effects = self.handle.start(self._storage, self.number, self.time.local_us())
         self.running = True
-        self._events.add_handled(time_us, "start", effects, data=pack(None), event_id=self._settings.number)
+        self._events.add_handled(time_us, "start", effects, data=pack(None), event_id=self.number)
         self._apply(effects)
 
         for source, frames in self._early_arrivals:
@@ -239,6 +241,11 @@ class Incarnation:
         self.running = False
         self._halted = True
         self.time.cancel_all_timers()
+
+    # Released names.
+    ask_for = add_call
+    skew_us = attribute_alias("time.skew_us")
+    drift_ppm = attribute_alias("time.drift_ppm")
 
 
 def _workload_of(system: System, settings: IncarnationConfig) -> Calls:
