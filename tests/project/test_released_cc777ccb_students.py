@@ -20,6 +20,7 @@ from labkit.notebook.checking.check import check_bundle
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.program import answers
 from tests.testkit.released_cc777ccb import handout_folder, student_folder
+from tests.testkit.released_data import RELEASED, unpack
 from tests.testkit.updates import run_update, snapshot, sources
 
 pytestmark = pytest.mark.slow
@@ -74,9 +75,10 @@ def test_the_handout_is_copied_whole(tmp_path):
         ("24", "support.tours", "failover"),
     ],
 )
-def test_a_recorded_tour_shows_every_step(lab, module, name, tmp_path):
+@pytest.mark.parametrize("release", ["cc777ccb", "3ab2a09b"])
+def test_a_recorded_tour_shows_every_step(lab, module, name, release, tmp_path):
     """A process can import the tours of only one lab, so each tour gets its own."""
-    (folder,) = handout_folder(tmp_path).glob(f"labs/{lab}_*")
+    (folder,) = unpack(RELEASED / release / "course.tar.xz", tmp_path).glob(f"labs/{lab}_*")
     saved = json.loads((folder / "recorded" / f"{name}_tour.json").read_bytes())["snapshots"]
     command = [sys.executable, "-c", SHOW_RECORDING.format(module=module, name=name)]
 

@@ -143,10 +143,22 @@ def test_labkit_grader_runs_the_same_program_as_python_m_grading(monkeypatch: py
 @pytest.mark.slow
 @pytest.mark.parametrize("loading", [[], ["-p", "grading.nbval_plugin"]], ids=["automatically", "by name"])
 def test_the_pytest_plugin_loads_and_accepts_its_flags(loading: list[str], tmp_path: Path) -> None:
-    flags = [flag for (flag,) in commands_of("pytest")]
+    """The flags up to cc777ccb work without a submission. The next test covers the later ones too."""
+    flags = [line.split()[1] for line in pinned("cc777ccb/commands.txt") if line.startswith("pytest ")]
     command = [sys.executable, "-m", "pytest", *loading, "--nbval-lax", *flags]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert done.returncode == pytest.ExitCode.NO_TESTS_COLLECTED, done.stdout + done.stderr
+
+
+@pytest.mark.slow
+def test_the_pytest_plugin_collects_a_submission_with_every_released_flag(tmp_path: Path) -> None:
+    unpack(RELEASED / "3ab2a09b" / "class.tar.xz", tmp_path / "ada", "downloads/ada")
+    (tmp_path / "FILE").touch()
+    flags = [flag for (flag,) in commands_of("pytest")]
+    flags += [f"--course={ROOT}", "--only-lab=01", "--lab-host=process"]  # the last value of a flag counts
+    command = [sys.executable, "-m", "pytest", "--nbval-lax", "ada", "--collect-only", *flags]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert done.returncode == pytest.ExitCode.OK, done.stdout + done.stderr
 
 
 def test_make_has_the_released_targets_and_variables() -> None:
@@ -182,6 +194,7 @@ def exercise_cells(course: Path) -> dict[str, list[str]]:
         pytest.param("3aba0b96/notebooks.tar.xz", marks=pytest.mark.slow),
         pytest.param("eff5112a/notebooks.tar.xz", marks=pytest.mark.slow),
         pytest.param("cc777ccb/notebooks.tar.xz", marks=pytest.mark.slow),
+        pytest.param("3ab2a09b/notebooks.tar.xz", marks=pytest.mark.slow),
     ],
 )
 def test_exercises_keep_their_ids_and_signatures(archive: str, tmp_path: Path) -> None:

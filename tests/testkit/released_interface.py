@@ -16,6 +16,7 @@ import shlex
 import sys
 from collections.abc import Iterable, Iterator
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 from unittest.mock import patch
 
@@ -155,9 +156,17 @@ def commands(root: Path) -> Iterator[str]:
                 yield from (f"{program} {shlex.join([*flag, name, *calls[0]])}" for flag in flags)
             if name == "lab":
                 yield f"{program} lab FOLDER"  # `labkit lab` parses this argument without argparse
-    plugin = (root / "grading" / "nbval" / "plugin.py").read_text(encoding="utf-8")
-    yield from (f"pytest {flag}=small" for flag in re.findall(r'addoption\(\s*"(--[\w-]+)"', plugin))
+    yield from (f"pytest {flag}" for flag in _pytest_flags())
     yield from make_interface(root)
+
+
+def _pytest_flags() -> Iterator[str]:
+    """Yield each flag of the pytest plugin, with each permitted choice or with a placeholder."""
+    parser = argparse.ArgumentParser()
+    group = SimpleNamespace(addoption=parser.add_argument)
+    resolve("grading.nbval.plugin pytest_addoption")(SimpleNamespace(getgroup=lambda *_: group))
+    for action in parser._actions:
+        yield from map("=".join, _uses(action))
 
 
 def make_interface(root: Path) -> list[str]:

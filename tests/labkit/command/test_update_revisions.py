@@ -162,6 +162,7 @@ def released_labs(commit, folder):
         pytest.param("3aba0b96", marks=pytest.mark.slow),
         pytest.param("eff5112a", marks=pytest.mark.slow),
         pytest.param("cc777ccb", marks=pytest.mark.slow),
+        pytest.param("3ab2a09b", marks=pytest.mark.slow),
     ],
 )
 def test_every_released_stub_is_a_recorded_revision(commit, tmp_path):
