@@ -155,6 +155,12 @@ OLD_PATHS = (
 HEAD = """\
 # API reference
 
+The names that this manual documents or that a lab imports from `labkit` are public, and
+[later releases keep them](releasing.md#compatibility). That includes their parameters, and the methods and
+attributes of the objects that they return, but not those objects' class names or the wording of messages.
+Anything else is internal and may change, even if a module's `__all__` lists it. So is any name that starts
+with an underscore.
+
 Import these names from `labkit`, except for the [helpers](#helpers-for-lab-authors) at the end.
 Node ids are strings such as `"n1"`, and times are in milliseconds.
 `python -m grading build` generates this page from the docstrings.
