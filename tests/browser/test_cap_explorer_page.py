@@ -30,6 +30,10 @@ RUN_THROUGH = """async ([wanted, replacement]) => {
   await jupyterapp.commands.execute("notebook:run-cell");
   await notebook.scrollToItem(index, "start");
 }"""
+COUNT_TRAVELLING = """root => {
+  root.querySelector(".cx-replay").click();
+  return root.getAnimations({subtree: true}).filter(each => each.animationName === "cx-move").length;
+}"""
 
 
 @pytest.fixture(scope="module")
@@ -112,7 +116,8 @@ def partition_write_read_and_heal(view):
     assert view.replicas() == ["€4 €4 €4 €4 €4", "€5 €5 €5 €5 €5"]
     assert view.texts("[data-figure='lost writes'] b") == ["0", "1"]
     assert [count != "0" for count in view.texts("[data-figure='stale reads'] b")] == [False, True]
-    assert view.texts(".cx-verdict") == ["✓ linearizable so far", "✕ not linearizable"]
+    verdicts = view.texts("[data-property=Consistency] .cx-verdict")
+    assert verdicts == ["? no violation in this run", "✕ not linearizable"]
     cp, ap = view.root.locator("[data-strip=Singapore]").all()
     assert (cp.locator("[fill*=unavailable]").count() > 0, cp.locator("[fill*=stale]").count()) == (True, 0)
     assert ap.locator("[fill*=stale]").count() > 0
@@ -120,6 +125,24 @@ def partition_write_read_and_heal(view):
     view.click("Reset")
     assert view.replicas() == ["€3 €3 €3 €3 €3"] * 2
     assert view.texts("[data-figure='lost writes'] b") == ["0", "0"]
+
+
+def take_the_tour_on_a_laptop(view):
+    view.root.page.set_viewport_size({"width": 1280, "height": 800})
+    view.root.evaluate("root => root.scrollIntoView()")
+    parts = view.root.locator(".lk-guide, .cx-map, .cx-results").all()
+    assert len(parts) == 5
+    for step in range(1, 8):
+        view.click("Start the tour" if step == 1 else "Next")
+        assert view.texts(".lk-guide-words b")[0].startswith(f"Step {step} of 7")
+        for part in parts:
+            expect(part).to_be_in_viewport(ratio=1)
+        if step == 4:
+            cp, ap = view.root.locator(".cx-map").all()
+            assert (cp.locator("[data-kind=lost]").count(), ap.locator("[data-route]").count()) == (3, 0)
+            assert view.texts(".cx-tally") == ["2 of 3", "1 of 1"]
+        if step == 6:
+            assert view.texts(".cx-lost") == ["€4"] * 3
 
 
 def test_the_explorer_runs_in_the_simulator(notebook, environment):
@@ -135,30 +158,39 @@ def test_the_explorer_runs_in_the_simulator(notebook, environment):
     view.wait()
     assert view.button("Cut the link between Amsterdam and Tokyo").get_attribute("aria-pressed") == "false"
 
-    notebook.page.evaluate(RUN_THROUGH, ["pacelc_explorer()", "pacelc_explorer()"])
-    pacelc = notebook.page.locator(".cx-pacelc")
-    press(pacelc.get_by_role("slider").first, "ArrowRight", "ArrowRight")
-    expect(pacelc.locator("img")).to_have_attribute("alt", re.compile("^R = 3, W = 1: "), timeout=60_000)
-
+    View(notebook, "cap_explorer()")  # an explorer that nobody has used saves its preview
     saved = [
         output["data"] for cell in notebook.cells() for output in cell.get("outputs", ()) if "data" in output
     ]
     pictures = "".join(data["text/plain"] for data in saved if "<img" in data.get("text/html", ""))
     assert "Read in Singapore: €3, stale" in pictures
-    assert "R = 1, W = 1: 100% available" in pictures
 
 
 @needs_axe
-def test_axe_finds_no_accessibility_violations_in_the_explorers(notebook):
+def test_axe_finds_no_accessibility_violations_in_the_explorer(notebook):
     view = View(notebook, "cap_explorer()")
     for name in ("Cut off Asia", "Write in Amsterdam", "Read in Singapore"):
         view.click(name)
     assert violations_in(view.root) == []
 
-    notebook.page.evaluate(RUN_THROUGH, ["pacelc_explorer()", "pacelc_explorer()"])
-    pacelc = notebook.page.locator(".cx", has=notebook.page.locator(".cx-pacelc"))
-    pacelc.get_by_role("slider", name="R (read quorum)").wait_for()
-    assert violations_in(pacelc) == []
+
+@pytest.mark.parametrize("has_file_browser", [False, True])
+def test_the_tour_fits_a_laptop_screen(notebook, has_file_browser):
+    if has_file_browser:
+        notebook.page.evaluate("() => jupyterapp.shell.activateById('filebrowser')")
+    expect(notebook.page.locator("#filebrowser")).to_be_visible(visible=has_file_browser)
+    take_the_tour_on_a_laptop(View(notebook, "cap_explorer()"))
+
+
+def test_messages_travel_unless_motion_is_reduced(notebook):
+    view = View(notebook, "cap_explorer()")
+    view.click("Cut off Asia")
+    view.click("Read in Singapore")
+    assert view.root.evaluate(COUNT_TRAVELLING) == 11  # to Tokyo and back, and three times to three regions
+    notebook.page.emulate_media(reduced_motion="reduce")
+    view.click("Write in Singapore")
+    assert view.root.evaluate("root => root.getAnimations({subtree: true}).length") == 0
+    assert view.texts(".cx-tally") == ["2 of 3", "1 of 1"]
 
 
 @pytest.mark.ray
@@ -170,6 +202,7 @@ def test_the_explorer_runs_on_ray(notebook):
     assert len(processes) == 20
     assert all("ray::" in process.cmdline()[0] for process in processes)
     partition_write_read_and_heal(view)
+    take_the_tour_on_a_laptop(view)
 
     view.click("Stop processes")
     assert view.texts(".lk-guide-words b") == ["Stopped"]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import random
 import runpy
 from types import SimpleNamespace
@@ -52,6 +53,8 @@ def test_the_tour_shows_a_timeout_a_stale_read_and_a_lost_write(cap):
     assert (tour.cp.stale_reads, tour.cp.lost_values, tour.cp.linearizable) == (0, (), True)
     assert (tour.ap.availability, tour.ap.lost_values, tour.ap.linearizable) == (1, ("€4",), False)
     assert "The AP store has lost the acknowledged write of €4." in tour.steps["heal"].text
+    assert [(side.reads, side.writes) for side in tour.cp.sides] == [(1, 1), (0, 0)]
+    assert "was 0% available during the partition (lowest of reads and writes" in tour.steps["verdict"].text
     assert repr(cap.tour()) == repr(tour)
 
 
@@ -83,9 +86,40 @@ def test_one_cut_link_does_not_cut_a_region_off(cap):
     assert statuses(cap.read("Singapore")) == ["fresh", "fresh"]
 
 
-def test_availability_is_the_share_of_time_and_not_of_requests(cap):
+def test_availability_is_measured_for_each_side_of_the_latest_partition(cap):
+    assert (cap.cp.sides, cap.cp.availability) == ((), None)
     cap.isolate("Amsterdam")
-    assert (cap.cp.availability, cap.ap.availability) == (pytest.approx(0.8), 1)
+    others = regions.NAMES[1:]
+    assert cap.cp.sides == ((others, 1, None), (("Amsterdam",), 0, None))
+    assert "Amsterdam: reads 100%, writes not tried" in repr(cap)
+    cap.write("Amsterdam")
+    cap.perform("toggle", "Virginia", "Tokyo")  # the sides stay the same
+    cap.heal()
+    assert cap.cp.sides == ((others, 1, None), (("Amsterdam",), 0, 0))
+    assert (cap.cp.availability, cap.ap.availability) == (0, 1)
+    cap.isolate("Tokyo")
+    assert cap.cp.sides[1] == (("Tokyo",), 0, None)
+
+
+def test_the_first_stale_read_is_the_learners_own(cap):
+    cap.isolate("Tokyo", "Singapore")
+    cap.write("Amsterdam")
+    cap.read("Virginia")
+    cap.write("Tokyo")
+    assert (cap.ap.availability, cap.ap.stale_reads, cap.ap.linearizable) == (1, 0, True)
+    assert "? stale replicas not read" in cap.html()
+    assert 'data-verdict="True"' not in cap.html()
+    assert cap.read("Virginia")[1].status == "stale"
+    assert cap.ap.linearizable is False
+
+
+def test_an_isolate_button_keeps_earlier_cuts_but_the_method_restores_them(cap):
+    for region in ("Tokyo", "São Paulo"):
+        button = ElementTree.fromstring(cap.html()).find(f".//*[@aria-label='Isolate {region}']")
+        cap.perform(*json.loads(button.get("data-command")))
+    assert regions.components(cap.session.cuts)[1:] == [("São Paulo",), ("Tokyo",)]
+    cap.isolate("Virginia")
+    assert regions.components(cap.session.cuts)[1:] == [("Virginia",)]
 
 
 def test_a_write_that_a_later_write_observed_is_not_lost(cap):
@@ -296,6 +330,9 @@ def test_without_a_browser_the_output_is_a_picture_and_text(cap):
     for form in ("image/svg+xml", "text/plain"):
         assert "Read in Singapore: timeout" in bundle[form]
         assert "Read in Singapore: €3, stale" in bundle[form]
+        assert "Singapore got 2 of the 3 replies that it needs" in bundle[form]
+        assert "Singapore asked no other region." in bundle[form]
+    assert "Lost at the cut: Singapore to Amsterdam, " in bundle["text/plain"]
     assert "var(" not in bundle["image/svg+xml"]
 
 

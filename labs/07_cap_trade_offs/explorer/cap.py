@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import time
 from collections import deque
 from collections.abc import Sequence
 from contextlib import suppress
@@ -42,7 +41,9 @@ def cap_explorer(
     """Show a CP store and an AP store side by side in five regions.
 
     - `cp`, `ap`: stores to run instead of the demonstration stores, such as ``STORES["majority"]`` or
-      ``raft_store()``. The map shows the price in a replica's attribute `data`, `kept` or `value`.
+      ``raft_store()``. The map shows the price in a replica's attribute `data`, `kept` or `value`. It counts
+      replies if the class that collects them has a class method ``quorum_sizes(kind)``, which returns the
+      quorum of each phase of a "read" or a "write", such as ``(3, 3)``.
     - `on`: "simulator", or "ray" for one process per replica and per client, 20 in all. They run until
       you press "Stop processes", call ``close()``, start another cluster, or leave them alone for ten minutes.
       With "processes", they start at the first click, on Ray if it is available.
@@ -217,6 +218,9 @@ class CapExplorer:
                 return f"Write {session.next_value} in {checked(region)}", session.write(region)
             case ["isolate", *regions] if regions:
                 return f"Isolate {listed(map(checked, regions))}", session.set_cuts(links_around(regions))
+            case ["cut", *regions] if regions:
+                cuts = session.cuts | links_around(regions)
+                return f"Cut off {listed(regions)}", session.set_cuts(cuts)
             case ["asia"]:
                 return "Cut off Asia", session.set_cuts(links_around(ASIA))
             case ["heal"]:
@@ -227,7 +231,7 @@ class CapExplorer:
                 return f"{verb} the link between {one} and {other}", session.set_cuts(session.cuts ^ {link})
         raise ValueError(
             f"Unknown command {list(command)}. Use read REGION, write REGION, isolate REGION..., "
-            "toggle REGION REGION, asia, heal, tour or reset."
+            "cut REGION..., toggle REGION REGION, asia, heal, tour or reset."
         )
 
     def _clicked(self, command: Sequence[str]) -> None:
@@ -239,9 +243,8 @@ class CapExplorer:
                 self._task = asyncio.get_running_loop().create_task(self._animate())
 
     async def _animate(self) -> None:
-        """Run the clicked commands in real time. The simulator hurries while more commands are waiting."""
+        """Run the clicked commands without blocking the kernel. The view then replays the last one."""
         while self._queue:
-            began = time.monotonic()
             try:
                 with watched():
                     next(self._queue[0])
@@ -251,12 +254,11 @@ class CapExplorer:
                 self._queue.clear()
                 is_explained = isinstance(error, StoreError)
                 self._stop("Stopped", str(error) if is_explained else f"{type(error).__name__}: {error}")
-            if len(self._queue) > 1 and self.session.on == "simulator":
+            if self._queue and self._on == "simulator":
                 await asyncio.sleep(0)
             else:
                 self._redraw()
-                pause_s = TICK_MS / 1000 - (time.monotonic() - began) * (self.session.on == "simulator")
-                await asyncio.sleep(max(0, pause_s))
+                await asyncio.sleep(TICK_MS / 1000)
 
     def _redraw(self) -> None:
         if self._widget is None:

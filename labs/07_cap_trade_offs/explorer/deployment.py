@@ -227,16 +227,16 @@ def _program(store: StoreLike) -> Bundle:
 
 def _values_in(view: dict[str, Any]) -> tuple[str, ...]:
     held = next((view[name] for name in VALUE_ATTRIBUTES if name in view), None)
-    return tuple(dict.fromkeys(_prices(held)))
+    return tuple(dict.fromkeys(prices_in(held)))
 
 
-def _prices(held: Any) -> Iterator[str]:
-    """The prices inside a replica's state, however the store wraps them in tags and timestamps."""
+def prices_in(held: Any) -> Iterator[str]:
+    """The prices inside a replica's state or a message, however the store wraps them in tags and timestamps."""
     if isinstance(held, str) and re.fullmatch(r"€\d+", held):
         yield held
     elif isinstance(held, tuple | frozenset):
         for part in held if isinstance(held, tuple) else sorted(held, key=repr):
-            yield from _prices(part)
+            yield from prices_in(part)
     elif is_message(held):
         for each in fields(held):
-            yield from _prices(getattr(held, each.name))
+            yield from prices_in(getattr(held, each.name))

@@ -1,5 +1,14 @@
 // The browser's part of both explorers. It follows labkit's core.js and guide.js in one module.
 
+/** Animate the maps from the start of the latest action. Afterwards, scrolling cannot restart the animation. */
+function replay(root) {
+  root.classList.remove("cx-playing");
+  root.getBoundingClientRect(); // applies the style, which cancels a replay that is still running
+  root.classList.add("cx-playing");
+  const ends = root.getAnimations({ subtree: true }).map((animation) => animation.finished);
+  Promise.all(ends).then(() => root.classList.remove("cx-playing"), () => {});
+}
+
 /** Show the kernel's HTML, and send back the command of each control that is used. */
 function showHtml(model, root) {
   const prefix = `cx-${Math.random().toString(36).slice(2)}-`; // pattern ids are global to the page
@@ -7,7 +16,12 @@ function showHtml(model, root) {
     const template = document.createElement("template");
     template.innerHTML = model.get("html").replace(/(id="|"url\(#)cx-fill-/g, `$1${prefix}`);
     update(root, template.content, ".cx-controls button:enabled");
+    if (root.firstElementChild.matches("[aria-busy=false]:not([data-closed])")) replay(root);
+    else root.classList.remove("cx-playing");
   };
+  root.addEventListener("click", (event) => {
+    if (event.target.closest(".cx-replay")) replay(root);
+  });
   onCommand(root, (command) => {
     root.firstElementChild.setAttribute("aria-busy", "true");
     model.send(command);

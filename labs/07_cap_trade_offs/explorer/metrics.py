@@ -1,4 +1,4 @@
-"""What the explorer measures: staleness, lost writes, availability, latency and linearizability.
+"""What the explorer measures: staleness, lost writes, latency and linearizability.
 
 Every write has a value of its own, so a value identifies its write.
 """
@@ -22,7 +22,6 @@ from .regions import NAMES, region_of
 Status = Literal["fresh", "stale", "acknowledged", "unavailable", "pending"]
 
 DEFINITIONS = {
-    "Availability": "The share of time, over all five regions, in which requests succeed.",
     "Latency": "The time from a request to its response or timeout. p50 is the median, p99 the 99th percentile.",
     "Stale read": "A read that returns an old value although a later write was acknowledged before the read began.",
     "Lost write": (
@@ -135,17 +134,6 @@ def strip(requests: Iterable[Request], region: str, now_ms: float) -> list[Span]
         start_ms = spans.pop().start_ms if spans and spans[-1].status == status else request.start_ms
         spans.append(Span(start_ms, end_ms, status))
     return spans
-
-
-def uptime(requests: Sequence[Request], now_ms: float) -> float | None:
-    """The share of the five strips that is fresh or stale.
-
-    Counting requests instead would flatter a store: a client that waits for a timeout sends fewer.
-    """
-    spans = [span for region in NAMES for span in strip(requests, region, now_ms)]
-    total = sum(span.end_ms - span.start_ms for span in spans)
-    down = sum(span.end_ms - span.start_ms for span in spans if span.status in ("unavailable", "pending"))
-    return 1 - down / total if total else None
 
 
 def percentile(values: Sequence[float], percent: float) -> float | None:

@@ -9,17 +9,21 @@ from typing import Any
 from labkit.figures.svg import rect, tag
 from labkit.figures.theme import clean
 
-from . import drawing
-from .drawing import MAP_HEIGHT, STRIPS_HEIGHT, WIDTH
+from . import arrows, captions, drawing
+from .availability import DEFINITION
+from .drawing import STRIPS_HEIGHT, WIDTH
+from .geometry import MAP_HEIGHT
+from .maps import draw_map
 from .metrics import DEFINITIONS, Report, strip
-from .picture import LEGEND, MARKER_LEGEND, VERDICTS, figures_of
-from .regions import NAMES, components
+from .picture import LEGEND, MARKER_LEGEND
+from .regions import ASIA, NAMES, components
+from .replay import Replay
 from .session import READ_EVERY_MS, Session, Side
 from .tour import INTRODUCTION as INTRODUCTION
 
 BACKGROUND_READS = (
     f"The strips and figures also count background reads: for a second after each action, "
-    f"every region reads every {READ_EVERY_MS} ms."
+    f"every region reads every {READ_EVERY_MS} ms. They skip stale replicas until you have read a stale value yourself."
 )
 STATIC_NOTE = "<p><i>This is a static picture of a simulated run.</i></p>"
 
@@ -34,17 +38,21 @@ def render(session: Session, guide: str, *, commands: int, is_busy: bool) -> str
 
     The number of `commands` so far makes every answer to a click differ, which ends the view's busy state.
     """
-    maps = [_map(session, side, index) for index, side in enumerate(session.sides)]
+    replay = Replay(side.scene for side in session.sides)
+    maps = [_map(session, side, replay, index) for index, side in enumerate(session.sides)]
     is_partitioned = len(components(session.cuts)) > 1
-    network = clean(session.describe_network())
+    network = element(
+        "div", clean(session.describe_network()), class_="cx-network", data_partitioned=is_partitioned
+    )
     parts = [
         tag("svg", drawing.patterns(), class_="cx-patterns", aria_hidden="true"),
         guide,
         element("div", maps, class_="cx-columns"),
-        element("div", network, class_="cx-network", data_partitioned=is_partitioned),
-        "" if session.is_closed else _controls(session),
+        element("div", [network, _arrow_legend(replay)], class_="cx-below-maps"),
         element("div", [_results(session, side) for side in session.sides], class_="cx-columns"),
-        element("div", BACKGROUND_READS, class_="cx-note-reads lk-caption"),
+        "" if session.is_closed else _controls(session),
+        element("div", [_measurements(side) for side in session.sides], class_="cx-columns"),
+        element("div", f"{DEFINITION} {BACKGROUND_READS}", class_="cx-note-reads lk-caption"),
         _legend(session),
     ]
     state = {"data_commands": commands, "data_closed": session.is_closed or None}
@@ -62,52 +70,85 @@ def _controls(session: Session) -> str:
     def per_region(command: str, name: str) -> list[str]:
         return [_button(region, command, region, aria_label=f"{name} {region}") for region in NAMES]
 
-    network = [_button("Cut off Asia", "asia"), _button("Heal", "heal"), _button("Reset", "reset")]
+    network = [_button("Cut off Asia", "cut", *ASIA), _button("Heal", "heal"), _button("Reset", "reset")]
     if session.on != "simulator":
         network.append(_button("Stop processes", "close"))
     rows = [
         row(f"Write {session.next_value} in", per_region("write", "Write in")),
         row("Read in", per_region("read", "Read in")),
-        row("Isolate", per_region("isolate", "Isolate")),
+        row("Isolate", per_region("cut", "Isolate")),
         row("Network", network),
     ]
     return element("div", rows, class_="cx-controls")
 
 
-def _map(session: Session, side: Side, index: int) -> str:
+def _map(session: Session, side: Side, replay: Replay, index: int) -> str:
     """One store on its map. Both maps take clicks, but only the first is in the tab order."""
     heading = [element("b", clean(side.name)), element("span", clean(side.description))]
+    size, words = f"0 0 {WIDTH} {MAP_HEIGHT}", " ".join(captions.routes(side.scene))
     parts = [
         element("div", heading, class_="cx-heading"),
-        tag(
-            "svg", drawing.draw_map(session, side, -index), viewBox=f"0 0 {WIDTH} {MAP_HEIGHT}", role="group"
-        ),
+        tag("svg", draw_map(session, side, replay, -index), viewBox=size, role="group", aria_label=words),
     ]
-    if pids := side.deployment.pids:
-        text = ", ".join(f"{region} {pid}" for region, pid in pids.items())
-        parts.append(element("div", clean(f"Process ids of the replicas: {text}"), class_="lk-caption"))
     return element("div", parts, class_="cx-store cx-map", role="group", aria_label=f"{side.name}: replicas")
 
 
+def _arrow_legend(replay: Replay) -> str:
+    """The kinds of arrow, and a button that explorer.js handles without the kernel."""
+    samples = [
+        element("span", [tag("svg", arrows.sample(kind), width=24, height=14), kind]) for kind in arrows.TONES
+    ]
+    disabled = None if replay.has_motion else "disabled"
+    button = element("button", "Replay", type="button", class_="cx-replay", disabled=disabled)
+    return element("div", [*samples, button], class_="cx-legend")
+
+
 def _results(session: Session, side: Side) -> str:
-    """One store's strips, measurements and verdict."""
+    """One store's verdicts, availability and strips."""
     name = f"{side.name}: what clients saw"
     size, words = f"0 0 {WIDTH} {STRIPS_HEIGHT}", _strips_in_words(session, side)
-    verdict = side.report.linearizable if side.requests else None
+    verdicts = [
+        element("div", [quality, banner(text, False if is_refuted else None)], data_property=quality)
+        for quality, (text, is_refuted) in captions.verdicts(side).items()
+    ]
     parts = [
         element("b", clean(name)),
+        element("div", verdicts, class_="cx-verdicts"),
+        _availability(side.report),
         tag("svg", drawing.draw_strips(session, side), viewBox=size, role="img", aria_label=words),
-        figures(side.report),
-        banner(VERDICTS[verdict] if side.requests else "no requests yet", verdict),
     ]
     return element("div", parts, class_="cx-store cx-results", role="group", aria_label=name)
+
+
+def _availability(report: Report) -> str:
+    """Reads and writes for each side of the latest partition."""
+    rows = [[element("th", text, scope="col") for text in (captions.AVAILABILITY_HEADING, "reads", "writes")]]
+    for regions, *shares in report.sides:
+        cells = [
+            element(
+                "td", captions.share_text(share), style=f"color:{drawing.color(drawing.share_tone(share))}"
+            )
+            for share in shares
+        ]
+        rows.append([element("th", ", ".join(regions), scope="row"), *cells])
+    if not report.sides:
+        rows.append([element("th", "No partition yet", scope="row"), element("td", "–"), element("td", "–")])
+    return element("div", element("table", [element("tr", row) for row in rows]), class_="cx-availability")
+
+
+def _measurements(side: Side) -> str:
+    parts = [element("b", clean(side.name)), figures(side.report)]
+    if pids := side.deployment.pids:
+        text = ", ".join(f"{region} {pid}" for region, pid in pids.items())
+        parts.append(element("div", clean(f"Process ids of the replicas: {text}"), class_="lk-caption"))
+    return element("div", parts, class_="cx-store")
 
 
 def figures(report: Report) -> str:
     """The numbers of a report, side by side."""
     cells = [
         element("div", [element("b", clean(value)), element("span", name)], data_figure=name)
-        for name, value in figures_of(report).items()
+        for name, value in captions.figures_of(report).items()
     ]
     return element("div", cells, class_="cx-figures")
 
@@ -134,6 +175,10 @@ def _legend(session: Session) -> str:
     ]
     where = "the simulator" if session.on == "simulator" else "real processes, with measured delays added"
     notes = {
+        "Arrows": (
+            "The messages of your request until its response or timeout, replayed in slow motion. "
+            "After a change to the network, the messages that brought a replica a new value."
+        ),
         "Strips": (
             "A region sends one request at a time, and its strip shows the outcome of the latest one. "
             "The clock stops between actions."

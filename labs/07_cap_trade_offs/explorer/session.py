@@ -2,7 +2,7 @@
 
 An action runs both stores for about a second, while every region keeps reading in the background.
 Between actions the session's clock stops. Actions are generators that yield after each tick, so the
-same code runs instantly in a test and in real time in the widget.
+same code runs instantly in the simulator and in real time on Ray.
 """
 
 from __future__ import annotations
@@ -13,13 +13,15 @@ import time
 from bisect import bisect_right
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from typing import NamedTuple
 
 from labkit.nodes.history import Operation
 
-from . import metrics
+from . import availability, metrics
 from .deployment import FIRST_PRICE, Deployment, StoreError
 from .metrics import Report, Request
 from .regions import NAMES, Link, checked, components, listed
+from .scene import Held, Scene
 from .stores import AP_STORE, CP_STORE, StoreLike
 
 TICK_MS = 50
@@ -44,6 +46,14 @@ DEMO_CP = Contender("CP store", "waits for a majority (3 of 5)", CP_STORE)
 DEMO_AP = Contender("AP store", "answers locally; last writer wins", AP_STORE)
 
 
+class Partition(NamedTuple):
+    """A period in which the regions formed the same groups. It ends at infinity if they still do."""
+
+    groups: list[tuple[str, ...]]
+    start_ms: float
+    end_ms: float
+
+
 class Side:
     """One of the two stores, with its requests placed on the session's clock."""
 
@@ -51,6 +61,7 @@ class Side:
         self.name, self.description = contender.name, contender.description
         self.subject = f"The {self.name.removesuffix(' store')} store"
         self.deployment = Deployment(self.subject, contender.store, on)
+        self._store = contender.store
 
     def initialize(self) -> None:
         """Start from the first price, with nothing measured yet."""
@@ -60,6 +71,24 @@ class Side:
         self._marked: list[tuple[str, int]] = []
         self._starts: list[tuple[float, float]] = []
         self.measure(0)
+        self.scene = Scene(self._held(), self._held())
+
+    def begin_action(self) -> None:
+        """Keep the map as it is until the action has ended."""
+        self.scene = Scene(self._held(), self._held(), is_running=True)
+        self._began_us = round(self.deployment.now_ms * 1000)
+
+    def end_action(self, now_ms: float, partition: Partition | None, is_request: bool) -> None:
+        """Bring `report` and `scene` up to date."""
+        lost_before = self.report.lost_values or ()
+        self.measure(now_ms, partition)
+        lost = tuple(value for value in self.report.lost_values or () if value not in lost_before)
+        self.scene = Scene(self.scene.before, self._held(), lost=lost)
+        if not is_request:
+            self.scene.trace_repair(self.deployment, self._began_us)
+        elif request := self.user_requests[-1]:
+            operation = self.deployment.operations[1 + self.requests.index(request)]
+            self.scene.trace_request(operation, self.deployment, self._store, self._began_us)
 
     def resume(self, session_ms: float) -> None:
         """Note that the session's clock starts again now."""
@@ -103,13 +132,25 @@ class Side:
             if values and all(metrics.is_stale(value, math.inf, writes) for value in values)
         ]
 
-    def measure(self, now_ms: float) -> None:
-        """Bring `report` up to date."""
+    def regions_at_risk(self, is_writing: bool) -> set[str]:
+        """The regions in which a read could now be stale: they answer, but may lack the latest write."""
+        behind = set(self.stale_replicas)
+        if is_writing:
+            write = self.user_requests[-1]
+            if write is None or write.status == "pending":
+                behind = set(NAMES)
+        latest = {each.region: each.status for each in self.requests}
+        return {region for region in behind if latest.get(region) != "unavailable"}
+
+    def measure(self, now_ms: float, partition: Partition | None = None) -> None:
+        """Bring `report` up to date. Only a `partition` gives it an availability."""
+        groups, cut_ms, healed_ms = partition or Partition([], 0, 0)
+        sides = availability.by_side(self.requests, groups, cut_ms, min(healed_ms, now_ms))
         store = self.deployment
         latencies = [each.latency_ms for each in self.requests if each.status != "pending"]
         lost = metrics.lost_values(store.operations, store.snapshots, store.run.trace)
         self.report = Report(
-            availability=metrics.uptime(self.requests, now_ms),
+            availability=availability.lowest(sides),
             mean_ms=statistics.fmean(latencies) if latencies else None,
             p50_ms=metrics.percentile(latencies, 50),
             p99_ms=metrics.percentile(latencies, 99),
@@ -117,7 +158,12 @@ class Side:
             lost_values=lost if store.shows_values else None,
             linearizable=metrics.linearizable(store.operations),
             replicas=self.replicas,
+            sides=sides,
         )
+
+    def _held(self) -> dict[str, Held]:
+        stale = self.stale_replicas
+        return {region: Held(value, region in stale) for region, value in self.replicas.items()}
 
     def _classify(self, op: Operation, writes: list[Operation], now_ms: float) -> Request:
         raw = metrics.request_of(op, writes, now_ms)
@@ -138,7 +184,9 @@ class Session:
 
     def __init__(self, cp: Contender = DEMO_CP, ap: Contender = DEMO_AP, on: str = "simulator") -> None:
         if on not in ("simulator", "ray", "processes"):
-            raise ValueError(f'on must be "simulator" or "ray" (or "processes", which needs no Ray), not {on!r}.')
+            raise ValueError(
+                f'on must be "simulator" or "ray" (or "processes", which needs no Ray), not {on!r}.'
+            )
         self.contenders, self.on, self.is_closed = (cp, ap), on, False
         self.sides: list[Side] = []
         try:
@@ -167,6 +215,18 @@ class Session:
         return self.network_changes[-1][1]
 
     @property
+    def partition(self) -> Partition | None:
+        """The current partition, or else the latest one."""
+        periods: list[Partition] = []
+        for time_ms, cuts in self.network_changes:
+            if periods and periods[-1].groups == components(cuts):
+                continue
+            if periods:
+                periods[-1] = periods[-1]._replace(end_ms=time_ms)
+            periods.append(Partition(components(cuts), time_ms, math.inf))
+        return next((each for each in reversed(periods) if len(each.groups) > 1), None)
+
+    @property
     def next_value(self) -> str:
         """The value that the next write will store."""
         return f"€{self.price + 1}"
@@ -189,6 +249,7 @@ class Session:
         """Cut exactly these links."""
         self.require_open()
         for side in self.sides:
+            side.begin_action()
             side.deployment.set_cuts(cuts)
         self.network_changes.append((self.now_ms, cuts))
         self.last_request = None
@@ -235,17 +296,27 @@ class Session:
         for side in self.sides:
             side.resume(start_ms)
             if request:
+                side.begin_action()
                 side.submit(*request)
                 due[side, request[0]] += READ_EVERY_MS
         while self._continues(self.now_ms - start_ms):
+            paused = {side: self._paused_regions(side) for side in self.sides}
             for (side, region), due_ms in due.items():
+                if region in paused[side]:
+                    continue
                 if due_ms <= self.now_ms < start_ms + ACTION_MS and side.deployment.is_idle(region):
                     side.deployment.submit(region)
                     due[side, region] = self.now_ms + READ_EVERY_MS
             self.now_ms = max([side.advance() for side in self.sides])
             yield
         for side in self.sides:
-            side.measure(self.now_ms)
+            side.end_action(self.now_ms, self.partition, is_request=request is not None)
+
+    def _paused_regions(self, side: Side) -> set[str]:
+        """Where no background read starts now, so that the first stale read is the user's own."""
+        if any(request.status == "stale" for each in self.sides for request in each.requests):
+            return set()
+        return side.regions_at_risk(is_writing=bool(self.last_request and self.last_request[1]))
 
     def _continues(self, elapsed_ms: float) -> bool:
         is_busy = any(side.deployment.is_busy for side in self.sides)

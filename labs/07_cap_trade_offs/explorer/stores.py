@@ -84,6 +84,13 @@ class DemoReplica(Node):
     write_quorum: ClassVar[int] = 1
     two_phase: ClassVar[bool] = False
 
+    @classmethod
+    def quorum_sizes(cls, kind: str) -> tuple[int, ...]:
+        """How many replies each phase of a "read" or a "write" needs. The map counts them."""
+        if cls.two_phase:
+            return cls.read_quorum, cls.write_quorum
+        return (cls.read_quorum if kind == "read" else cls.write_quorum,)
+
     def on_start(self) -> None:
         self.version = EMPTY
         self.confirmed = dict.fromkeys(self.peers, EMPTY)

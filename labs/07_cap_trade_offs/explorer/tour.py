@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from labkit.figures.guide import Guide, Narration, duration
 
+from .availability import LOWEST, percent
 from .metrics import Report, Request
 from .regions import ASIA, links_around, listed
 from .session import Session, Side, Ticks
@@ -126,8 +127,9 @@ def _network_sentence(side: Side, since_ms: float, is_whole: bool) -> str:
     elif is_whole and len(values) == 1:
         sentence = f"{side.subject}'s replicas agree on {values.pop()}."
     else:
-        sentence = f"{side.subject} answers in every region."
-    if lost := side.report.lost_values:
+        where = "every region" if len(latest) == 5 else "every region that sent a request"
+        sentence = f"{side.subject} answers in {where}."
+    if lost := side.scene.lost:
         sentence += (
             f" {side.subject} has lost the acknowledged write{'s' * (len(lost) > 1)} of {listed(lost)}."
         )
@@ -137,7 +139,7 @@ def _network_sentence(side: Side, since_ms: float, is_whole: bool) -> str:
 def _lesson(stop: Stop, session: Session) -> str:
     """The point of a step. Each sentence appears only if the run bears it out."""
     if stop.name == "verdict":
-        return " ".join(map(_verdict_sentence, session.sides))
+        return _summary(session)
     outcomes = [request for side in session.sides if (request := session.outcome(side))]
     statuses = {request.status for request in outcomes}
     latencies = sorted(request.latency_ms for request in outcomes)
@@ -145,6 +147,10 @@ def _lesson(stop: Stop, session: Session) -> str:
         "connected": (
             statuses == {"fresh"} and latencies[0] < 50 < latencies[-1],
             "Both are right, but consulting other regions costs a round trip even on a healthy network.",
+        ),
+        "partition": (
+            not any(side.report.stale_reads for side in session.sides),
+            "Every region keeps reading in the background. All answers are still right, because nobody has written.",
         ),
         "write": (
             statuses == {"acknowledged"},
@@ -172,10 +178,15 @@ def _wrote_twice(side: Side) -> bool:
     return sum(request.status == "acknowledged" for request in side.requests) == 2
 
 
-def _verdict_sentence(side: Side) -> str:
-    verdicts = {True: "is linearizable", False: "is not linearizable", None: "is too hard for the checker"}
-    report = side.report
-    return (
-        f"{side.subject} was {report.availability or 0:.0%} available, "
-        f"and its history {verdicts[report.linearizable]}."
+def _summary(session: Session) -> str:
+    verdicts = {
+        True: "showed no violation in this run",
+        False: "is not linearizable",
+        None: "has a history that is too hard for the checker",
+    }
+    definitions = f" during the partition ({LOWEST})", ""
+    return " ".join(
+        f"{side.subject} was {percent(side.report.availability)} available{definition}, "
+        f"and {verdicts[side.report.linearizable]}."
+        for side, definition in zip(session.sides, definitions, strict=True)
     )
