@@ -64,6 +64,7 @@ def test_only_the_healing_that_loses_a_write_shows_it():
     (hop,) = cap.session.sides[1].scene.hops
     assert (hop.route[1], hop.value) == ("Tokyo", "€5")
     assert "Acknowledged, then lost: €4\n  Overwritten by €5 in Tokyo." in repr(cap)
+    assert "Consistency: ✕ 1 write lost" in repr(cap)  # although nobody has read a stale value
     cap.isolate("Tokyo")
     assert "then lost" not in repr(cap)
 

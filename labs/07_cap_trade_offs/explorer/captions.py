@@ -83,12 +83,7 @@ def verdicts(side: Side) -> dict[str, Verdict]:
         for each in side.requests
     )
     available = f"✕ {counted(failed, 'request')} failed" if failed else "? no failure in this run"
-    is_untested = side.report.linearizable and _has_unread_stale_replica(side)
-    consistent = "? stale replicas not read" if is_untested else VERDICTS[side.report.linearizable]
-    return {
-        "Consistency": Verdict(consistent, side.report.linearizable is False),
-        "Availability": Verdict(available, failed > 0),
-    }
+    return {"Consistency": _consistency(side), "Availability": Verdict(available, failed > 0)}
 
 
 def share_text(share: float | None) -> str:
@@ -104,6 +99,16 @@ def figures_of(report: Report) -> dict[str, str]:
         "stale reads": str(report.stale_reads),
         "lost writes": "?" if report.lost_writes is None else str(report.lost_writes),
     }
+
+
+def _consistency(side: Side) -> Verdict:
+    """A history can pass the checker merely because nobody read while the replicas disagreed."""
+    report = side.report
+    if report.linearizable and report.lost_writes:
+        return Verdict(f"✕ {counted(report.lost_writes, 'write')} lost", True)
+    if report.linearizable and _has_unread_stale_replica(side):
+        return Verdict("? stale replicas not read", False)
+    return Verdict(VERDICTS[report.linearizable], report.linearizable is False)
 
 
 def _has_unread_stale_replica(side: Side) -> bool:
