@@ -75,8 +75,11 @@ def test_the_cap_page_says_what_the_live_explorer_says(built, width):
             "The AP store has lost the acknowledged write of €4"
             in page.locator(".lk-guide-text").inner_text()
         )
-        verdicts = page.locator(".cx-verdict").all_inner_texts()
-        assert [text[0] for text in verdicts] == ["✓", "✕"]
+        verdicts = page.locator("[data-property=Consistency] .cx-verdict").all_inner_texts()
+        assert [text[0] for text in verdicts] == ["?", "✕"]
+        assert page.locator(".cx-lost").all_text_contents() == ["€4"] * 4
+        button(page, "Replay").click()
+        assert page.evaluate("document.getAnimations().some(each => each.animationName === 'cx-move')")
         page.locator(".cx-controls").get_by_text("Reset").click()
         assert "click a link" not in page.locator(".lk-guide-text").inner_text()
         assert page.locator(".cx-map [role=button]").count() == 0

@@ -25,8 +25,8 @@ INTRODUCTION = (
 def experiments(explorer: Any) -> Iterator[tuple[Command, ...]]:
     """Yield the sequences of commands to record. `explorer` is lab 07's package."""
     regions = explorer.REGIONS.values()
-    reads, writes, isolations = ([(verb, at) for at in regions] for verb in ("read", "write", "isolate"))
-    partitions, heal = [("asia",), *isolations], [("heal",)]
+    reads, writes, isolations = ([(verb, at) for at in regions] for verb in ("read", "write", "cut"))
+    partitions, heal = [("cut", *explorer.regions.ASIA), *isolations], [("heal",)]
     yield (("tour",),) * len(explorer.tour.STOPS)
     yield from product(partitions, writes, reads + writes, heal)
     yield from product(partitions, reads + writes, heal)
@@ -42,7 +42,7 @@ def write(folder: Path) -> None:
 
     def node(html: str) -> dict[str, Any]:
         """Views have most of their markup in common, so each is stored as the numbers of its pieces."""
-        parts = re.split(r"(?=<g |<div class=|<svg )", html)
+        parts = re.split(r'(?=<g |<div class=|<svg )|(?<=ms">)|(?<=px">)|(?=--at:)', html)
         return {"view": [pieces.setdefault(part, len(pieces)) for part in parts], "next": {}}
 
     root = node(package.cap_explorer().html().replace(package.page.INTRODUCTION, INTRODUCTION))
