@@ -20,6 +20,18 @@ NEWER_FILES = (
     "diagram_notes.py",
     "measurements.py",
     "small_histories.py",
+    "explorer/arrows.py",
+    "explorer/availability.py",
+    "explorer/captions.py",
+    "explorer/counterexamples.py",
+    "explorer/geometry.py",
+    "explorer/grids.py",
+    "explorer/maps.py",
+    "explorer/messages.py",
+    "explorer/overview.py",
+    "explorer/quorum.py",
+    "explorer/replay.py",
+    "explorer/scene.py",
 )
 NOT_STRICT = (
     "# mypy: allow-any-generics, allow-subclassing-any, allow-untyped-calls, allow-untyped-decorators\n"

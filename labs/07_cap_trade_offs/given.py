@@ -152,6 +152,11 @@ class Majority(Keys, lab05.Replica):
 class MajorityClient(AboutOneKey, lab05.RegisterClient):
     """Lab 05's atomic register: majority quorums, and a write-back in every read."""
 
+    @classmethod
+    def quorum_sizes(cls, _kind: str) -> tuple[int, int]:
+        """The replies that each phase needs, for the CAP explorer to count."""
+        return 3, 3
+
     def _begin(self, request: Query | Update) -> None:
         super()._begin(request)
         self.tries -= 2  # time out after 420 ms instead of 300: the longest round trip here is over 300

@@ -3,7 +3,7 @@
     python tests/benchmarks/bench_cap_explorer.py
 
 Times are wall-clock times in the kernel, from the change to the finished HTML, with no run cached.
-The CAP explorer animates an action in real time, so each of its frames is timed, over 30 actions.
+The CAP explorer is timed over 30 actions.
 Exits with status 1 if any redraw misses the target.
 """
 
@@ -14,7 +14,6 @@ import sys
 import time
 from collections.abc import Callable
 from functools import partial
-from itertools import chain
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
@@ -52,14 +51,11 @@ def main() -> int:
 
     cap = explorer.cap_explorer()
 
-    for command in COMMANDS * 6:
-        frames, began = [], time.perf_counter()
-        for _ in chain(cap._ticks(command), [None]):  # the last frame has the measurements
-            cap.html()
-            frames.append(time.perf_counter() - began)
-            began = time.perf_counter()
-        times.setdefault("CAP, first frame", []).append(frames[0])
-        times.setdefault("CAP, slowest frame", []).append(max(frames))
+    def act(command: tuple[str, ...]) -> str:
+        cap.perform(*command)
+        return cap.html()
+
+    times["CAP, one action"] = [timed(partial(act, command)) for command in COMMANDS * 6]
 
     print(f"{'':24}{'median':>8}{'worst':>8}")
     for name, each in times.items():

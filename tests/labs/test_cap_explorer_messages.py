@@ -99,12 +99,10 @@ def test_a_request_that_postpones_a_heartbeat_does_not_cause_it():
 def test_a_coordinating_client_gets_a_count_only_if_it_declares_its_quorums(own_stores):
     nodes, client = own_stores["majority"]
 
-    class Declared(client):
-        @classmethod
-        def quorum_sizes(cls, _kind):
-            return 3, 3
+    class Undeclared(client):
+        quorum_sizes = None
 
-    cap = explorer.cap_explorer(cp=explorer.Store(nodes, Declared), ap=own_stores["majority"])
+    cap = explorer.cap_explorer(cp=own_stores["majority"], ap=explorer.Store(nodes, Undeclared))
     cap.write("Singapore")
     assert replies(cap) == [["Singapore", "Tokyo", "Amsterdam"]] * 2
     cap.isolate(*regions.ASIA)

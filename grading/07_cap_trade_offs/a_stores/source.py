@@ -34,6 +34,7 @@ cap
 
 # %% [markdown]
 # In the tour, the read in Singapore times out on the CP store and returns the stale price of €3 on the AP store.
+# The CP store gets only two of the three replies that it needs, while the AP store asks no other region.
 # The AP store also accepts a write on each side: €4 in Amsterdam and €5 in Singapore.
 # When the partition heals, its replicas converge on €5, and the acknowledged write of €4 is lost.
 #
@@ -61,6 +62,7 @@ assert tour.steps["write"].ap.status == conflict.ap.status == "acknowledged"
 assert (tour.steps["write"].ap.value, conflict.ap.value, conflict.ap.region) == ("€4", "€5", "Singapore")
 assert set(tour.ap.replicas.values()) == {"€5"} and tour.ap.lost_writes == 1
 assert tour.cp.linearizable and not tour.ap.linearizable
+assert "got 2 of the 3 replies" in output and "asked no other region" in output
 assert (tour.cp.availability, tour.ap.availability) == (0, 1) and tour.cp.sides[0][1:] == (1, 1)
 
 # %% [markdown]
@@ -157,6 +159,7 @@ assert on_ray.cp.linearizable and on_ray.ap.stale_reads > 0
 #
 # Any other store works too, if its client handles `read` and `write` operations.
 # Pass `Made(five(MyReplica), MyClient)`, which defines a store with five replicas of that class.
+# The map counts replies only if the class that collects them declares its `quorum_sizes`, as `MajorityClient` in `given.py` does.
 #
 # **The 15-minute route ends here.**
 # The rest of the notebook measures the stores of labs 04 to 06.

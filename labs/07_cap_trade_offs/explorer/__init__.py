@@ -1,13 +1,26 @@
 """Lab 07's interactive explorers. They need no exercise answers and no earlier lab.
 
 ``cap_explorer()`` shows a CP store and an AP store on a map, with a guided tour.
-``pacelc_explorer()`` shows how R, W, the timeout and the partition length move a store on the PACELC chart.
+``pacelc_explorer()`` shows the availability, consistency and latency of every choice of R and W.
 
-    regions, stores               the five regions; the demonstration stores
-    deployment, metrics           one running store; what is measured
-    session, tour, experiment     two stores side by side; the guided tour; the PACELC workload
-    drawing, picture, page, chart SVG parts; the static picture; the live view; the PACELC chart
-    cap, pacelc, widgets          the objects that a notebook displays
+Both use:
+
+    regions, stores, deployment       the five regions; the demonstration stores; one running store
+    metrics, availability             what is measured
+    widgets                           the link to the browser
+
+The CAP explorer, in ``cap``:
+
+    session, tour                     two stores side by side; the guided tour
+    messages, quorum, scene           what an action did, read from the trace
+    geometry, arrows, maps, replay    the maps and their animation
+    drawing, captions                 the strips; the words around a map
+    picture, page                     the static picture; the live view
+
+The PACELC explorer, in ``pacelc``:
+
+    experiment, counterexamples       the measured runs; the runs that violate linearizability
+    grids, overview, chart            grids over R and W; the explorer's four; the PACELC plane
 """
 
 from .cap import CapExplorer, cap_explorer

@@ -12,7 +12,7 @@ from .regions import NAMES, listed
 from .scene import Scene
 from .session import Session, Side
 
-AVAILABILITY_HEADING = "Success rate during the latest partition"
+AVAILABILITY_HEADING = "Availability during the latest partition"
 VERDICTS = {
     True: "? no violation in this run",
     False: "✕ not linearizable",
