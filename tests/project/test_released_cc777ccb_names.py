@@ -27,6 +27,7 @@ from tests.testkit.released_data import copy_released
 
 def test_the_hosts_exports_and_keyword():
     hello = asyncio.run(Host().ask(command="hello", given=[]))
+    assert len(asyncio.run(Host().ask(command="hello", args=[]))) == len(hello)  # its name in 3ab2a09b
 
     assert hello["started"] == started(pid=os.getpid()) != ""
     assert CHANGES == ("cut", "partition", "heal", "set_link", "slow")

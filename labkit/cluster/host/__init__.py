@@ -12,7 +12,7 @@ from __future__ import annotations
 import asyncio
 import gc
 import os
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -49,9 +49,12 @@ class Host:
         self._changes_applied = 0
         self._buffered_changes: dict[int, Change] = {}
 
-    async def ask(self, command: str, given: list[Any]) -> Any:
-        """Run a command from the controller with the arguments `given`. msgpack can serialize the result."""
-        result = COMMANDS[command](self, *given)
+    async def ask(self, command: str, args: Sequence[Any] = (), *, given: Sequence[Any] = ()) -> Any:
+        """Run one command from the controller. The result can be serialized with msgpack.
+
+        `given` is a released name for `args`.
+        """
+        result = COMMANDS[command](self, *(args or given))
         if asyncio.iscoroutine(result):
             return await result
         return result
