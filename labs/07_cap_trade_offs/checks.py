@@ -519,7 +519,7 @@ def the_workload_tells_stores_apart(program):
         answered = answered_in(run.history, CUT_MS)
         expect(
             min(answered.values()) >= 90,
-            f"the availability of R = W = 1 in percent was {answered}, expected at least 90 on each side",
+            f"the percentage of requests that R = W = 1 answered within 500 ms was {answered}, expected at least 90 on each side",
             rule=Requirement("R = W = 1 is available on both sides of a partition"),
         )
         verdict = check_linearizable(run.history, Register())
@@ -533,7 +533,7 @@ def the_workload_tells_stores_apart(program):
         answered = answered_in(run.history, CUT_MS)
         expect(
             min(answered.values()) < 50 < max(answered.values()),
-            f"the availability of the majority store in percent was {answered}",
+            f"the percentage of requests that the majority store answered within 500 ms was {answered}",
             rule=Requirement("the majority store is available on only one side of a partition"),
         )
         verdict = check_linearizable(run.history, Register())

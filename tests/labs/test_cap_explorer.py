@@ -101,16 +101,30 @@ def test_availability_is_measured_for_each_side_of_the_latest_partition(cap):
     assert cap.cp.sides[1] == (("Tokyo",), 0, None)
 
 
-def test_the_first_stale_read_is_the_learners_own(cap):
+def test_the_tours_first_stale_read_is_the_learners_own(cap):
+    for _ in range(3):
+        cap.perform("tour")
+    assert (cap.ap.stale_reads, cap.ap.linearizable) == (0, True)
+    assert cap.html().count("? no read since the write") == 2
+    assert 'data-verdict="True"' not in cap.html()
+    assert cap.read("Singapore")[1].status == "stale"
+    assert cap.ap.linearizable is False
+
+
+def test_a_write_during_a_partition_costs_each_store_one_property(cap):
     cap.isolate("Tokyo", "Singapore")
     cap.write("Amsterdam")
-    cap.read("Virginia")
-    cap.write("Tokyo")
-    assert (cap.ap.availability, cap.ap.stale_reads, cap.ap.linearizable) == (1, 0, True)
-    assert "? stale replicas not read" in cap.html()
-    assert 'data-verdict="True"' not in cap.html()
-    assert cap.read("Virginia")[1].status == "stale"
-    assert cap.ap.linearizable is False
+    cap.heal()
+    assert [(store.availability, store.linearizable) for store in (cap.cp, cap.ap)] == [(0, True), (1, False)]
+
+
+@pytest.mark.slow
+def test_a_request_that_outwaits_the_partition_has_still_failed():
+    cap = explorer.cap_explorer(cp=stores.tunable_store(3, 3, 60_000, True))
+    cap.isolate("Tokyo", "Singapore")
+    cap.heal()
+    assert cap.cp.availability == 0
+    assert "✕ 2 requests failed" in repr(cap)
 
 
 def test_an_isolate_button_keeps_earlier_cuts_but_the_method_restores_them(cap):

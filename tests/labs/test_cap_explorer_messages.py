@@ -64,7 +64,7 @@ def test_only_the_healing_that_loses_a_write_shows_it():
     (hop,) = cap.session.sides[1].scene.hops
     assert (hop.route[1], hop.value) == ("Tokyo", "€5")
     assert "Acknowledged, then lost: €4\n  Overwritten by €5 in Tokyo." in repr(cap)
-    assert "Consistency: ✕ 1 write lost" in repr(cap)  # although nobody has read a stale value
+    assert "Consistency: ✕ not linearizable" in repr(cap)
     cap.isolate("Tokyo")
     assert "then lost" not in repr(cap)
 
@@ -74,6 +74,26 @@ def test_a_late_reply_to_the_first_phase_does_not_count_for_the_second():
     cap.write("Singapore")
     assert replies(cap) == [["Singapore", "Tokyo", "Amsterdam"]] * 2
     assert arrows(cap)[0]["Virginia to Singapore"] == "not waited for"
+
+
+def declaring(quorum_sizes):
+    replica = type("Mine", (stores.CPReplica,), {"quorum_sizes": quorum_sizes})
+    return explorer.Store(dict.fromkeys(explorer.REGIONS, replica), stores.DemoClient)
+
+
+@pytest.mark.parametrize(
+    "declaration",
+    [(3, 3), lambda self, kind: (3,), lambda _: 3, lambda _: ("3",), lambda _: (0,), lambda _: (9,)],
+)
+def test_a_malformed_declaration_of_quorums_is_refused(declaration):
+    with pytest.raises(explorer.StoreError, match="Mine.quorum_sizes must be a class method"):
+        explorer.cap_explorer(cp=declaring(declaration))
+
+
+def test_a_request_that_succeeds_below_the_declared_quorum_gets_no_count():
+    cap = explorer.cap_explorer(cp=declaring(lambda _: (4, 4)))
+    assert cap.read("Tokyo")[0].status == "fresh"
+    assert replies(cap) == []
 
 
 def test_a_request_that_postpones_a_heartbeat_does_not_cause_it():

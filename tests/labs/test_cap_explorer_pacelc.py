@@ -65,6 +65,9 @@ def test_a_timeout_below_the_round_trip_fails_everything_and_is_named():
     pacelc = explorer.pacelc_explorer()
     assert shares(pacelc.update(r=3, w=3, timeout_ms=100)) == [(0, 0), (0, 0)]
     assert repr(pacelc).startswith("R = 3, W = 3, timeout 100 ms: ")
+    assert (pacelc.point.read_ms, pacelc.point.write_ms) == (None, None)
+    with pytest.raises(explorer.StoreError, match="hasty did not acknowledge a write"):
+        explorer.pacelc_explorer({"hasty": stores.tunable_store(3, 3, 100, True)})
 
 
 @pytest.mark.slow

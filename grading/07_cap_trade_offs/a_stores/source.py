@@ -94,8 +94,8 @@ working = [row for row in pacelc.choices() if not row["write_back"]
 fresh = [f"R = {row['r']}, W = {row['w']}" for row in working
          if not pacelc.measure(row["r"], row["w"]).stale_reads]
 display(reveal("quorum_sizes", fresh[0] if fresh else "none",
-               f"{len(working)} choices let both succeed, and {len(fresh)} "
-               "of them had no stale read."))
+               f"{len(working)} choices let both succeed, and "
+               f"{len(working) - len(fresh)} of them had stale reads."))
 found = pacelc.measure(r=3, w=3).counterexample
 display(reveal("inversion", "yes" if found else "no",
                "Choose R = W = 3 above, without ABD, to see the run."))
@@ -110,7 +110,8 @@ display(reveal("inversion", "yes" if found else "no",
 # **During a partition**, a side with k replicas can read if R ≤ k, and can write if W ≤ k.
 # So Singapore reads only if R ≤ 2, and Amsterdam writes only if W ≤ 3.
 # But then R + W ≤ N: the two quorums have no replica in common, and the read is stale.
-# This is the CAP theorem for quorums, and it is why the dashed box lies below the black steps.
+# This is the CAP theorem for quorums.
+# The dashed box holds the four of these six choices that are available in its sense: both sides can read *and* write.
 #
 # **Above the steps**, quorums overlap, so a read sees every *completed* write.
 # That is not yet linearizability: while a write is incomplete, one read can return the new value and a later read the old one, which is called a **new-old inversion**.
@@ -121,6 +122,7 @@ display(reveal("inversion", "yes" if found else "no",
 # **Without a partition**, the AP store responds in 2 ms.
 # The CP store needs about 190 ms for a read, which is one round trip to a majority, and twice that for a write.
 # Its reads skip the second phase when their replies show that W replicas already have the value.
+# Without ABD, a write has only one phase, because it takes its timestamp from a clock instead of a query.
 #
 # </details>
 

@@ -267,6 +267,8 @@ strips(levels)
 # - At QUORUM and LINEARIZABLE, no read is stale, and Singapore is unavailable during the partition. LINEARIZABLE reads take twice as long.
 # - Reading at ONE and writing at ALL moves the cost to the writer. Reads stay fast and fresh, but no write succeeds during the partition, even on the majority side.
 #
+# A QUORUM write takes two round trips, because it first queries the tags. Without ABD, the explorer in part a needed only one, because it used timestamps.
+#
 # The last three histories all happen to be linearizable, but only LINEARIZABLE guarantees that.
 # The other two settings allow new-old inversions, which did not occur in this run.
 
@@ -410,8 +412,8 @@ lengths = run_sweep("partition length")
 partition_length_chart(lengths)
 
 # %% [markdown]
-# Each setting gives up exactly one thing, and the cost grows with the length of the partition.
-# At ONE, reads are stale. At QUORUM, reads are unavailable on the minority side. With writes at ALL, writes are unavailable.
+# With this writer and this reader, each setting shows one cost, which grows with the length of the partition.
+# At ONE, reads are stale. At QUORUM, Singapore cannot read (and could not write either). With writes at ALL, writes are unavailable.
 
 # %% claim
 cost = {"ONE": "staleness", "QUORUM": "reads", "read ONE, write ALL": "writes"}

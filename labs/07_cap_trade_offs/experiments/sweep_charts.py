@@ -18,8 +18,8 @@ def partition_length_chart(sweep: Sweep) -> Any:
     """One row per pair of levels: how long reads and writes are unavailable, and how stale reads get."""
     alt = charts.enable()
     measures = {
-        "reads": "reads unavailable (s)",
-        "writes": "writes unavailable (s)",
+        "reads": "Singapore cannot read (s)",
+        "writes": "Amsterdam cannot write (s)",
         "staleness": "max. staleness (s)",
     }
     top = max(row[field] for row in sweep.rows for field in ("length", *measures))
@@ -28,7 +28,7 @@ def partition_length_chart(sweep: Sweep) -> Any:
     rows = []
     for levels in dict.fromkeys(row["levels"] for row in sweep.rows):
         line = chart_of([row for row in sweep.rows if row["levels"] == levels]).mark_line(point=True)
-        line = line.encode(x=x, color=alt.value(NODE_COLOURS[3])).properties(width=190, height=110)
+        line = line.encode(x=x, color=alt.value(NODE_COLOURS[3])).properties(width=190, height=160)
         panels = [
             line.encode(y=alt.Y(f"{field}:Q", title=title, scale=scale)) for field, title in measures.items()
         ]
@@ -53,7 +53,7 @@ def quorum_size_chart(sweep: Sweep) -> Any:
     chart = alt.hconcat(
         grids.availability_grid(base, "west", "Amsterdam's side", "2 of 3, 2 of 4, or 3 of 5 replicas"),
         grids.availability_grid(base, "asia", "Singapore's side", "1 of 3, 2 of 4, or 2 of 5 replicas"),
-        grids.grid(base, [staleness], "Maximum staleness (s)", "in this run; 0 is no guarantee"),
+        grids.grid(base, [staleness], "Maximum staleness (s)", "seen in this run only"),
     )
     title = "Availability and staleness during a partition, for every R and W"
     captions = [

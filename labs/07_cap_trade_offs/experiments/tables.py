@@ -142,7 +142,8 @@ def pacelc_table(connected: Mapping[str, Run], partitioned: Mapping[str, Run]) -
         ]
         for one, run in zip(measurements, partitioned.values(), strict=True)
     ]
-    table = Table(header, rows, [DEFINITION, *captions([*partitioned.values(), *connected.values()])])
+    caveat = "Each model is the strongest that this run satisfies, which is not a guarantee."
+    table = Table(header, rows, [DEFINITION, caveat, *captions([*partitioned.values(), *connected.values()])])
     return _with_answers(table, "7.3", "place()", [one.place for one in measurements])
 
 

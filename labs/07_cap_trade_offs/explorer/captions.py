@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from labkit.figures.guide import counted, duration
 
-from .availability import LONGEST_WAIT_MS, percent
+from .availability import percent
 from .metrics import Report
 from .regions import NAMES, listed
 from .scene import Scene
@@ -78,10 +78,7 @@ def verdicts(side: Side) -> dict[str, Verdict]:
     """What the whole run says about the C and the A of CAP."""
     if not side.requests:
         return dict.fromkeys(("Consistency", "Availability"), Verdict("no requests yet", False))
-    failed = sum(
-        each.status == "unavailable" or (each.status == "pending" and each.latency_ms >= LONGEST_WAIT_MS)
-        for each in side.requests
-    )
+    failed = sum(each.status == "unavailable" or n in side.overdue for n, each in enumerate(side.requests))
     available = f"✕ {counted(failed, 'request')} failed" if failed else "? no failure in this run"
     return {"Consistency": _consistency(side), "Availability": Verdict(available, failed > 0)}
 
@@ -102,20 +99,11 @@ def figures_of(report: Report) -> dict[str, str]:
 
 
 def _consistency(side: Side) -> Verdict:
-    """A history can pass the checker merely because nobody read while the replicas disagreed."""
-    report = side.report
-    if report.linearizable and report.lost_writes:
-        return Verdict(f"✕ {counted(report.lost_writes, 'write')} lost", True)
-    if report.linearizable and _has_unread_stale_replica(side):
-        return Verdict("? stale replicas not read", False)
-    return Verdict(VERDICTS[report.linearizable], report.linearizable is False)
-
-
-def _has_unread_stale_replica(side: Side) -> bool:
-    """Has a region with a stale replica sent no request since the latest write, although it used to get answers?"""
-    written_ms = max((each.start_ms for each in side.requests if each.status == "acknowledged"), default=0)
-    asked = {each.region for each in side.requests if each.start_ms >= written_ms}
-    return not side.scene.is_running and bool(side.regions_at_risk(is_writing=False) - asked)
+    """Only a read can expose a violation."""
+    linearizable = side.report.linearizable
+    if linearizable and side.requests[-1].kind == "write" and not side.scene.is_running:
+        return Verdict("? no read since the write", False)
+    return Verdict(VERDICTS[linearizable], linearizable is False)
 
 
 def _asked(region: str, value: str | None) -> str:

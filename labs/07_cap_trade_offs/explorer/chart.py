@@ -76,7 +76,7 @@ def _template() -> dict[str, Any]:
     base = alt.Chart(alt.NamedData("points")).encode(
         x=alt.X(
             "latency_ms:Q",
-            title="Else: mean latency of reads and writes without a partition (ms)",
+            title="Else: mean time to a response or timeout, without a partition (ms)",
             scale=alt.Scale(domain=alt.ExprRef("[-0.05 * widest, widest]"), nice=False),
             axis=alt.Axis(tickCount=6),
         ),

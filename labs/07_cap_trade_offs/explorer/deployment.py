@@ -183,6 +183,20 @@ def _validate(name: str, store: Any) -> None:
             f'{name} is not a store. Pass an entry of STORES, such as STORES["majority"], or '
             "Store(nodes, client), where nodes maps n1 to n5 to Node classes and client is a Client class."
         )
+    for role in (client, *store.nodes.values()):
+        if getattr(role, "quorum_sizes", None) is not None and not _declares_valid_quorums(role):
+            raise StoreError(
+                f'{role.__name__}.quorum_sizes must be a class method that takes "read" or "write", and '
+                "returns a tuple with a size from 1 to 5 for each phase, such as (3, 3)."
+            )
+
+
+def _declares_valid_quorums(role: Any) -> bool:
+    try:
+        sizes = [size for kind in ("read", "write") for size in role.quorum_sizes(kind)]
+    except TypeError:
+        return False
+    return all(isinstance(size, int) and 1 <= size <= len(REGIONS) for size in sizes)
 
 
 def _simulation(store: StoreLike, system: System) -> Simulation:

@@ -15,9 +15,9 @@ from labkit.figures.svg import circle, line, rect, tag
 from labkit.figures.theme import clean
 
 from . import metrics
-from .metrics import Request, Span
+from .metrics import Request
 from .regions import NAMES, components
-from .session import READ_EVERY_MS, Session, Side
+from .session import Session, Side
 
 WIDTH, STRIPS_HEIGHT = 400, 102
 WINDOW_MS = 8000
@@ -97,25 +97,24 @@ def draw_strips(session: Session, side: Side, window_ms: float = WINDOW_MS) -> s
     parts.append(label(axis.left - 14, bottom + 12, "time (s)", 11, "soft", text_anchor="end"))
     parts += _network_bar(session, axis)
     marked = [each for each in side.user_requests if each and each.start_ms >= axis.first_ms]
+    markers: list[str] = []
     for row, region in enumerate(NAMES):
         y = 16 + 14 * row
-        spans = _spans(side.requests, region, session.now_ms)
+        spans = metrics.strip(side.requests, region, session.now_ms)
         boxes = [axis.box(span.start_ms, span.end_ms, y, 12, fill(span.status)) for span in spans]
-        markers = [_marker(each, axis, y + 6) for each in marked if each.region == region]
+        markers += [_marker(each, axis, y + 6) for each in marked if each.region == region]
         name = label(axis.left - 9, y + 10, region, 11.5, text_anchor="end")
-        parts += [name, tag("g", boxes, data_strip=region), *markers]
-    return "".join(parts)
+        parts += [name, tag("g", boxes, data_strip=region)]
+    return "".join([*parts, *_pauses(session, axis, bottom), *markers])
 
 
-def _spans(requests: list[Request], region: str, now_ms: float) -> Iterator[Span]:
-    """A region's strip, with a gap wherever its background reads paused."""
-    bursts: list[list[Request]] = []
-    for request in (each for each in requests if each.region == region):
-        if not bursts or request.start_ms - bursts[-1][-1].end_ms > 3 * READ_EVERY_MS:
-            bursts.append([])
-        bursts[-1].append(request)
-    for burst in bursts:
-        yield from metrics.strip(burst, region, min(now_ms, burst[-1].end_ms + READ_EVERY_MS))
+def _pauses(session: Session, axis: TimeAxis, bottom: float) -> Iterator[str]:
+    """Cover the strips where no read tested them."""
+    for start_ms, end_ms in session.pauses.items():
+        yield axis.box(start_ms, end_ms, 16, bottom - 18, color("soft-band"))
+        left, right = axis.x(start_ms), axis.x(end_ms)
+        if right - left > 34:
+            yield label((left + right) / 2, 49, "no", 11) + label((left + right) / 2, 62, "reads", 11)
 
 
 def _network_bar(session: Session, axis: TimeAxis) -> Iterator[str]:
@@ -134,7 +133,8 @@ def _network_bar(session: Session, axis: TimeAxis) -> Iterator[str]:
 def _marker(request: Request, axis: TimeAxis, y: float) -> str:
     """A letter at the start of a request, over a line as long as its latency."""
     x = axis.x(request.start_ms)
-    hint = f"{request.kind} {request.value or ''}: {request.status}, {duration(request.latency_ms)}"
+    name = f"{request.kind} {request.value or ''}".rstrip()
+    hint = f"{name}: {request.status}, {duration(request.latency_ms)}"
     bar = axis.box(request.start_ms, request.end_ms, y + 3.5, 2.5, color("ink"))
     letter = label(x, y + 3.2, request.kind[0].upper(), 9, "paper", font_weight=700)
     return tag("g", [tag("title", clean(hint)), bar, circle(x, y, 6.5, color("ink")), letter])

@@ -28,7 +28,7 @@ TIMEOUT_RANGE_MS, PARTITION_RANGE_MS = (100, 3000), (500, 8000)
 
 @dataclass(frozen=True, kw_only=True)
 class Measurement(Report):
-    """A report with the median latencies of reads and of writes on the healthy network."""
+    """A report with the median latencies of successful reads and writes on the healthy network."""
 
     read_ms: float | None
     write_ms: float | None
@@ -134,4 +134,5 @@ def _drain(store: Deployment) -> None:
 
 
 def _median_ms(requests: list[metrics.Request], kind: str) -> float | None:
-    return metrics.percentile([each.latency_ms for each in requests if each.kind == kind], 50)
+    succeeded = [each for each in requests if each.status not in ("unavailable", "pending")]
+    return metrics.percentile([each.latency_ms for each in succeeded if each.kind == kind], 50)

@@ -14,6 +14,7 @@ from labkit.judging.watchdog import watched
 from . import overview
 from .availability import DEFINITION, percent
 from .chart import GUARANTEED, UNREFUTED, VIOLATED, Point, specification
+from .deployment import Deployment
 from .experiment import STEP_MS, Measurement, measure, measure_store
 from .grids import CAP_LEGEND, OVERLAP_LEGEND, SHARE_LEGEND
 from .overview import N, point_of
@@ -36,7 +37,7 @@ TRAIL_LENGTH = 6
 WORKLOAD = (
     f"The grids show recorded runs of the simulator, with a timeout of {DEFAULTS['timeout_ms']} ms; the table "
     "is measured now. After a first write, all regions read and write in turn. One run has no faults and one "
-    "request at a time, and gives the latency, timeouts included. An ABD read skips its second phase if W of "
+    "request at a time, and gives the latency of successes. An ABD read skips its second phase if W of "
     f"its replies agree. In a second run, each region sends {1000 // (STEP_MS * N)} requests per second. "
     "Tokyo and Singapore are cut off until every request that was sent since the cut has succeeded or "
     "timed out, so waiting longer does not help. For each R and W, a third run cuts links at the worst "
@@ -89,7 +90,9 @@ class PacelcExplorer:
         self._measure_own = cache(lambda name, partition_ms: measure_store(name, stores[name], partition_ms))
         self._box: Any = None
         self._widget: Any = None
-        self._own()  # a store that cannot run fails here, in the cell
+        for name, store in stores.items():  # a store that cannot run fails here, in the cell
+            Deployment(name, store).initialize()
+        self._own()
 
     def update(self, **settings: Any) -> Measurement:
         """Change some of the arguments of `measure`, as the controls do, and return the new measurements."""

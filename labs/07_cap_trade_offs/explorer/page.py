@@ -23,7 +23,7 @@ from .tour import INTRODUCTION as INTRODUCTION
 
 BACKGROUND_READS = (
     f"The strips and figures also count background reads: for a second after each action, "
-    f"every region reads every {READ_EVERY_MS} ms. They skip stale replicas until you have read a stale value yourself."
+    f"every region reads every {READ_EVERY_MS} ms."
 )
 STATIC_NOTE = "<p><i>This is a static picture of a simulated run.</i></p>"
 

@@ -28,11 +28,13 @@ class Phase(NamedTuple):
 
 
 def phases_of(request: Operation, caused: list[Handler], store: StoreLike) -> list[Phase]:
-    """The phases that a request has begun, or none if the store declares no quorums."""
+    """The phases that a request has begun, or none if the store declares no quorums or ignores them."""
     local = next(id for id, region in REGIONS.items() if region == region_of(request.client))
     for coordinator, role in ((request.client, store.client), (local, store.nodes[local])):
         if callable(declared := getattr(role, "quorum_sizes", None)):
-            return _count(caused, coordinator, list(declared(request.f)))
+            phases = _count(caused, coordinator, list(declared(request.f)))
+            is_misdeclared = request.outcome == "ok" and not all(map(_has_quorum, phases))
+            return [] if is_misdeclared else phases
     return []
 
 

@@ -67,6 +67,8 @@ class Side:
         """Start from the first price, with nothing measured yet."""
         self.deployment.initialize()
         self.requests: list[Request] = []
+        self.overdue: set[int] = set()
+        """The indexes of the requests that count as failed even if a later healing lets them finish."""
         self._finished: dict[Operation, Request] = {}
         self._marked: list[tuple[str, int]] = []
         self._starts: list[tuple[float, float]] = []
@@ -80,6 +82,9 @@ class Side:
 
     def end_action(self, now_ms: float, partition: Partition | None, is_request: bool) -> None:
         """Bring `report` and `scene` up to date."""
+        for index, each in enumerate(self.requests):
+            if each.status == "pending" and each.latency_ms >= availability.LONGEST_WAIT_MS:
+                self.overdue.add(index)
         lost_before = self.report.lost_values or ()
         self.measure(now_ms, partition)
         lost = tuple(value for value in self.report.lost_values or () if value not in lost_before)
@@ -131,16 +136,6 @@ class Side:
             for region, values in self.deployment.replicas.items()
             if values and all(metrics.is_stale(value, math.inf, writes) for value in values)
         ]
-
-    def regions_at_risk(self, is_writing: bool) -> set[str]:
-        """The regions in which a read could now be stale: they answer, but may lack the latest write."""
-        behind = set(self.stale_replicas)
-        if is_writing:
-            write = self.user_requests[-1]
-            if write is None or write.status == "pending":
-                behind = set(NAMES)
-        latest = {each.region: each.status for each in self.requests}
-        return {region for region in behind if latest.get(region) != "unavailable"}
 
     def measure(self, now_ms: float, partition: Partition | None = None) -> None:
         """Bring `report` up to date. Only a `partition` gives it an availability."""
@@ -206,6 +201,8 @@ class Session:
             side.initialize()
         self.now_ms, self.price = 0.0, FIRST_PRICE
         self.network_changes: list[tuple[float, frozenset[Link]]] = [(0.0, frozenset())]
+        self.pauses: dict[float, float] = {}
+        """The start and the end of each action without background reads."""
         self.last_request: tuple[str, str | None] | None = None
         """The region and the written value of the latest action, if that was a read or a write."""
 
@@ -239,11 +236,11 @@ class Session:
         """Read from both stores in a region."""
         yield from self._play((checked(region), None))
 
-    def write(self, region: str) -> Ticks:
+    def write(self, region: str, *, background_reads: bool = True) -> Ticks:
         """Write the next price to both stores in a region."""
         request = checked(region), self.next_value
         self.price += 1
-        yield from self._play(request)
+        yield from self._play(request, background_reads)
 
     def set_cuts(self, cuts: frozenset[Link]) -> Ticks:
         """Cut exactly these links."""
@@ -289,7 +286,7 @@ class Session:
         if self.is_closed:
             raise StoreError("This explorer has stopped. Run its cell again to start a new one.")
 
-    def _play(self, request: tuple[str, str | None] | None) -> Ticks:
+    def _play(self, request: tuple[str, str | None] | None, background_reads: bool = True) -> Ticks:
         self.require_open()
         start_ms, self.last_request = self.now_ms, request
         due = {(side, region): start_ms for side in self.sides for region in NAMES}
@@ -299,24 +296,19 @@ class Session:
                 side.begin_action()
                 side.submit(*request)
                 due[side, request[0]] += READ_EVERY_MS
+        if not background_reads:
+            due.clear()
         while self._continues(self.now_ms - start_ms):
-            paused = {side: self._paused_regions(side) for side in self.sides}
             for (side, region), due_ms in due.items():
-                if region in paused[side]:
-                    continue
                 if due_ms <= self.now_ms < start_ms + ACTION_MS and side.deployment.is_idle(region):
                     side.deployment.submit(region)
                     due[side, region] = self.now_ms + READ_EVERY_MS
             self.now_ms = max([side.advance() for side in self.sides])
+            if not background_reads:
+                self.pauses[start_ms] = self.now_ms
             yield
         for side in self.sides:
             side.end_action(self.now_ms, self.partition, is_request=request is not None)
-
-    def _paused_regions(self, side: Side) -> set[str]:
-        """Where no background read starts now, so that the first stale read is the user's own."""
-        if any(request.status == "stale" for each in self.sides for request in each.requests):
-            return set()
-        return side.regions_at_risk(is_writing=bool(self.last_request and self.last_request[1]))
 
     def _continues(self, elapsed_ms: float) -> bool:
         is_busy = any(side.deployment.is_busy for side in self.sides)

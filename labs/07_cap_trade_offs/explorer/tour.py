@@ -25,12 +25,14 @@ class Stop(NamedTuple):
     title: str
     action: str
     region: str = ""
+    background_reads: bool = True
 
 
 STOPS = (
     Stop("connected", "Read in Singapore", "read", "Singapore"),
     Stop("partition", "Cut off Asia", "partition"),
-    Stop("write", "Write in Amsterdam", "write", "Amsterdam"),
+    # The first stale read should be the learner's own, in the next step.
+    Stop("write", "Write in Amsterdam", "write", "Amsterdam", background_reads=False),
     Stop("read", "Read in Singapore again", "read", "Singapore"),
     Stop("conflict", "Write in Singapore", "write", "Singapore"),
     Stop("heal", "Heal the network", "heal"),
@@ -77,8 +79,10 @@ class Tour:
         if stop is None:
             return
         self.guide.begin()
-        if stop.region:
-            yield from (session.read if stop.action == "read" else session.write)(stop.region)
+        if stop.action == "read":
+            yield from session.read(stop.region)
+        elif stop.action == "write":
+            yield from session.write(stop.region, background_reads=stop.background_reads)
         else:
             yield from session.set_cuts(links_around(ASIA if stop.action == "partition" else ()))
         cp, ap = map(session.outcome, session.sides)
@@ -154,7 +158,7 @@ def _lesson(stop: Stop, session: Session) -> str:
         ),
         "write": (
             statuses == {"acknowledged"},
-            "Amsterdam is on the majority side. The new price cannot reach Tokyo or Singapore.",
+            "Amsterdam is on the majority side. The new price cannot reach Asia. Background reads pause until your next step.",
         ),
         "read": (
             statuses == {"unavailable", "stale"},
