@@ -125,6 +125,14 @@ def test_a_request_that_outwaits_the_partition_has_still_failed():
     cap.heal()
     assert cap.cp.availability == 0
     assert "✕ 2 requests failed" in repr(cap)
+    assert "Tokyo: unavailable, then fresh." in cap.html()
+
+
+def test_a_strip_resumes_after_a_pause_only_with_its_next_request():
+    reads = [("fresh", 0, 2), ("stale", 2200, 2202)]
+    side = SimpleNamespace(requests=[load("metrics").Request("Tokyo", "read", "€3", *read) for read in reads])
+    session = SimpleNamespace(pauses={1000: 2000}, now_ms=3000)
+    assert list(load("drawing")._spans(session, side, "Tokyo")) == [(0, 1000, "fresh"), (2200, 3000, "stale")]
 
 
 def test_an_isolate_button_keeps_earlier_cuts_but_the_method_restores_them(cap):
@@ -333,10 +341,12 @@ def test_names_stay_text_in_the_view_and_in_the_picture():
 def test_the_strips_are_drawn_to_scale(cap):
     drawing, session = load("drawing"), cap.tour().session
     root = ElementTree.fromstring(f"<g>{drawing.draw_strips(session, session.sides[0])}</g>")
-    (down,) = root.findall(".//*[@data-strip='Tokyo']/*[@fill='url(#cx-fill-unavailable)']")
+    down = root.findall(".//*[@data-strip='Tokyo']/*[@fill='url(#cx-fill-unavailable)']")
     (_, _), (cut_ms, _), (healed_ms, _) = session.network_changes
     pixels_per_ms = (drawing.TimeAxis.right - drawing.TimeAxis.left) / drawing.WINDOW_MS
-    assert float(down.get("width")) == pytest.approx((healed_ms - cut_ms) * pixels_per_ms, abs=0.1)
+    ((paused_ms, resumed_ms),) = session.pauses.items()
+    widths = [ms * pixels_per_ms for ms in (paused_ms - cut_ms, healed_ms - resumed_ms)]
+    assert [float(each.get("width")) for each in down] == pytest.approx(widths, abs=0.1)
 
 
 def test_without_a_browser_the_output_is_a_picture_and_text(cap):

@@ -94,6 +94,16 @@ def test_a_store_that_cannot_write_gets_no_credit_for_the_mix_of_requests(experi
     assert lab.measure(*runs)[store].answered == (("majority side", 0), ("minority side", 0))
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("store", ["primary-backup", "majority"])
+def test_a_cut_off_strip_is_unavailable_from_the_cut_to_the_healing(experiments_of, store) -> None:
+    lab = experiments_of(program())
+    spans = lab.charts._spans(lab.run_scenario(store, lab.scenarios.ONE_WRITER))
+    (down,) = (span for span in spans if span["status"] == "unavailable")
+    assert 2 <= down["start"] <= 2.2  # a client waits 0.2 s between requests
+    assert down["end"] >= 6
+
+
 def test_every_recording_is_smaller_than_one_megabyte() -> None:
     assert max(path.stat().st_size for path in (LAB.lab.folder / "recorded").rglob("*.json")) < 1_000_000
 

@@ -111,7 +111,7 @@ display(reveal("inversion", "yes" if found else "no",
 # So Singapore reads only if R ≤ 2, and Amsterdam writes only if W ≤ 3.
 # But then R + W ≤ N: the two quorums have no replica in common, and the read is stale.
 # This is the CAP theorem for quorums.
-# The dashed box holds the four of these six choices that are available in its sense: both sides can read *and* write.
+# In four of these six choices, both sides can read *and* write; the dashed box marks them.
 #
 # **Above the steps**, quorums overlap, so a read sees every *completed* write.
 # That is not yet linearizability: while a write is incomplete, one read can return the new value and a later read the old one, which is called a **new-old inversion**.

@@ -6,13 +6,14 @@ import statistics
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from explorer.availability import DEFINITION, LOWEST
+from explorer.availability import DEFINITION, LONGEST_WAIT_MS, LOWEST
 from explorer.metrics import Request, strip
 
 from experiments.drawing import Row, chart_of, heatmap, titled
 from experiments.metrics import availability, during_partition, end_ms, finished, latency_ms, staleness_ms
 from experiments.runs import Run, captions
 from experiments.tables import measure, pacelc_table, summary_table
+from labkit import Operation
 from labkit.figures import charts
 from labkit.figures.guide import duration
 from labkit.figures.theme import BAND, INK, NODE_COLOURS, VIOLATION
@@ -50,7 +51,7 @@ def _spans(run: Run) -> Iterator[Row]:
         own = [op for op in operations if op.client == client]
         statuses = ["unavailable" if op.outcome != "ok" else "stale" if stale.get(op.id) else "fresh" for op in own]
         requests = [
-            Request(name, op.f, None, status, max(0, end_ms(op) - latency_ms(op)), end_ms(op))
+            Request(name, op.f, None, status, _shown_from_ms(run, op), end_ms(op))
             for op, status in zip(own, statuses, strict=True)
         ]
         for start_ms, until_ms, status in strip(requests, name, last_ms):
@@ -58,6 +59,14 @@ def _spans(run: Run) -> Iterator[Row]:
             label = _label(status, within, stale) if within and until_ms - start_ms > last_ms / 6 else ""
             times = {"start": round(start_ms / 1000, 3), "end": round(until_ms / 1000, 3)}
             yield {"client": f"{name} {own[0].f}s", "status": status, "label": label, **times}
+
+
+def _shown_from_ms(run: Run, op: Operation) -> float:
+    """A request's start, or else the cut that made it fail, or the healing that let it succeed."""
+    start_ms = max(0, end_ms(op) - latency_ms(op))
+    cut_ms, healed_ms = run.scenario.partition_ms or (0, 0)
+    change_ms = healed_ms if op.outcome == "ok" else cut_ms
+    return change_ms if start_ms < change_ms < end_ms(op) and latency_ms(op) < LONGEST_WAIT_MS else start_ms
 
 
 def _label(status: str, operations: Sequence[Any], stale: Mapping[int, float]) -> str:

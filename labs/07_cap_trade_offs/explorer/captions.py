@@ -101,7 +101,7 @@ def figures_of(report: Report) -> dict[str, str]:
 def _consistency(side: Side) -> Verdict:
     """Only a read can expose a violation."""
     linearizable = side.report.linearizable
-    if linearizable and side.requests[-1].kind == "write" and not side.scene.is_running:
+    if linearizable and side.requests[-1].status == "acknowledged" and not side.scene.is_running:
         return Verdict("? no read since the write", False)
     return Verdict(VERDICTS[linearizable], linearizable is False)
 

@@ -99,7 +99,7 @@ def _template() -> dict[str, Any]:
     label = {"align": "left", "fontSize": 12}
     chart = alt.layer(
         trail.mark_point(filled=True, size=45, opacity=0.5).encode(**marks),
-        reference.mark_point(filled=True, size=130, opacity=1).encode(**marks),
+        reference.mark_point(filled=False, strokeWidth=2, size=200, opacity=1).encode(**marks),
         reference.mark_text(dx=-8, color="#57606A", **label).encode(text="name:N", y="label_y:Q"),
         current.mark_point(size=900, color=INK, strokeWidth=2, opacity=1),
         current.mark_point(filled=True, size=240, opacity=1).encode(**marks),

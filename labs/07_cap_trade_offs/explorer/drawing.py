@@ -15,7 +15,7 @@ from labkit.figures.svg import circle, line, rect, tag
 from labkit.figures.theme import clean
 
 from . import metrics
-from .metrics import Request
+from .metrics import Request, Span
 from .regions import NAMES, components
 from .session import Session, Side
 
@@ -100,7 +100,7 @@ def draw_strips(session: Session, side: Side, window_ms: float = WINDOW_MS) -> s
     markers: list[str] = []
     for row, region in enumerate(NAMES):
         y = 16 + 14 * row
-        spans = metrics.strip(side.requests, region, session.now_ms)
+        spans = _spans(session, side, region)
         boxes = [axis.box(span.start_ms, span.end_ms, y, 12, fill(span.status)) for span in spans]
         markers += [_marker(each, axis, y + 6) for each in marked if each.region == region]
         name = label(axis.left - 9, y + 10, region, 11.5, text_anchor="end")
@@ -108,8 +108,16 @@ def draw_strips(session: Session, side: Side, window_ms: float = WINDOW_MS) -> s
     return "".join([*parts, *_pauses(session, axis, bottom), *markers])
 
 
+def _spans(session: Session, side: Side, region: str) -> Iterator[Span]:
+    """A region's strip. After a pause, it resumes only with the region's next request."""
+    starts, ends = [0, *session.pauses.values()], [*session.pauses, session.now_ms]
+    for start_ms, end_ms in zip(starts, ends, strict=True):
+        requests = [each for each in side.requests if start_ms <= each.start_ms < end_ms]
+        yield from metrics.strip(requests, region, end_ms)
+
+
 def _pauses(session: Session, axis: TimeAxis, bottom: float) -> Iterator[str]:
-    """Cover the strips where no read tested them."""
+    """Mark the times without background reads."""
     for start_ms, end_ms in session.pauses.items():
         yield axis.box(start_ms, end_ms, 16, bottom - 18, color("soft-band"))
         left, right = axis.x(start_ms), axis.x(end_ms)

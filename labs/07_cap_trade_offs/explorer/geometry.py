@@ -47,6 +47,12 @@ def middle(one: str, other: str) -> Point:
     return Point((a.x + b.x) / 2, (a.y + b.y) / 2)
 
 
+def label_point(link: Link) -> Point:
+    """The middle of a link, except for the two links whose labels would overlap there."""
+    nearer = {("Virginia", "Singapore"): "Virginia", ("São Paulo", "Tokyo"): "Tokyo"}.get(link)
+    return middle(*link).towards(POSITIONS[nearer], 6) if nearer else middle(*link)
+
+
 def wall(cuts: frozenset[Link]) -> Wall | None:
     """The wall around two neighbors that are cut off together. Other cuts are marked link by link."""
     groups = list(map(set, components(cuts)))

@@ -10,7 +10,7 @@ from labkit.figures.theme import clean, clip
 from .arrows import draw_messages
 from .captions import Caption, caption, waiting
 from .drawing import TONES, WIDTH, color, label
-from .geometry import BOX_HEIGHT, BOX_WIDTH, POSITIONS, Point, Wall, middle, wall
+from .geometry import BOX_HEIGHT, BOX_WIDTH, POSITIONS, Point, Wall, label_point, wall
 from .quorum import Phase
 from .regions import LINKS, NAMES, Link, components, delays_ms
 from .replay import Replay
@@ -93,7 +93,7 @@ def _links(session: Session, scene: Scene, tab_index: int | None) -> str:
 def _link(link: Link, is_cut: bool, has_label: bool, tab_index: int | None) -> str:
     """The label in the middle of a link, and the area that takes clicks."""
     (x1, y1), (x2, y2) = (POSITIONS[end] for end in link)
-    (x, y), round_trip = middle(*link), f"{2 * delays_ms()[link]:.0f} ms"
+    (x, y), round_trip = label_point(link), f"{2 * delays_ms()[link]:.0f} ms"
     width, tone = (32, "bad") if is_cut else (46, "soft")
     pill = rect(x - width / 2, y - 8, width, 16, color("paper"), rx=8, stroke=color(tone), class_="cx-pill")
     pill += label(x, y + 4, "cut" if is_cut else round_trip, 11, tone)

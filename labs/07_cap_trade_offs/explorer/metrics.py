@@ -16,7 +16,7 @@ from labkit.consistency.models import Register
 from labkit.nodes.history import Operation
 from labkit.nodes.trace import ENDS, Event
 
-from .availability import SideAvailability
+from .availability import LONGEST_WAIT_MS, SideAvailability
 from .regions import NAMES, region_of
 
 Status = Literal["fresh", "stale", "acknowledged", "unavailable", "pending"]
@@ -129,10 +129,19 @@ def strip(requests: Iterable[Request], region: str, now_ms: float) -> list[Span]
     local = [request for request in requests if request.region == region]
     ends = [*(request.start_ms for request in local[1:]), now_ms]
     spans: list[Span] = []
+
+    def extend(start_ms: float, end_ms: float, status: Status) -> None:
+        if spans and spans[-1].status == status:
+            start_ms = spans.pop().start_ms
+        spans.append(Span(start_ms, end_ms, status))
+
     for request, end_ms in zip(local, ends, strict=False):
         status: Status = "fresh" if request.status == "acknowledged" else request.status
-        start_ms = spans.pop().start_ms if spans and spans[-1].status == status else request.start_ms
-        spans.append(Span(start_ms, end_ms, status))
+        if status in ("fresh", "stale") and request.latency_ms >= LONGEST_WAIT_MS:
+            extend(request.start_ms, request.end_ms, "unavailable")
+            extend(request.end_ms, end_ms, status)
+        else:
+            extend(request.start_ms, end_ms, status)
     return spans
 
 

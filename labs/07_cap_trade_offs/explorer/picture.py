@@ -22,7 +22,7 @@ from .tour import narrate
 STYLESHEET = Path(__file__).with_name("explorer.css")
 MARGIN, ROW_HEIGHT = 20, 17
 LEGEND = ("fresh", "stale", "unavailable")
-MARKER_LEGEND = "gap: no requests; R, W: a read or write, with its latency as a line"
+MARKER_LEGEND = "R, W: a read or write, with its latency as a line"
 
 
 class Picture(Figure):
