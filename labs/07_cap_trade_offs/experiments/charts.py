@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from explorer.availability import DEFINITION, LONGEST_WAIT_MS, LOWEST
+from explorer.grids import BAD, GOOD, WARNING
 from explorer.metrics import Request, strip
 
 from experiments.drawing import Row, chart_of, heatmap, titled
@@ -19,7 +20,7 @@ from labkit.figures.guide import duration
 from labkit.figures.theme import BAND, INK, NODE_COLOURS, VIOLATION
 
 AXES = {"availability": "availability (%)", "latency": "latency (ms)", "staleness": "staleness (s)"}
-STRIP_COLOURS = {"fresh": "#8fd6c4", "stale": "#ffd469", "unavailable": "#f7b9b4"}
+STRIP_COLOURS = {"fresh": GOOD, "stale": WARNING, "unavailable": BAD}
 """The colours of the CAP explorer's strips."""
 
 

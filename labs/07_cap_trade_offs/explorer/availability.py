@@ -13,7 +13,7 @@ DEFINITION = (
     "Availability is the share of requests that succeed, of those that start and end during the partition."
 )
 LOWEST = "lowest of reads and writes on any side"
-"""What stands beside a single number for a whole store."""
+"""The label that defines a store's overall availability."""
 
 LONGEST_WAIT_MS = 3000
 """A request that has waited this long when the partition heals has failed, even if its client still waits."""

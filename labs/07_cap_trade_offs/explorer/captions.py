@@ -43,7 +43,7 @@ def waiting(session: Session, side: Side) -> Caption:
 
 
 def caption(session: Session, side: Side) -> Caption:
-    """What the latest action did in one store, and why."""
+    """The outcome of the latest action in one store, and its cause."""
     if side.scene.is_running:
         return waiting(session, side)
     if session.last_request is None:
@@ -75,7 +75,7 @@ def routes(scene: Scene) -> list[str]:
 
 
 def verdicts(side: Side) -> dict[str, Verdict]:
-    """What the whole run says about the C and the A of CAP."""
+    """The verdicts on linearizability and availability for the whole run."""
     if not side.requests:
         return dict.fromkeys(("Consistency", "Availability"), Verdict("no requests yet", False))
     failed = sum(each.status == "unavailable" or n in side.overdue for n, each in enumerate(side.requests))

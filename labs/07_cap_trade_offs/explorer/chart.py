@@ -43,14 +43,13 @@ def specification(current: Point, trail: Sequence[Point], references: Sequence[P
     rows: list[dict[str, Any]] = [
         {
             "role": role,
-            "order": order,
             "name": point.name,
             "latency_ms": point.report.mean_ms,
             "availability": point.report.availability or 0,
             "consistency": point.consistency,
         }
         for role, points in roles.items()
-        for order, point in enumerate(points)
+        for point in points
     ]
     widest = max(500, *(1.35 * row["latency_ms"] for row in rows))  # with room for a label
     _place_labels([row for row in rows if row["role"] == "reference"], widest)

@@ -1,4 +1,4 @@
-"""What the explorer measures: staleness, lost writes, latency and linearizability.
+"""The explorer's metrics: staleness, lost writes, latency and linearizability.
 
 Every write has a value of its own, so a value identifies its write.
 """

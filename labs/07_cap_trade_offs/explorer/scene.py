@@ -1,4 +1,4 @@
-"""What the latest action did in one store: the facts that its map shows."""
+"""The messages, replies and replica values of the latest action, for one store's map."""
 
 from __future__ import annotations
 

@@ -73,11 +73,13 @@ class Side:
         self._marked: list[tuple[str, int]] = []
         self._starts: list[tuple[float, float]] = []
         self.measure(0)
-        self.scene = Scene(self._held(), self._held())
+        held = self._held()
+        self.scene = Scene(held, held)
 
     def begin_action(self) -> None:
         """Keep the map as it is until the action has ended."""
-        self.scene = Scene(self._held(), self._held(), is_running=True)
+        held = self._held()
+        self.scene = Scene(held, held, is_running=True)
         self._began_us = round(self.deployment.now_ms * 1000)
 
     def end_action(self, now_ms: float, partition: Partition | None, is_request: bool) -> None:

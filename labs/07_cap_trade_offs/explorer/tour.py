@@ -131,8 +131,7 @@ def _network_sentence(side: Side, since_ms: float, is_whole: bool) -> str:
     elif is_whole and len(values) == 1:
         sentence = f"{side.subject}'s replicas agree on {values.pop()}."
     else:
-        where = "every region" if len(latest) == 5 else "every region that sent a request"
-        sentence = f"{side.subject} answers in {where}."
+        sentence = f"{side.subject} answers in every region."
     if lost := side.scene.lost:
         sentence += (
             f" {side.subject} has lost the acknowledged write{'s' * (len(lost) > 1)} of {listed(lost)}."
