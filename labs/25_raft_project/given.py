@@ -51,7 +51,10 @@ class LogEntry:
 
 @message
 class RequestVote:
-    """A candidate asks for a vote. An empty log has last index 0 and last term 0."""
+    """A candidate asks for a vote. An empty log has last index 0.
+
+    The term at index 0 is usually 0. The checks accept any term there, also in AppendEntries.
+    """
 
     term: int
     candidate_id: NodeId

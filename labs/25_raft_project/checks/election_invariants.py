@@ -39,6 +39,14 @@ class Position(NamedTuple):
         return f"index {self.place} (term {self.term})"
 
 
+EMPTY = Position(0, 0)
+
+
+def advertised_end(request: RequestVote) -> Position:
+    """Return the end of a candidate's log. Index 0 holds no entry, so its term is ignored."""
+    return Position(request.last_log_term, request.last_log_index) if request.last_log_index else EMPTY
+
+
 class Violated(Exception):
     """Ends a scan at the first violation."""
 
@@ -156,7 +164,7 @@ class ElectionMonitor:
     def on_candidate(self, node: NodeId, request: RequestVote) -> None:
         if (node, request.term) not in self.candidates:
             self._check_timeout(node, request.term)
-            self.candidates[node, request.term] = Position(request.last_log_term, request.last_log_index)
+            self.candidates[node, request.term] = advertised_end(request)
             self._vote(node, node, request.term)
 
     def on_grant(self, node: NodeId, candidate: NodeId, term: int) -> None:

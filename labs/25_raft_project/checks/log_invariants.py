@@ -12,12 +12,10 @@ from typing import Any
 
 from given import AppendEntries, Command, InstallSnapshot, RequestVote
 
-from checks.election_invariants import FROM_LEADER, TO_LEADER, ElectionMonitor, Position
+from checks.election_invariants import EMPTY, FROM_LEADER, TO_LEADER, ElectionMonitor, Position, advertised_end
 from labkit import NodeId
 from labkit.runs.runtime import Runtime
 from labkit.state.conflicts import Mark
-
-EMPTY = Position(0, 0)
 
 
 def describe(command: Command | None) -> str:
@@ -67,7 +65,7 @@ class LogMonitor(ElectionMonitor):
 
     def on_candidate(self, node: NodeId, request: RequestVote) -> None:
         super().on_candidate(node, request)
-        end = Position(request.last_log_term, request.last_log_index)
+        end = advertised_end(request)
         start = self.inherited.get(end.term)
         if end != EMPTY and (start is None or end.place <= start.place or end.term >= request.term):
             what = (

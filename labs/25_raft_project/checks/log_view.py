@@ -8,8 +8,7 @@ from typing import Any
 
 from given import RequestVote
 
-from checks.election_invariants import Position
-from checks.log_invariants import EMPTY
+from checks.election_invariants import EMPTY, Position
 from checks.service_invariants import MachineMonitor
 from labkit import NodeId, System, message
 from labkit.state.conflicts import Moment, evidence_for
@@ -54,7 +53,7 @@ class LogTracker(MachineMonitor):
 
     def _check_entry(self, node: NodeId, term: int, index: int, entry_term: int) -> None:
         super()._check_entry(node, term, index, entry_term)
-        if not self.contains(self.ends[node], Position(entry_term, index)):  # the leader has sent it
+        if index and not self.contains(self.ends[node], Position(entry_term, index)):  # the leader has sent it
             self.ends[node] = Position(entry_term, index)
 
     def _check_timeout(self, node: NodeId, term: int) -> None:
