@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Any
 
+from labkit.figures.fault_intervals import titled
 from labkit.figures.theme import INK
 from labkit.figures.vega import Record, chart_of, enable
+from labkit.nodes.facts import RAISED, STORM
 from labkit.nodes.history import History, Operation
 
 
@@ -18,6 +20,15 @@ def rows_of(records: Any) -> list[dict[str, Any]]:
 def operations_of(source: Any) -> Sequence[Operation]:
     """Return the client operations of a run or a history."""
     return (source if isinstance(source, History) else source.history).operations
+
+
+def chart_title(title: str, source: Any) -> str:
+    """Return the title of a chart that measures a run, with a warning if the run stopped early."""
+    violation = getattr(source, "violation", None)
+    if violation is None:
+        return titled(title, source)
+    causes = {RAISED: "an exception", STORM: "its limit of events"}
+    return f"{title} (incomplete: the run stopped at {causes.get(violation.rule, 'a violation')})"
 
 
 def outline_if(flag: str) -> Any:

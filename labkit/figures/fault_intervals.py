@@ -40,6 +40,12 @@ def _faults_in_trace(source: Any, *, with_network: bool) -> list[Annotation]:
     return faults
 
 
+def titled(title: str, source: Any) -> str:
+    """Return a figure's title, with a warning if the run stopped at its limit of events."""
+    is_cut_off = getattr(history_in(source), "is_cut_off", False)
+    return f"{title} (incomplete: the run stopped at its limit of events)" if is_cut_off else title
+
+
 def history_in(source: Any) -> Any:
     """Return the history of `source`, or None if it has none."""
     return source if isinstance(source, History) else getattr(source, "history", None)

@@ -22,7 +22,7 @@ from typing import Any
 
 from labkit.figures.bars import Bars
 from labkit.figures.display import Figure, nothing_yet
-from labkit.figures.fault_intervals import faults_of, history_in
+from labkit.figures.fault_intervals import faults_of, history_in, titled
 from labkit.figures.history_marks import HistoryMarks
 from labkit.figures.operation_text import full_label, interval_ms, interval_of, value_label
 from labkit.figures.places import axis_for
@@ -69,6 +69,7 @@ def history_figure(
         history.operations, faults_of(source), judgement, title,
         to_scale=to_scale, highlight=highlight, names=names,
     )  # fmt: skip
+    figure.title = titled(figure.title, source)
     figure.nothing = nothing_yet(source)  # replaces the figure if an unwritten exercise stopped the run
     return figure
 

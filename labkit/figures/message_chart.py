@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from labkit.figures.chart_parts import instead, operations_of
+from labkit.figures.chart_parts import chart_title, instead, operations_of
 from labkit.figures.display import nothing_yet
 from labkit.figures.theme import NODE_COLOURS
 from labkit.figures.vega import WIDTH, chart_of, enable, finished, tooltip
@@ -35,4 +35,4 @@ def message_counts(run: Any, *, title: str = "Messages and bytes per operation")
     bars = chart_of(rows).mark_bar(color=NODE_COLOURS[1]).encode(x=x, y=y, tooltip=tooltip(rows))
     bars = bars.properties(width=WIDTH / 2 - 60, height=24 * max(1, len(sizes)))
     side_by_side = bars.facet(alt.Column("measure:N", title=None)).resolve_scale(x="independent")
-    return finished(side_by_side, rows, title)
+    return finished(side_by_side, rows, chart_title(title, run))

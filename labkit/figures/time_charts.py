@@ -14,12 +14,13 @@ import statistics
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from labkit.figures.chart_parts import instead, operations_of, rows_of
+from labkit.figures.chart_parts import chart_title, instead, operations_of, rows_of
 from labkit.figures.display import nothing_yet
 from labkit.figures.fault_intervals import faults_of
 from labkit.figures.theme import BAND, INK, assign_label_rows
 from labkit.figures.vega import LINES, WIDTH, Record, chart_of, enable, finished, tooltip
 from labkit.nodes.history import Operation
+from labkit.nodes.plain import counted
 
 Sides = Mapping[str, str] | None
 """The name of each client's side of a partition."""
@@ -28,13 +29,21 @@ Sides = Mapping[str, str] | None
 def availability(
     source: Any, *, bin_ms: float = 100, within_ms: float = math.inf, sides: Sides = None
 ) -> Any:
-    """Plot the fraction of operations that succeed within `within_ms`, by invocation time.
+    """Plot the fraction of requests that succeed within `within_ms`, for each interval of `bin_ms`.
+
+    A request counts in the interval in which it ends, and as a failure in each interval that it spends
+    entirely waiting. So choose `bin_ms` above the normal latency. Each client has the same weight, or a
+    blocked client would vanish among the many requests of a fast one. An interval without requests has no
+    point. Pass the run if possible: a history does not record how long its last requests waited.
 
     Faults are shaded. `sides` maps each client to its side of a partition, and each side gets its own line.
     """
+    rates: dict[tuple[float, str], list[float]] = {}
+    for (start, client), successes in _successes_by_time_bin_and_client(source, bin_ms, within_ms).items():
+        rates.setdefault((start, _side_of(client, sides)), []).append(statistics.fmean(successes))
     rows = [
-        {"time_ms": start, "answered": _success_rate(group, within_ms), "side": side}
-        for (start, side), group in _by_time_bin_and_side(source, bin_ms, sides)
+        {"time_ms": start, "answered": statistics.fmean(clients), "side": side}
+        for (start, side), clients in sorted(rates.items())
     ]
     return _over_time(
         rows, "answered", "availability", source, "Availability over time", y_max=1, interpolate="step-after"
@@ -59,7 +68,11 @@ def latency(
             rows.append(
                 {"time_ms": start, "latency_ms": latency_ms, "side": _line_name(side, f"p{percent:g}")}
             )
-    return _over_time(rows, "latency_ms", "latency (ms)", source, "Latency over time")
+    omitted = sum(op.outcome != "ok" for op in operations_of(source))
+    title = "Latency over time"
+    if omitted:
+        title += f", without {counted(omitted, 'unsuccessful request')}"
+    return _over_time(rows, "latency_ms", "latency (ms)", source, title)
 
 
 def staleness(records: Any, source: Any = None, *, title: str = "Staleness over time") -> Any:
@@ -78,13 +91,41 @@ def _by_time_bin_and_side(
     groups: dict[tuple[float, str], list[Operation]] = {}
     for op in operations_of(source):
         start = (op.invoked_us or 0) / 1000 // bin_ms * bin_ms
-        side = sides.get(op.client, "") if sides else "all"
-        groups.setdefault((start, side), []).append(op)
+        groups.setdefault((start, _side_of(op.client, sides)), []).append(op)
     return sorted(groups.items())
 
 
-def _success_rate(group: Sequence[Operation], within_ms: float) -> float:
-    return statistics.fmean(op.outcome == "ok" and _latency_ms(op) <= within_ms for op in group)
+def _side_of(client: str, sides: Sides) -> str:
+    return sides.get(client, "") if sides else "all"
+
+
+def _successes_by_time_bin_and_client(
+    source: Any, bin_ms: float, within_ms: float
+) -> dict[tuple[float, str], list[bool]]:
+    """Return whether each request counts as a success, by (start of a time bin in ms, client)."""
+    if not bin_ms > 0:
+        raise ValueError(f"bin_ms must be positive, not {bin_ms}")
+    run_end_ms = _end_ms(source)
+    successes: dict[tuple[float, str], list[bool]] = {}
+    for op in operations_of(source):
+        has_ended = op.returned_us is not None or op.returned is not None
+        end_ms = (op.returned_us or 0) / 1000 if has_ended else run_end_ms
+        first_whole_bin = math.ceil((op.invoked_us or 0) / 1000 / bin_ms)
+        last_bin = math.floor(end_ms / bin_ms)
+        for waiting_bin in range(first_whole_bin, last_bin):
+            successes.setdefault((waiting_bin * bin_ms, op.client), []).append(False)
+        if has_ended:
+            is_success = op.outcome == "ok" and _latency_ms(op) <= within_ms
+            successes.setdefault((last_bin * bin_ms, op.client), []).append(is_success)
+    return successes
+
+
+def _end_ms(source: Any) -> float:
+    """Return a simulation's current time. For a cluster or a history, return the latest recorded time."""
+    times_us = [getattr(source, "now_us", None)]
+    times_us += [event.time_us for event in getattr(source, "trace", ())]
+    times_us += [op.returned_us or op.invoked_us for op in operations_of(source)]
+    return max(time_us or 0 for time_us in times_us) / 1000
 
 
 def _latency_ms(op: Operation) -> float:
@@ -123,6 +164,7 @@ def _over_time(
     alt = enable()
     if notice := nothing_yet(source):  # an unwritten exercise stopped the run
         return instead(title, notice)
+    title = chart_title(title, source)
     if not rows:  # an empty legend would hang the browser
         return instead(title, "Nothing to draw: no operation succeeded.")
 

@@ -92,6 +92,8 @@ class History:
     _given_up: set[int] = field(default_factory=set)  # ids ended by `info()`; those in flight are "info" too
     unwritten: str = field(default="", repr=False)
     """The unwritten exercise that stopped the run, if any. If set, consistency checkers give no verdict."""
+    is_cut_off: bool = field(default=False, repr=False, compare=False)
+    """Whether the run stopped at its limit of events. If so, figures say that it is incomplete."""
 
     def invoke(
         self,

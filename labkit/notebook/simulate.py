@@ -2,15 +2,28 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Mapping, Sequence
+from numbers import Real
 from typing import Any
 
 from labkit.judging.watchdog import watched
+from labkit.nodes.facts import STORM
 from labkit.nodes.node import Client, Node
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.runs.network import Link
 from labkit.runs.simulation import Simulation
+
+
+class NotebookSimulation(Simulation):
+    """A simulation that warns when it reaches its limit of events, since no check is there to report it."""
+
+    def _stop_at_event_limit(self) -> None:
+        reason = f"stopped at {self.now_ms:,.0f} ms, at its limit of {self.events_max:,} events"
+        advice = "Unless its messages multiply without end, raise events_max or shorten the run"
+        self._report_violation(STORM, f"the run {reason}. {advice}")
+        print(f"This run is incomplete: it {reason}. {advice}.", file=sys.stderr)
 
 
 def simulate(
@@ -24,6 +37,7 @@ def simulate(
     partition_ms: tuple[float, float] | None = None,
     script: Callable[[Simulation], None] | None = None,
     fifo: bool = False,
+    events_max: int = 30_000,
     **link: Any,
 ) -> Simulation:
     """Simulate `nodes` instances of the class `node` for `until_ms` of virtual time, and return the run.
@@ -34,13 +48,17 @@ def simulate(
     - ``partition_ms=(300, 800)`` isolates the first node during that interval.
     - `script` is called with the run before it starts, to schedule other faults:
       ``lambda run: run.at(50, run.crash, "n1")``.
+    - After `events_max` events (handler calls), the run stops early and prints a warning.
 
     The same `seed` always gives the same run.
     """
+    if not isinstance(events_max, Real) or not events_max >= 1:
+        raise ValueError(f"events_max must be a positive number, such as 100_000, not {events_max!r}")
     roles = [node] if client is None else [node, client]
     client_role = "" if client is None else client.__name__
     system = System.of(nodes, node.__name__, client=client_role, workload=workload, fifo=fifo)
-    run = Simulation(LocalProgram.of(*roles), system, seed=seed, link=Link(**link))
+    program = LocalProgram.of(*roles)
+    run = NotebookSimulation(program, system, seed=seed, link=Link(**link), events_max=events_max)
     run.track_leaders()
     if partition_ms is not None:
         start_ms, end_ms = partition_ms

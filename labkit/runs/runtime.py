@@ -218,10 +218,13 @@ class Runtime:
             self._leaders.update(member, first_row)
         if self._derive and self.violation is None:
             self._derive_facts(first_row)
-        if self.events >= self._events_max:
-            self._report_violation(
-                STORM, f"still running after {self.events:,} events: probably a message storm"
-            )
+        if self.events >= self._events_max and self.violation is None:
+            self.history.is_cut_off = True
+            self._stop_at_event_limit()
+
+    def _stop_at_event_limit(self) -> None:
+        """End the run. A check's limit is ample for its scenario, so reaching it suggests a storm."""
+        self._report_violation(STORM, f"still running after {self.events:,} events: probably a message storm")
 
     def _apply_effect(self, member: Member, effect: Effect) -> None:
         """Apply an effect other than the two most frequent ones, which ``_apply`` handles itself."""

@@ -1,0 +1,101 @@
+"""Charts count requests that block, and nothing presents a run that stopped early as complete."""
+
+import pytest
+
+from labkit import Client, Node, message, simulate
+from labkit.figures import charts
+from labkit.figures.history import history_figure
+
+
+@message
+class Ping:
+    id: int
+
+
+class Echo(Node):
+    def on_message(self, sender, ping):
+        self.send(sender, ping)
+
+
+class Patient(Client):
+    """Retries until it gets a reply."""
+
+    def on_invoke(self, operation):
+        self.pending = operation
+        self.on_timer("retry")
+
+    def on_timer(self, name):
+        self.send("n1", Ping(self.pending.id))
+        self.set_timer("retry", 50)
+
+    def on_message(self, sender, ping):
+        self.cancel_timer("retry")
+        self.complete(self.pending)
+
+
+def busy(**options):
+    workload = {client: [("read", "x")] * 100 for client in ("c1", "c2")}
+    return simulate(Echo, 1, client=Patient, workload=workload, delay_ms=(7, 9), **options)
+
+
+def availability(run, **options):
+    spec = charts.availability(run, **options).to_dict()
+    data = spec["layer"][-1].get("data") or spec["data"]
+    return [row["answered"] for row in data["values"]]
+
+
+def test_availability_is_zero_while_clients_wait_and_nobody_answers():
+    run = busy(until_ms=0)
+    run.at(280, run.crash, "n1").at(600, run.restart, "n1").run(899)
+    assert availability(run) == availability(run.history) == [1, 1, 1, 0, 0, 0, 1, 1, 1]
+    assert 0 < availability(run, within_ms=100)[6] < 1
+
+
+def test_an_outage_that_never_ends_is_drawn_to_the_end_of_the_run():
+    run = busy(until_ms=0)
+    run.at(180, run.crash, "n1").run(500)
+    assert availability(run) == [1, 1, 0, 0, 0]
+    assert "without 2 unsuccessful requests" in charts.latency(run).description
+
+
+def test_a_blocked_client_weighs_as_much_as_a_fast_one():
+    run = busy(until_ms=0)
+    run.at(80, run.isolate, "c2").run(300)
+    assert availability(run) == [1, 0.5, 0.5]
+
+
+def test_requests_in_flight_at_the_end_are_not_failures():
+    run = busy(until_ms=330)
+    assert any(op.outcome == "info" for op in run.history)
+    assert availability(run) == [1, 1, 1, 1]
+
+
+@pytest.mark.parametrize("first_ms", [0, 5_000])
+def test_a_run_that_reaches_its_limit_says_so_once(first_ms, capsys):
+    run = busy(events_max=100, until_ms=first_ms).run(5_000)
+    (warning,) = capsys.readouterr().err.splitlines()
+    for text in (warning, run.violation.what):
+        assert f"stopped at {run.now_ms:.0f} ms, at its limit of 100 events" in text
+        assert "events_max" in text
+        assert "storm" not in text
+
+
+@pytest.mark.parametrize(("events_max", "is_cut_off"), [(100, True), (1_000, False)])
+def test_figures_name_a_run_that_was_cut_off(events_max, is_cut_off):
+    run = busy(events_max=events_max, until_ms=5_000)
+    titles = [charts.message_counts(run).title]
+    for source in (run, run.history):
+        titles += [charts.availability(source).title.text, charts.latency(source).title.text]
+        titles.append(history_figure(source).title)
+    assert {"incomplete" in title for title in titles} == {is_cut_off}
+
+
+def test_a_chart_names_a_run_that_an_exception_stopped():
+    run = simulate(type("Broken", (Node,), {"on_start": lambda self: 1 / 0}))
+    assert "stopped at an exception" in charts.availability(run).description
+
+
+@pytest.mark.parametrize("events_max", [0, -1, None, "many", float("nan")])
+def test_an_invalid_limit_is_rejected(events_max):
+    with pytest.raises(ValueError, match="events_max must be a positive number"):
+        busy(events_max=events_max)
