@@ -11,10 +11,13 @@ import re
 import runpy
 import sys
 from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
+from grading.authoring.edits import EditError
 from grading.content.course import CourseLab, open_lab
+from labkit.loading.bundle import Bundle, Section
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.course.lab import CourseError
 
@@ -26,6 +29,28 @@ class Picture(NamedTuple):
 
     svg: str
     description: str
+
+
+class Reference(LocalProgram):
+    """A lab's reference program, from which an example can remove a rule."""
+
+    def __init__(self, bundle: Bundle) -> None:
+        super().__init__(bundle.load().namespace)
+        self._bundle = bundle
+
+    def edited(self, old: str, new: str) -> Reference:
+        """Return a copy in which `old` is replaced. It must occur once, in the given code or a solution."""
+        bundle = self._bundle
+        count = bundle.given.count(old) + sum(section.source.count(old) for section in bundle.sections)
+        if count != 1:
+            raise EditError(f"the old text occurs {count} times instead of once: {old!r}")
+        sections = tuple(Section(cell.name, cell.source.replace(old, new)) for cell in bundle.sections)
+        return Reference(replace(bundle, given=bundle.given.replace(old, new), sections=sections))
+
+
+def reference_of(lab: CourseLab) -> Reference:
+    """Load a lab's given code, setup cells and reference solutions."""
+    return Reference(lab.program(lab.submitted(), exercises=()))
 
 
 def table(headings: Sequence[str], rows: Iterable[Sequence[object]]) -> str:
@@ -52,9 +77,7 @@ def generated_files(lab: CourseLab) -> dict[Path, str]:
     if not notes.exists():
         raise CourseError(f"Lab {lab.id} has no notes. Write them in {notes}.")
     functions = runpy.run_path(str(source)) if source.exists() else {}
-    setup_cells = lab.submitted()
-    reference = lab.program(setup_cells, exercises=())
-    program = LocalProgram(reference.load().namespace)
+    program = reference_of(lab)
     files: dict[Path, str] = {}
 
     def regenerate(block: re.Match[str]) -> str:
