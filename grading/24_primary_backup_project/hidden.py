@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from checks.driver import WRITERS, Driver
+from checks.driver import WRITERS, Driver, checks
 from checks.milestone1_one_server import late_requests, lossy_clients, lost_replies, on_one_server
 from checks.milestone2_backup import (
     backup_with_gaps,
@@ -25,7 +25,6 @@ from checks.milestone3_new_backups import (
 from checks.milestone4_fencing import deposed_primary, with_partitions
 from checks.milestone4_rejoining import chaos, rejoin, rejoin_with_leftovers
 
-from labkit import checks
 from labkit.nodes.program import Program
 
 

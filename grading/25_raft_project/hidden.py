@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from checks.driver import drive
+from checks.driver import checks, drive, three_or_saved_one
 from checks.faults import random_faults
 from checks.milestone1_election import changing_majorities, deaf_old_leader
 from checks.milestone1_votes import late_votes
@@ -15,7 +15,7 @@ from checks.milestone4_service import OPERATIONS, duplicate_in_the_log, lost_rep
 from checks.milestone5_snapshots import lagging_follower
 from checks.milestone5_survival import faults_with_snapshots, retry_after_snapshot
 
-from labkit import checks, seeded_random
+from labkit import seeded_random
 from labkit.nodes.program import Program
 
 
@@ -54,7 +54,7 @@ def other_histories(program: Program) -> None:
     drive(program, 4, duplicate_in_the_log, servers=(4, 5))
     drive(program, 4, read_at_deposed_leader, servers=(4, 7), clients="c1 p1 p2 p3")
     faults = partial(random_faults, rounds=8, restarts=True, operations=OPERATIONS)
-    drive(program, 4, faults, servers=(1, 4), clients="c1 c2 c3 p1", runs=4)
+    drive(program, 4, faults, servers=(three_or_saved_one(), 4), clients="c1 c2 c3 p1", runs=4)
 
 
 @checks("25.5", "snapshots in other clusters and under other faults", points=3)

@@ -88,6 +88,10 @@ ALLOWED = Allowed(
         "same_vote_again": in_reference(
             ("in (None, source) and up_to_date", "in ((None, source) if up_to_date else (source,))")
         ),
+        "placeholder_term": in_reference(
+            ('get("current_term", 0)', 'get("current_term", 1)'),
+            ("Snapshot(0, 0, Machine", "Snapshot(0, 1, Machine"),
+        ),
         "pre_vote": in_progress_tracker(PRE_VOTE=True),
         "check_quorum": in_progress_tracker(CHECK_QUORUM=True),
         "reads_bypass_log": in_progress_tracker(READ_INDEX=True),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from checks.driver import drive
+from checks.driver import checks, drive
 from checks.milestone1_controller import commands_under_faults, late_commands, lost_replies, random_commands
 from checks.milestone2_static import (
     all_shards,
@@ -15,7 +15,7 @@ from checks.milestone2_static import (
     operations_under_faults,
 )
 
-from labkit import checks, seeded_random
+from labkit import seeded_random
 from labkit.nodes.program import Program
 
 

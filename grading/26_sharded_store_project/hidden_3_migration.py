@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from checks.driver import drive
+from checks.driver import checks, drive
 from checks.milestone3_handover import CLIENTS, NEW, OLD
 from checks.milestone3_membership import bare_majorities, burst_of_changes, join_and_leave, missed_changes
 from checks.milestone3_sessions import merging_sessions, retry_at_later_owner
@@ -23,7 +23,7 @@ from checks.milestone4_availability import busy_during_changes, partial_migratio
 from checks.milestone4_cleanup import deletion_after_messages, deletion_after_outage, deletion_after_steps
 from given import CONTROLLER
 
-from labkit import checks, seeded_random
+from labkit import seeded_random
 from labkit.nodes.program import Program
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from checks.driver import drive
+from checks.driver import checks, drive
 from checks.milestone5_basics import (
     FIVE_CLIENTS,
     FOUR_CLIENTS,
@@ -19,7 +19,6 @@ from checks.milestone5_messages import long_outage, old_messages, one_late_messa
 from checks.milestone5_recovery import lagging_successor, new_leader_at_each_entry, restart_at_each_entry
 from checks.milestone5_with_migration import everything_at_once, move_at_each_message, retry_after_moves
 
-from labkit import checks
 from labkit.nodes.program import Program
 
 THREE = (1, 1, 1)

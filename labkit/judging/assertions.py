@@ -36,6 +36,7 @@ def checks(
     runtime: str = "simulation",
     fixed_seed: bool = False,
     invariants: Mapping[str, Requirement] | None = None,
+    order: Callable[[int], float] | None = None,
 ) -> Callable[[Callable[[Program], Any]], Check]:
     """Decorator that turns a function into a check: ``@checks("9.1", "one vote per term", points=2)``.
 
@@ -43,11 +44,14 @@ def checks(
     the property comes from) and `look_at` (a hint at the likely bug). A pass shows `not_shown` (the check's
     limits). With `fixed_seed`, the grader uses the notebook's seed, so that a noisy measurement gets the same
     verdict. `invariants` maps an invariant's name to the ``Requirement`` that its violation reports.
+
+    With `order`, calls such as ``drive`` run in ascending ``order(number of nodes)``, with unchanged seeds.
+    The function is then called several times, so none of those calls may depend on another.
     """
 
     def decorate(function: Callable[[Program], Any]) -> Check:
         check = Check(exercise, title, function, points, source, look_at, not_shown, runtime, fixed_seed)
-        return replace(check, invariants=invariants or {})
+        return replace(check, invariants=invariants or {}, order=order)
 
     return decorate
 

@@ -88,7 +88,7 @@ class Undecided(Exception):
 
 
 class NoLongerFails(Exception):
-    """The replayed schedule no longer violates the invariant."""
+    """The replayed counterexample no longer fails."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,6 +110,8 @@ class Check:
     fixed_seed: bool = False  # whether the grader uses the notebook's seed instead of a secret one
     invariants: Mapping[str, Requirement] = field(default_factory=dict, compare=False)
     """By an invariant's name, the requirement to report if that invariant is violated."""
+    order: Callable[[int], float] | None = field(default=None, compare=False)
+    """Ranks each experiment (a batch of runs) by its number of nodes. The lowest rank runs first."""
 
     @property
     def name(self) -> str:

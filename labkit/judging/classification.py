@@ -19,6 +19,7 @@ from labkit.judging.cases import last_case, last_case_state
 from labkit.judging.check_types import Check, CheckViolation, NoLongerFails, NotExercised, Undecided, Verdict
 from labkit.judging.error_attribution import describe_check_bug, describe_malformed_result
 from labkit.judging.evidence import NO_LONGER_FAILS, Cause, EvidenceItem
+from labkit.judging.experiments import call_check
 from labkit.judging.goals import goals_line
 from labkit.judging.trials import Trial, activated
 from labkit.judging.watchdog import StillRunning, watched
@@ -40,7 +41,7 @@ def run_and_classify(current: Trial, program: Program) -> Verdict:
     with activated(current):
         try:
             with watched():
-                check.function(program)
+                call_check(current, program)
         except CheckViolation as violation:
             example = _counterexample(current, violation)
             return Verdict(

@@ -6,17 +6,23 @@ and run 7 of the second one has a seed like "public/2/7". All runs are executed,
 - The check is split over parallel tasks. Each task then executes its *share* of the runs.
 - The check *replays* a saved counterexample. Only the run that found it is then repeated.
 
+Numbers follow the order of the calls in the check's source, even if ``Check.order`` runs them in another.
+
 The parameter `current` is always the state of the running check.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from contextvars import ContextVar
-from typing import NamedTuple
+from typing import NamedTuple, NoReturn
 
+from labkit.judging.check_types import NoLongerFails, Undecided
 from labkit.judging.schedule_replay import replay_schedule
-from labkit.judging.verdict import Trial
+from labkit.judging.trials import Trial
+from labkit.nodes.counterexample import Counterexample
+from labkit.nodes.program import Program
 from labkit.runs.explorer import Experiment
 
 
@@ -31,16 +37,46 @@ class Share(NamedTuple):
         """Whether the run with this number belongs to this share."""
         return number % self.total == self.number
 
-    def needs(self, check_name: str, experiment: int) -> bool:
-        """Whether an experiment can still affect the verdict: no earlier one is known to fail."""
-        failing = self.failing_experiments.get(check_name)
-        return failing is None or experiment <= failing
+    def needs(self, current: Trial) -> bool:
+        """Whether the current experiment can still affect the verdict: no earlier one is known to fail."""
+        failing = self.failing_experiments.get(current.check.name)
+        return failing is None or _turn_of(current, current.experiments) <= _turn_of(current, failing)
+
+
+def _turn_of(current: Trial, experiment: int) -> tuple[float, int]:
+    """Return a key that sorts experiments in the order in which they run."""
+    return current.ranks.get(experiment, 0), experiment
 
 
 _ALL_RUNS = Share(number=0, total=1, failing_experiments={})
 
 share: ContextVar[Share] = ContextVar("share", default=_ALL_RUNS)
 """This process's share of the runs. By default, it has them all."""
+
+
+def call_check(current: Trial, program: Program) -> None:
+    """Call the check's function. If it has an ``order``, the first call only lists its experiments."""
+    saved = current.replaying
+    if saved and "experiment" in saved.setup and "nodes" in saved.setup:
+        _replay(current, program, saved)
+    current.check.function(program)
+    for rank in sorted(set(current.ranks.values())):
+        current.running_rank = rank
+        current.experiments = 0
+        current.check.function(program)
+
+
+def _replay(current: Trial, program: Program, saved: Counterexample) -> NoReturn:
+    """Repeat a saved run, and raise its result. It cannot pass if its experiment is gone or has changed."""
+    with suppress(NoLongerFails):
+        current.check.function(program)
+    system = current.replayed.experiment.system.encoded() if current.replayed else {}
+    if any(system.get(members) != saved.setup.get(members) for members in ("nodes", "clients")):
+        raise Undecided(
+            "the check has changed since this counterexample was saved, and no longer includes its run. "
+            "Run the check again to find out whether your code passes"
+        )
+    raise NoLongerFails
 
 
 def seeds_to_run(current: Trial, count: int) -> Iterable[str]:
@@ -79,7 +115,11 @@ def begin_experiment(current: Trial, experiment: Experiment, *, is_timed: bool =
     current.experiments += 1
     saved = current.replaying
     if saved is None:
-        return share.get().needs(current.check.name, current.experiments)
+        if order := current.check.order:
+            rank = current.ranks[current.experiments] = order(len(experiment.system.nodes))
+            if rank != current.running_rank:
+                return False
+        return share.get().needs(current)
 
     if saved.setup.get("experiment") != current.experiments:
         return False

@@ -26,7 +26,7 @@ SHARES = 8
 
 
 class _RunPosition(NamedTuple):
-    """The position of a run in the order that a single process would follow."""
+    """The position of a run in the order that a single process would follow, within one rank."""
 
     experiment: int
     seed_number: int
@@ -79,7 +79,7 @@ def _run_share(run_checks: RunChecks, arguments: Sequence[Any], task_share: Shar
 
 
 def _failing_experiments(verdicts_by_share: Iterable[list[EncodedVerdict]]) -> dict[str, int]:
-    """Map the name of each check that has failed so far to its first failing experiment."""
+    """Map the name of each check that has failed so far to its lowest failing experiment."""
     failures = []
     for verdicts in verdicts_by_share:
         failures += _with_status("failed", verdicts)
@@ -100,13 +100,21 @@ def _merged(check: Check, verdicts: list[EncodedVerdict], classes: Mapping[str, 
     Return the earliest failure. If no share failed, the check passes provided that any share passed.
     """
     if failures := _with_status("failed", verdicts):
-        chosen = min(failures, key=_position)
+        chosen = min(failures, key=lambda failure: (_rank(check, failure), _position(failure)))
     elif passes := _with_status("passed", verdicts):
         chosen = passes[0]
     else:
         chosen = verdicts[0]
     evidence = f"{chosen['evidence']}; split over {len(verdicts)} tasks" if chosen["evidence"] else ""
     return decoded(check, {**chosen, "evidence": evidence}, classes)
+
+
+def _rank(check: Check, failure: EncodedVerdict) -> float:
+    """Return the rank of the failing experiment under ``Check.order``."""
+    example = failure["counterexample"]
+    if check.order is None or example is None or "experiment" not in example["setup"]:
+        return 0
+    return check.order(len(example["setup"]["nodes"]))
 
 
 def _position(failure: EncodedVerdict) -> _RunPosition:

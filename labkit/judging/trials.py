@@ -58,6 +58,8 @@ class Trial:
     The grader reuses the process of a handle that nothing refers to. A check may simulate a crash by creating
     another harness with the same id, and that one must not inherit its predecessor's process.
     """
+    ranks: dict[int, float] = field(default_factory=dict)  # by experiment number; see ``Check.order``
+    running_rank: float | None = None  # the rank whose experiments run now; None while they are only listed
 
     @property
     def seed(self) -> str:

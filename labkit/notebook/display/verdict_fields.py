@@ -12,12 +12,14 @@ from typing import NamedTuple
 
 from labkit.judging.explanation import broken_rule, look_at, problem, reference
 from labkit.judging.verdict import Verdict, main_cause
+from labkit.nodes.plain import counted
 
 # The labels of a report's fields. A check's title gets one of the first three.
 BROKEN_RULE = "broken rule"  # a violation
 PROBLEM = "problem"  # the check was stopped
 NOT_TESTED = "no verdict on"  # the check was inconclusive
 WHAT_HAPPENED = "what happened"
+CLUSTER = "cluster"
 LOOK_AT = "look at"
 REFERENCE = "reference"
 WHAT_MAX = 600
@@ -38,10 +40,30 @@ def explanation_of(verdict: Verdict) -> list[ReportField]:
     fields = [
         ReportField(_label_of_title(verdict), "" if main_cause(verdict) else broken_rule(verdict)),
         ReportField(WHAT_HAPPENED, "" if repeats_first_line else verdict.what),
+        ReportField(CLUSTER, _cluster(verdict)),
         ReportField(LOOK_AT, look_at(verdict)),
         ReportField(REFERENCE, reference(verdict)),
     ]
     return [field for field in fields if field.text]
+
+
+def _cluster(verdict: Verdict) -> str:
+    """Return the size and the nodes of the failing cluster, if the check goes through several sizes."""
+    example = verdict.counterexample
+    if not verdict.check.order or example is None or example.is_unit_test:
+        return ""
+    ids = [id for id, _role in example.setup["nodes"]]
+    return f"{counted(len(ids), 'node')}: {', '.join(ids)}"
+
+
+def listed_as(verdict: Verdict) -> str:
+    """Return the line for a failure that a report only lists.
+
+    It says what happened, because code with one mistake also fails checks whose rules it obeys.
+    """
+    if verdict.status != "failed" or main_cause(verdict):
+        return broken_rule(verdict)
+    return verdict.what.partition("\n")[0].removesuffix(":") or broken_rule(verdict)
 
 
 def _label_of_title(verdict: Verdict) -> str:

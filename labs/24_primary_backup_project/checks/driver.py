@@ -30,6 +30,9 @@ AUDITOR = "c5"
 """The client that reads the keys back. It takes no part in the random load."""
 PROGRESS = Requirement("progress: while the system is stable, every operation completes")
 
+checks = partial(labkit.checks, order=lambda nodes: nodes)
+"""Declares a check that runs its smallest clusters first, since their failures are the easiest to read."""
+
 
 class Driver(labkit.Driver):
     """The kit's driver, with views, a random load, and the faults that `milestone` allows."""

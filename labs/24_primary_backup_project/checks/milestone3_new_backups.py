@@ -7,11 +7,10 @@ from itertools import product
 
 from given import Ping
 
-from checks.driver import WRITERS, Driver, run_scenario
+from checks.driver import WRITERS, Driver, checks, run_scenario
 from checks.limits import busy_figures, expect_within_limits, idle_figures
 from checks.milestone2_backup import audit_before_retries, warm_up
 from checks.sweeps import sweep_crashes
-from labkit import checks
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule
 

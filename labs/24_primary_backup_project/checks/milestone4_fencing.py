@@ -8,12 +8,12 @@ from typing import Any
 
 from given import ViewReply
 
-from checks.driver import WRITERS, Driver, run_scenario
+from checks.driver import WRITERS, Driver, checks, run_scenario
 from checks.milestone2_backup import audit_before_retries, warm_up
 from checks.milestone3_new_backups import CAUSES, crash_on_acknowledgement, replace_server
 from checks.sweeps import sweep_earlier_incarnations, sweep_old_messages
 from checks.unchanged_writes import UNCHANGING, unchanged_write_at_deposed_primary
-from labkit import NodeId, checks
+from labkit import NodeId
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule
 

@@ -8,13 +8,13 @@ from itertools import product
 
 from given import VIEW_SERVICE
 
-from checks.driver import AUDITOR, WRITERS, Driver
+from checks.driver import AUDITOR, WRITERS, Driver, checks
 from checks.milestone2_backup import audit_before_retries, warm_up
 from checks.milestone4_diverged import SEQUELS, rejoin_diverged, rejoin_under_spare
 from checks.milestone4_fencing import BELIEVERS, suspect, with_partitions
 from checks.milestone4_leftovers import rejoin_after_gap
 from checks.sweeps import sweep_partitions
-from labkit import NodeId, checks
+from labkit import NodeId
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule
 

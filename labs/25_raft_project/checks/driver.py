@@ -6,6 +6,7 @@ a failure if a design avoids that state.
 
 from __future__ import annotations
 
+import math
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
@@ -22,7 +23,7 @@ from checks.uptime import MajorityUptime
 from labkit import Link, NodeId, Operation, Requirement, Simulation, System, expect, linearizable, reach
 from labkit.judging.driver import Condition
 from labkit.judging.series import Series
-from labkit.judging.verdict import NotExercised
+from labkit.judging.verdict import NotExercised, trial
 from labkit.nodes.program import Program
 from labkit.runs.interception import Predicate, Rule
 
@@ -32,6 +33,12 @@ CLIENTS = {"c": "KVClient", "p": "PinnedClient", "o": "OneShotClient"}
 """A client's class, by the first letter of its id."""
 
 LEADER_CHANGES_MAX = 10
+
+checks = partial(labkit.checks, order=lambda servers: math.inf if servers == 1 else servers)
+"""Declares a check that runs its smallest clusters first, since their failures are the easiest to read.
+
+A cluster of one is a special case, so it comes last.
+"""
 
 
 class Driver(labkit.Driver):
@@ -242,11 +249,16 @@ class Driver(labkit.Driver):
 
     def _fail_stuck(self, client: NodeId, limit_ms: float, when: str) -> None:
         stuck = self.operations(client)[-1:]
+        circumstances = "although a majority was connected"
+        advice = "whether a leader exists, replicates the command, commits it and replies, also to a retry"
+        if len(self.servers) == 1:
+            circumstances = "in a cluster of only one server"
+            advice = "whether your server waits for a peer's reply, although it is a majority by itself"
         expect(
             False,
             f"{client}'s {stuck[0].f if stuck else 'command'} did not complete within {limit_ms:,.0f} ms, "
-            f"although a majority was connected{when and ' ' + when}",
-            "whether a leader exists, replicates the command, commits it and replies, also to a retry",
+            f"{circumstances}{when and ' ' + when}",
+            advice,
             rule=Requirement("progress: with a connected majority, a client's command completes"),
             about=stuck,
         )
@@ -327,6 +339,15 @@ def drive(
             view=known_logs if milestone > 1 else None,
             driver=partial(Driver, restarts=milestone >= 3),
         )
+
+
+def three_or_saved_one() -> int:
+    """Return a cluster size of 3, or 1 to replay a counterexample that was saved on a cluster of one.
+
+    Earlier releases ran more scenarios on one server, and their counterexamples must still replay.
+    """
+    saved = trial().replaying
+    return 1 if saved and len(saved.setup.get("nodes", ())) == 1 else 3
 
 
 def system_of(servers: int, clients: Sequence[NodeId]) -> System:

@@ -37,13 +37,16 @@ def requests_to(driver: Driver, server: NodeId, term: int) -> dict[NodeId, int]:
 def contest(driver: Driver, favorite: NodeId, rival: NodeId, voters: Sequence[NodeId]) -> int:
     """Let two servers campaign in one term, and deliver only the favorite's requests. Return that term."""
     monitor = driver.monitor
-    term = max(monitor.term.values()) + 1
+    last = max(monitor.term.values())
+
+    def shared_terms() -> list[int]:
+        terms = [term for id, term in monitor.candidates if id == favorite and term > last]
+        return [term for term in terms if (rival, term) in monitor.candidates]
+
     driver.partition(favorite, rival)
     driver.drop(kinds=RequestVote)
-    driver.reach(
-        "two servers are candidates in the same term",
-        lambda: (favorite, term) in monitor.candidates and (rival, term) in monitor.candidates,
-    )
+    driver.reach("two servers are candidates in the same term", shared_terms)
+    term = min(shared_terms())
     for id in voters:
         driver.set_clock_rate(id, 1)
         requests = requests_to(driver, id, term)

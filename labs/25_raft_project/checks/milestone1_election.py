@@ -8,7 +8,7 @@ from statistics import median
 
 from given import AppendEntries, RequestVote
 
-from checks.driver import Driver, drive
+from checks.driver import Driver, checks, drive
 from checks.election_invariants import FROM_LEADER
 from checks.leader_changes import deaf_pre_candidate, late_pre_votes
 from checks.limits import (
@@ -18,7 +18,7 @@ from checks.limits import (
     TIMEOUT_MS,
     TIMEOUT_SLACK_MS,
 )
-from labkit import Link, checks, expect
+from labkit import Link, expect
 from labkit.nodes.instrumentation import time_ms
 from labkit.nodes.program import Program
 from labkit.nodes.trace import KIND, NODE, PEER, Event, event_of

@@ -6,12 +6,12 @@ from typing import Any
 
 from given import RequestVote, RequestVoteReply
 
-from checks.driver import Driver, drive
+from checks.driver import Driver, checks, drive
 from checks.election_invariants import FROM_LEADER, TO_LEADER
 from checks.faults import random_faults
 from checks.kept_votes import leader_falls_silent, term_without_leader
 from checks.sweeps import sweep_elections
-from labkit import NodeId, checks
+from labkit import NodeId
 from labkit.nodes.program import Program
 
 
@@ -129,12 +129,15 @@ def request_after_victory(driver: Driver) -> None:
     """
     winner, rival, voter = driver.others()
     candidates, monitor = [winner, rival], driver.monitor
+    first_term: dict[NodeId, int] = {}  # a program need not count its terms from 0
 
     def is_late(source: NodeId, to: NodeId, message: Any) -> bool:
-        return (source, to) == (rival, winner) and isinstance(message, RequestVote) and message.term == 1
+        if (source, to) != (rival, winner) or not isinstance(message, RequestVote):
+            return False
+        return message.term == first_term.setdefault(rival, message.term)
 
     driver.set_clock_rate(voter, 0.2)
-    late = driver.hold(where=is_late, what=f"{rival}'s RequestVote of term 1 to {winner}")
+    late = driver.hold(where=is_late, what=f"{rival}'s RequestVote of its first term to {winner}")
     request = driver.hold(winner, voter, kinds=RequestVote)
     driver.drop(rival, voter, kinds=RequestVote)
     driver.drop(candidates, candidates, where=lambda *sent: not is_late(*sent))
@@ -142,7 +145,7 @@ def request_after_victory(driver: Driver) -> None:
     driver.set_clock_rate(winner, 0.5)  # if it campaigns first, it stays in that term for longer
     driver.reach(
         "two servers are candidates in the same term",
-        lambda: late.messages and (winner, 1) in monitor.candidates,
+        lambda: late.messages and (winner, first_term[rival]) in monitor.candidates,
     )
     driver.run.crash(rival)
     request.release()

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 from given import AppendEntries, AppendEntriesReply
 
-from checks.driver import Driver, drive
+from checks.driver import Driver, checks, drive
 from checks.election_invariants import TO_LEADER
 from checks.leader_changes import only_the_deposed_can_win, refused_candidate, rejected_heartbeats
 from checks.limits import (
@@ -23,7 +23,7 @@ from checks.limits import (
 )
 from checks.milestone1_election import sent_between_servers
 from checks.milestone1_votes import campaigns
-from labkit import Link, checks, expect
+from labkit import Link, expect
 from labkit.nodes.instrumentation import elapsed_ms
 from labkit.nodes.program import Program
 
@@ -55,7 +55,7 @@ def shrinking_majority(driver: Driver) -> None:
     leader, majority = driver.require_leader(), driver.monitor.majority
     group = [leader, *driver.others(leader)][:majority]
     driver.connect(group)
-    driver.require_progress(group, "with a bare majority")
+    driver.require_progress(group, "after the other servers were cut off")
     driver.connect(group[:-1])
     driver.flood(leader, 3)
     driver.invoke("c1", "append")
@@ -175,7 +175,8 @@ def lowerings(requests: Sequence[AppendEntries], old_term: int) -> int:
         return 0
     count, lowest, lowest_mismatch, is_repaired = 0, requests[0].prev_log_index, None, False
     for request in requests:
-        index, mismatches = request.prev_log_index, request.prev_log_term > old_term and not is_repaired
+        index = request.prev_log_index
+        mismatches = index > 0 and request.prev_log_term > old_term and not is_repaired
         count += index < lowest or (mismatches and lowest_mismatch is not None and index < lowest_mismatch)
         lowest = min(lowest, index)
         if mismatches:

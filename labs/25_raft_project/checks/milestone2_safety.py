@@ -7,13 +7,13 @@ from typing import Any
 
 from given import AppendEntries, AppendEntriesReply, ClientRequest
 
-from checks.driver import Driver, drive
+from checks.driver import Driver, checks, drive
 from checks.election_invariants import FROM_LEADER, TO_LEADER
 from checks.faults import random_faults
 from checks.leader_changes import bare_majority_after_faults
 from checks.milestone2_replication import WRITES
 from checks.sweeps import sweep_replication
-from labkit import NodeId, checks
+from labkit import NodeId
 from labkit.nodes.program import Program
 
 LONG = 70

@@ -7,7 +7,7 @@ from typing import Any
 
 from given import AppendEntries, ClientRequest, RequestVote, RequestVoteReply
 
-from checks.driver import Driver, drive
+from checks.driver import Driver, checks, drive, three_or_saved_one
 from checks.election_invariants import FROM_LEADER, RAFT_MESSAGES, TO_LEADER
 from checks.faults import random_faults
 from checks.leader_changes import bare_majority_after_faults
@@ -15,7 +15,7 @@ from checks.limits import TIMEOUT_MS
 from checks.milestone2_replication import WRITES
 from checks.milestone2_safety import LONG, figure_8
 from checks.sweeps import sweep_restarts
-from labkit import NodeId, checks
+from labkit import NodeId
 from labkit.nodes.program import Program
 
 SAVE_FIRST = "whether every change of the term, the vote and the log is saved before the next send"
@@ -51,6 +51,8 @@ def restart_everything(driver: Driver) -> None:
 )
 def restarts(program: Program) -> None:
     drive(program, 3, restart_everything, servers=(1, 3, 5), runs=2)
+    faults = partial(random_faults, rounds=8, restarts=True, operations=WRITES)
+    drive(program, 3, faults, servers=(1,), clients="c1 c2", runs=2)
 
 
 class DelayedRequest:
@@ -409,6 +411,6 @@ def crashing_leaders(program: Program) -> None:
 def persistence_under_faults(program: Program) -> None:
     scenario = partial(random_faults, rounds=8, restarts=True, operations=WRITES)
     drive(program, 3, scenario, servers=(3, 5), clients="c1 c2 o1", runs=18)
-    drive(program, 3, scenario, servers=(1,), clients="c1 c2", runs=2)
+    drive(program, 3, scenario, servers=(three_or_saved_one(),), clients="c1 c2", runs=2)
     drive(program, 3, partial(bare_majority_after_faults, restarts=True), clients="c1 o1", runs=8)
     sweep_restarts(program)

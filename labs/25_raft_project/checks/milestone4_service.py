@@ -7,13 +7,13 @@ from typing import Any
 
 from given import AppendEntries, ClientRequest
 
-from checks.driver import Driver, drive
+from checks.driver import Driver, checks, drive, three_or_saved_one
 from checks.election_invariants import TO_LEADER
 from checks.faults import random_faults
 from checks.leader_changes import overtaken_write, read_in_a_second_term
 from checks.milestone2_replication import FAST, cheap_commands, concurrent_commands
 from checks.sweeps import sweep_service
-from labkit import Link, NodeId, checks
+from labkit import Link, NodeId
 from labkit.nodes.program import Program
 
 OPERATIONS = ("get", "get", "append", "append", "put")
@@ -27,6 +27,10 @@ def key_value_service(program: Program) -> None:
     drive(program, 4, scenario, servers=(1, 3, 5), clients="c1 c2 c3")
     drive(program, 4, partial(cheap_commands, f="get"), link=FAST)
     drive(program, 4, scenario, clients="c1 c2 c3 c4 c5", link=Link(loss=0.05, duplication=0.2))
+    drive(program, 4, only_reads, servers=(1,))
+    drive(program, 4, partial(lost_reply, then="restart"), servers=(1,), clients="c1 c2")
+    faults = partial(random_faults, rounds=8, restarts=True, operations=OPERATIONS)
+    drive(program, 4, faults, servers=(1,), clients="c1 c2 c3 p1", runs=2)
 
 
 def lost_reply(driver: Driver, *, then: str) -> None:
@@ -123,7 +127,7 @@ def unchanged_writes(driver: Driver) -> None:
 def exactly_once(program: Program) -> None:
     for then in "retry", "failover", "restart":
         drive(program, 4, partial(lost_reply, then=then), clients="c1 c2")
-    drive(program, 4, partial(lost_reply, then="restart"), servers=(1,), clients="c1 c2")
+    drive(program, 4, partial(lost_reply, then="restart"), servers=(three_or_saved_one(),), clients="c1 c2")
     drive(program, 4, duplicate_in_the_log, runs=2)
     drive(program, 4, old_requests, clients="c1 o1", runs=2)
     for failover in False, True:
@@ -248,7 +252,7 @@ def only_reads(driver: Driver) -> None:
 def no_stale_reads(program: Program) -> None:
     drive(program, 4, read_at_deposed_leader, servers=(3, 5), clients="c1 p1 p2 p3", runs=4)
     drive(program, 4, read_at_new_leader, clients="c1 p1", runs=3)
-    drive(program, 4, only_reads, servers=(1, 3))
+    drive(program, 4, only_reads, servers=(three_or_saved_one(), 3))
     drive(program, 4, read_in_a_second_term, clients="c1 p1", runs=2)
     for late_replies in False, True:
         scenario = partial(read_between_heartbeats, late_replies=late_replies)

@@ -14,13 +14,16 @@ from given import (
     InstallSnapshotReply,
 )
 
-from checks.driver import Driver, drive
+from checks.driver import Driver, checks, drive, three_or_saved_one
 from checks.election_invariants import FROM_LEADER, TO_LEADER
 from checks.limits import ATTRIBUTE_BYTES, STORAGE_BYTES, TIMEOUT_MS, size_of
 from checks.milestone2_replication import FAST, cheap_commands
 from checks.milestone3_persistence import crash_on_acknowledgement
-from labkit import NodeId, checks, expect
+from labkit import NodeId, expect
 from labkit.nodes.program import Program
+
+EVENTS_PER_COMMAND = 50
+"""Scales the limit on events in a long run, which a correct design could otherwise exceed."""
 
 
 def set_threshold(driver: Driver, threshold: int) -> None:
@@ -93,6 +96,7 @@ def largest_state(driver: Driver, commands: int) -> tuple[int, int]:
 
 
 def bounded_state(driver: Driver, commands: int) -> None:
+    driver.run.events_max = max(driver.run.events_max, EVENTS_PER_COMMAND * commands)
     set_threshold(driver, 10)
     down = driver.others(driver.require_leader())[:1] if len(driver.servers) > 1 else []
     for id in down:
@@ -126,7 +130,8 @@ def fast_with_snapshots(driver: Driver) -> None:
 @checks("25.5", "storage and memory stay bounded", points=3, source="section 7")
 def bounded_storage(program: Program) -> None:
     drive(program, 5, partial(bounded_state, commands=180), clients="c1 c2 c3")
-    drive(program, 5, partial(bounded_state, commands=2_100), servers=(1,), clients="c1 c2 c3")
+    long_run = partial(bounded_state, commands=2_100)
+    drive(program, 5, long_run, servers=(three_or_saved_one(),), clients="c1 c2 c3")
     drive(program, 5, fast_with_snapshots, link=FAST)
 
 

@@ -6,7 +6,7 @@ from functools import partial
 
 from given import ClientRequest, InstallSnapshot
 
-from checks.driver import Driver, drive
+from checks.driver import Driver, checks, drive, three_or_saved_one
 from checks.election_invariants import FROM_LEADER
 from checks.faults import random_faults
 from checks.kept_votes import snapshot_after_vote
@@ -19,7 +19,6 @@ from checks.milestone5_snapshots import (
     set_threshold,
 )
 from checks.sweeps import sweep_snapshots
-from labkit import checks
 from labkit.nodes.program import Program
 
 ATOMIC = "what is saved with a snapshot, whether that takes one save, and what on_start rebuilds from it"
@@ -180,7 +179,7 @@ def snapshot_recovery(program: Program) -> None:
         drive(program, 5, scenario, clients="c1 c2", runs=2)
     drive(program, 5, snapshot_of_an_earlier_term, runs=3)
     for saves in 1, 2, 3:
-        drive(program, 5, partial(crash_while_saving, saves=saves), servers=(1, 3))
+        drive(program, 5, partial(crash_while_saving, saves=saves), servers=(three_or_saved_one(), 3))
     for saves, acknowledges in (1, True), (2, True), (1, False), (2, False):
         scenario = partial(crash_while_replacing_a_log, saves=saves, acknowledges=acknowledges)
         drive(program, 5, scenario, clients="c1 o1", runs=2 if saves == 1 else 1)

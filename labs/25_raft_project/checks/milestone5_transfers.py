@@ -6,7 +6,7 @@ from functools import partial
 
 from given import ClientRequest, InstallSnapshot
 
-from checks.driver import Driver, drive
+from checks.driver import Driver, checks, drive
 from checks.election_invariants import FROM_LEADER
 from checks.limits import PROGRESS_MS
 from checks.milestone3_persistence import crash_on_acknowledgement
@@ -17,7 +17,7 @@ from checks.milestone5_snapshots import (
     set_threshold,
 )
 from checks.uptime import MajorityUptime
-from labkit import NodeId, checks, expect
+from labkit import NodeId, expect
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule
 

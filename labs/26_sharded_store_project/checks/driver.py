@@ -45,6 +45,9 @@ ADMIN = "a1"
 EVENTS_PER_SERVER_MS = 0.4
 """The simulator's limit on events grows at this rate, which covers a design at the limits of idle cost."""
 
+checks = partial(labkit.checks, order=lambda nodes: nodes)
+"""Declares a check that runs its smallest clusters first, since their failures are the easiest to read."""
+
 
 class Driver(labkit.Driver):
     """The kit's driver, with groups, configurations and transactions. A group's id stands for its servers.

@@ -11,13 +11,13 @@ from functools import partial
 from given import CONTROLLER, SHARDS, Config
 
 from checks.deposed_leaders import LEASE_SCHEDULES, Schedule
-from checks.driver import ADMIN, Driver, drive
+from checks.driver import ADMIN, Driver, checks, drive
 from checks.faults import random_faults
 from checks.limits import PROGRESS_MS
 from checks.lost_entries import retry_lost_command
 from checks.retries import EVENTS, SNAPSHOT_DUE_MS, Call, old_requests, retry_after
 from checks.unchanged_writes import invalid_at_deposed_controller
-from labkit import Link, checks, expect
+from labkit import Link, expect
 from labkit.nodes.program import Program
 
 NAMES = tuple(f"g{number}" for number in range(1, 14))
@@ -118,6 +118,7 @@ def tied_commands(driver: Driver, *, configs: list[Config], restarts: bool) -> N
     points=2,
     source="26.1.3 and 26.1.4",
     look_at="how ties are broken, and what the snapshot includes",
+    order=None,  # it compares two experiments, so one call must run both
 )
 def deterministic_controller(program: Program) -> None:
     first: list[Config] = []

@@ -7,7 +7,7 @@ from functools import partial
 from given import CONTROLLER, SHARDS, GroupId
 
 from checks.deposed_leaders import LEASE_SCHEDULES, Schedule
-from checks.driver import ADMIN, Driver, drive
+from checks.driver import ADMIN, Driver, checks, drive
 from checks.faults import expect_fast, expect_idle, queue_operations, random_faults
 from checks.limits import ATTRIBUTE_GROWTH_BYTES, IDLE_MS, PROGRESS_MS, STORAGE_GROWTH_BYTES, text_of
 from checks.lost_entries import retry_lost_command
@@ -22,8 +22,16 @@ from checks.unchanged_writes import (
     retry_of_unchanged,
     unchanged_at_deposed_leader,
 )
-from labkit import NodeId, checks, expect
+from labkit import NodeId, expect
 from labkit.nodes.program import Program
+
+
+def one_key(driver: Driver) -> None:
+    """One client writes a key, and reads it at its owner and at the other group."""
+    driver.join("g1", "g2")
+    key = driver.key_of("g1")
+    for f in "get", "put", "append", "get", "get@g2a":
+        driver.call(f, key)
 
 
 def all_shards(driver: Driver) -> None:
@@ -49,6 +57,7 @@ def all_shards(driver: Driver) -> None:
 @checks("26.2", "each group serves its own shards, and no others", points=3, source="26.2.1 to 26.2.3")
 def static_shards(program: Program) -> None:
     drive(program, all_shards, groups=(1, 3, 1), clients="c1 c2")
+    drive(program, one_key)
 
 
 def lost_write_replies(driver: Driver, *, event: str) -> None:

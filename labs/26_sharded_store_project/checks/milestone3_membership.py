@@ -7,7 +7,7 @@ from functools import partial
 
 from given import CONTROLLER, GroupId
 
-from checks.driver import ADMIN, Driver, drive
+from checks.driver import ADMIN, Driver, checks, drive
 from checks.faults import expect_fast, expect_idle, queue_operations
 from checks.limits import PROGRESS_MS
 from checks.milestone3_handover import (
@@ -20,7 +20,6 @@ from checks.milestone3_handover import (
     write_every_shard,
 )
 from checks.milestone3_lagging import DETOURS, ROUND_MS, backlog, detour
-from labkit import checks
 from labkit.nodes.program import Program
 
 Change = tuple[str, Sequence[GroupId]]
@@ -50,6 +49,20 @@ def request(driver: Driver, change: Change) -> None:
         driver.move(driver.shards_of(groups[0])[0], groups[1])
     else:
         driver.admin(f, None, tuple(groups))
+
+
+def one_key_moves(driver: Driver) -> None:
+    """The shard of the only key moves to the other group, and back."""
+    driver.join("g1", "g2")
+    shard, key = driver.shards_of("g1")[0], driver.key_of("g1")
+    driver.call("append", key)
+    for group in "g2", "g1":
+        driver.move(shard, group)
+        when = f"after Move({shard}, {group})"
+        driver.call("query", when=when)
+        driver.call("get", key, when=when)
+        driver.call("append", key, when=when)
+    driver.read_back()
 
 
 def join_and_leave(driver: Driver) -> None:
@@ -104,6 +117,8 @@ def joins_and_leaves(program: Program) -> None:
     drive(program, join_and_leave, groups=(1, 3, 1))
     drive(program, unusual_changes, groups=(1, 1, 1))
     drive(program, many_groups, groups=(1,) * 12)
+    drive(program, one_key_moves)
+    drive(program, join_and_leave)
 
 
 def owner_alone(driver: Driver) -> None:

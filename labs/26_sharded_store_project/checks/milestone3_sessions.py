@@ -7,7 +7,7 @@ from functools import partial
 
 from given import ClientRequest, GroupId
 
-from checks.driver import Driver, drive
+from checks.driver import Driver, checks, drive
 from checks.milestone3_handover import (
     COMMIT_MS,
     SNAPSHOT_WAIT_MS,
@@ -18,7 +18,6 @@ from checks.milestone3_handover import (
     retry,
     write_at_owner,
 )
-from labkit import checks
 from labkit.nodes.program import Program
 
 

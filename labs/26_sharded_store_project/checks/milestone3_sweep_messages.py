@@ -9,10 +9,10 @@ from typing import Any
 
 from given import CONTROLLER, GroupId, group_of
 
-from checks.driver import Driver, drive
+from checks.driver import Driver, checks, drive
 from checks.milestone3_handover import CLIENTS, COMMIT_MS, NEW, OLD, Handover
 from checks.sweeps import sweep_migration_links
-from labkit import NodeId, checks
+from labkit import NodeId
 from labkit.nodes.program import Program
 from labkit.nodes.trace import DATA, KIND, NODE, PEER
 from labkit.runs.interception import Predicate, Rule

@@ -7,7 +7,7 @@ from functools import partial
 
 from given import CONTROLLER, GroupId
 
-from checks.driver import ADMIN, Driver, drive
+from checks.driver import ADMIN, Driver, checks, drive
 from checks.lost_entries import WHEN, lead_again, strand_leader
 from checks.milestone3_handover import (
     CLIENTS,
@@ -43,7 +43,6 @@ from checks.milestone3_sweep_steps import (
 from checks.slow_commits import Call, sweep_slow_commits, sweep_timeouts
 from checks.sweeps import sweep_new_leaders, sweep_old_migration_messages
 from checks.unchanged_writes import WRITES, unchanged_at_old_owner
-from labkit import checks
 from labkit.nodes.program import Program
 
 LONG_UPTIME_MS = 20_000

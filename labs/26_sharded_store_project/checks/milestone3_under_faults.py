@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from given import SHARDS
 
-from checks.driver import ADMIN, Driver, drive
+from checks.driver import ADMIN, Driver, checks, drive
 from checks.faults import queue_operations, random_faults
 from checks.milestone3_handover import read_at_owners, require_arrival
-from labkit import checks
 from labkit.nodes.program import Program
 
 KEYS = ("x0", "x3", "x6", "x9")

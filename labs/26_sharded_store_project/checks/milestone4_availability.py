@@ -8,7 +8,7 @@ from itertools import product
 
 from given import CONTROLLER, SHARDS, GroupId
 
-from checks.driver import ADMIN, Driver, drive
+from checks.driver import ADMIN, Driver, checks, drive
 from checks.faults import expect_fast
 from checks.limits import PROGRESS_MS
 from checks.milestone3_handover import (
@@ -24,7 +24,6 @@ from checks.milestone3_handover import (
 )
 from checks.milestone3_membership import PARTIAL_MIGRATIONS, Change, request
 from checks.milestone3_sweep_steps import sweep_steps
-from labkit import checks
 from labkit.nodes.program import Program
 
 NOTICE_MS = 1_000

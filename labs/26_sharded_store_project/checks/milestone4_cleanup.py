@@ -6,7 +6,7 @@ from functools import partial
 
 from given import SHARDS, GroupId, group_of
 
-from checks.driver import ADMIN, Driver, drive
+from checks.driver import ADMIN, Driver, checks, drive
 from checks.guarantees import Guarantees
 from checks.milestone3_handover import (
     CLIENTS,
@@ -32,7 +32,7 @@ from checks.milestone3_sweep_steps import (
 from checks.milestone3_under_faults import changes_under_faults
 from checks.phases import KEY, MOVE_BACK, MOVE_OUT, SHARD, end_move, second_join
 from checks.sweeps import STEADY, WHEN, recover
-from labkit import checks, expect
+from labkit import expect
 from labkit.judging.sweeps import Sweep
 from labkit.nodes.program import Program
 

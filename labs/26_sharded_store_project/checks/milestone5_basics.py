@@ -9,7 +9,7 @@ from typing import Any
 
 from given import CONTROLLER, SHARDS, GroupId, shard_of
 
-from checks.driver import ADMIN, Driver, drive
+from checks.driver import ADMIN, Driver, checks, drive
 from checks.faults import expect_idle
 from checks.limits import CONTENTION_MS, PROGRESS_MS
 from checks.milestone5_steps import (
@@ -33,7 +33,7 @@ from checks.milestone5_steps import (
     transact,
 )
 from checks.unchanged_writes import unchanged_on_locked_key
-from labkit import Link, checks
+from labkit import Link
 from labkit.nodes.program import Program
 
 LOCKSTEP = Link(delay_ms=(5, 5))

@@ -6,7 +6,7 @@ from functools import partial
 
 from given import CONTROLLER, shard_of
 
-from checks.driver import Driver, drive
+from checks.driver import Driver, checks, drive
 from checks.milestone5_steps import (
     HOP_MS,
     QUIET_MS,
@@ -25,7 +25,6 @@ from checks.milestone5_steps import (
     sweep_messages,
     transact,
 )
-from labkit import checks
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule
 

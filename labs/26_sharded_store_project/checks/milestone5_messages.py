@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import nullcontext
 from functools import partial
 
-from checks.driver import ADMIN, Driver, drive
+from checks.driver import ADMIN, Driver, checks, drive
 from checks.faults import expect_idle
 from checks.limits import CONTENTION_MS, PROGRESS_MS
 from checks.milestone3_sweep_messages import OUTAGE_MS
@@ -34,7 +34,7 @@ from checks.milestone5_steps import (
 )
 from checks.sweeps import sweep_old_commit_messages
 from checks.unchanged_writes import UNCHANGING_TRANSACTIONS, duplicate_of_unchanged, retry_of_unchanged
-from labkit import NodeId, checks
+from labkit import NodeId
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule
 

@@ -8,7 +8,7 @@ from itertools import product
 from given import GroupId
 
 from checks.deposed_leaders import LEASE_SCHEDULES, Schedule
-from checks.driver import Driver, drive
+from checks.driver import Driver, checks, drive
 from checks.limits import PROGRESS_MS
 from checks.lost_entries import WHEN, lead_again, strand_leader
 from checks.milestone5_messages import old_read
@@ -36,7 +36,7 @@ from checks.milestone5_steps import (
 )
 from checks.sweeps import sweep_commit_restarts
 from checks.unchanged_writes import UNCHANGING_TRANSACTIONS, unchanged_at_deposed_leader
-from labkit import NodeId, checks
+from labkit import NodeId
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule
 

@@ -6,7 +6,7 @@ from functools import partial
 
 from given import CONTROLLER, SHARDS, GroupId, shard_of
 
-from checks.driver import ADMIN, Driver, drive
+from checks.driver import ADMIN, Driver, checks, drive
 from checks.faults import random_faults
 from checks.guarantees import Guarantees
 from checks.milestone5_basics import FIVE_CLIENTS, FOUR_CLIENTS, LOCKSTEP, queue_banking
@@ -48,7 +48,7 @@ from checks.unchanged_writes import (
     unchanged_at_old_owner,
     unchanged_on_locked_key,
 )
-from labkit import checks, expect
+from labkit import expect
 from labkit.nodes.program import Program
 from labkit.runs.interception import Rule
 
