@@ -4,32 +4,49 @@ from __future__ import annotations
 
 from typing import Any
 
-from grading.authoring.notes import table
+from grading.authoring.notes import Picture, Reference, table
+from grading.authoring.scripted_run import ScriptedRun
 from labkit import node_harness
+from labkit.figures import svg
+from labkit.figures.theme import FAINT, HIGHLIGHT, INK, NODE_COLOURS, PAPER, VIOLATION, WASH
 from labkit.nodes.program import LocalProgram
 
 
-def duplicates(program: LocalProgram) -> str:
-    """A server gets a retry after a crash, and later an old duplicate."""
-    server = node_harness(program, "DurableServer", clients=["c1"])
-    first = program.call("Request", "c1", 1, "append", "x", "a")
-    second = program.call("Request", "c1", 2, "append", "x", "b")
-    rows = []
-
-    def record(event: str, sent: list[Any]) -> None:
-        value = dict(server.storage["tabs"])["x"]
-        stored = dict(server.storage["answered"])["c1"]
-        rows.append((event, value, _reply(stored), _reply(sent[0]) if sent else "none"))
-
-    record("request 1, append a; the reply will be lost", server.deliver("c1", first))
-    record("crash and restart", server.restart())
-    record("retry of request 1", server.deliver("c1", first))
-    record("request 2, append b", server.deliver("c1", second))
-    record("late duplicate of request 1", server.deliver("c1", first))
-    assert [reply.result for reply in server.all_sent_to("c1")] == ["a", "a", "ab"]
-    assert server.storage["tabs"] == (("x", "ab"),)
-    return table(["event at the server", "value on disk", "reply table on disk", "reply sent"], rows)
+def executed_twice(program: LocalProgram) -> Picture:
+    """A server without a reply table executes a retry."""
+    run = _lose_first_reply(program, "KeyValueServer")
+    run.note("n1", "x = a")
+    run.fire("c1", "retry")
+    (reply,) = run.round_trip("Request", "Reply", "c1", "n1")
+    assert reply.result == "aa"
+    run.note("n1", "appends again:\nx = aa", is_violation=True)
+    return run.picture(
+        "Without duplicate detection, a retry is executed twice",
+        "The reply to an append of a is lost. The client retries, and the value becomes aa.",
+    )
 
 
-def _reply(reply: Any) -> str:
-    return f"number {reply.number}, result {reply.result}"
+def duplicates(program: LocalProgram) -> Picture:
+    """A server gets a retry after a crash."""
+    run = _lose_first_reply(program, "DurableServer")
+    run.note("n1", "saves x = a\nwith reply 1")
+    run.crash("n1")
+    run.restart("n1")
+    run.fire("c1", "retry")
+    (reply,) = run.round_trip("Request", "Reply", "c1", "n1")
+    assert reply.result == dict(run.nodes["n1"].storage["tabs"])["x"] == "a"
+    run.note("n1", "finds reply 1:\ndoes not execute")
+    return run.picture(
+        "The reply table recognizes a retry, even after a crash",
+        "The reply to an append is lost, and the server restarts. The retry gets the saved reply.",
+    )
+
+
+def _lose_first_reply(program: LocalProgram, server: str) -> ScriptedRun:
+    labels = {"Request": "request {0.number}\n{0.f} {0.value}", "Reply": "reply {0.number}\nx = {0.result}"}
+    run = ScriptedRun(program, {"c1": "RetryingClient", "n1": server}, clients="c1", labels=labels)
+    run.invoke("c1", "append", "x", "a")
+    run.deliver("Request", "c1", "n1")
+    run.lose("Reply", "n1", "c1")
+    run.wait()
+    return run

@@ -4,43 +4,70 @@ from __future__ import annotations
 
 from typing import Any
 
-from grading.authoring.notes import table
+from grading.authoring.notes import Picture, Reference, table
+from grading.authoring.scripted_run import ScriptedRun
 from labkit import Simulation, System, node_harness
+from labkit.figures import svg
+from labkit.figures.theme import FAINT, HIGHLIGHT, INK, NODE_COLOURS, PAPER, VIOLATION, WASH
 from labkit.judging.node_harness import NodeHarness
 from labkit.nodes.program import LocalProgram
 
 
-def clocks(program: LocalProgram) -> str:
-    """The three clocks timestamp the same events."""
-    roles = ("LamportClerk", "VectorClerk", "HybridClerk")
-    runs = [_first_events(program, role) for role in roles]
-    rows = []
-    for number, events in enumerate(zip(*runs, strict=True), 1):
-        (description,) = {_event(node, entry) for _, node, entry in events}
-        lamport, vector, hybrid = (entry for _, _, entry in events)
-        rows.append((number, description, hybrid.wall, lamport.stamp, vector.stamp, hybrid.stamp))
-    first, second, third = (entry.stamp for _, _, entry in runs[1][:3])
-    assert program.call("compare", first, third).name == "BEFORE"
-    assert program.call("compare", second, third).name == "CONCURRENT"
-    return table(["event", "what happens", "physical (ms)", "Lamport", "vector", "hybrid"], rows)
+def clocks(program: Reference) -> Picture:
+    """A Lamport clock and a vector clock timestamp the same events."""
+    always_sends = program.edited("self.random.random() < 0.35", "False")
+    lamport, vector = (
+        ScriptedRun(always_sends, {"n1": role, "n2": role}, labels={"Letter": ""})
+        for role in ("LamportClerk", "VectorClerk")
+    )
+    # Each event has a name, a node, and the sender of the message that it receives, if any.
+    events = [("a", "n1", ""), ("b", "n2", "n1"), ("c", "n1", ""), ("d", "n2", ""), ("e", "n2", "n1")]
+    times, vectors = {}, {}
+    for name, id, sender in [*events, ("f", "n1", "n2")]:
+        for run in (lamport, vector):
+            if sender:
+                run.deliver("Letter", sender, id)
+            else:
+                run.fire(id, "next")
+        times[name] = lamport.nodes[id].attributes()["time"]
+        vectors[name] = vector.nodes[id].attributes()["vector"]
+        vector.note(id, f"{name}: {times[name]}\n{vectors[name]}")
+    assert times["c"] < times["d"]
+    assert program.call("compare", vectors["c"], vectors["d"]).name == "CONCURRENT"
+    stamps = "; ".join(f"{name} has {times[name]} and {vectors[name]}" for name in times)
+    return vector.picture(
+        "Six events, each with its Lamport timestamp and its vector",
+        f"n1 has a, c and f, and n2 has b, d and e. Messages go from a to b, c to e and d to f. {stamps}.",
+    )
 
 
-def causal_broadcast(program: LocalProgram) -> str:
-    """A message overtakes one on which it depends."""
-    n1, n2, n3 = _group(program, "CausalForum", 3)
-    a = _broadcast(n1, "a")
-    b = _broadcast(n1, "b")
-    n2.deliver("n1", a)
-    n2.deliver("n1", b)
-    c = _broadcast(n2, "c")
-    rows = []
-    for post in (a, c, b):
-        n3.deliver(post.author, post)
-        state = n3.observe()
-        held = [waiting.text for waiting in state["held"]]
-        rows.append((post.text, post.clock, _listed(state["feed"]), state["count"], _listed(held)))
-    assert n3.observe()["feed"] == ("a", "b", "c")
-    return table(["arrives", "its V", "delivered so far", "D afterwards", "held back"], rows)
+def hybrid_clock(program: LocalProgram) -> str:
+    """A message arrives before it was sent, according to the physical clocks."""
+    run = Simulation(program, System.of(2, "HybridClerk"), seed=1)
+    run.set_clock("n1", skew_ms=40)
+    events = program.namespace["events_of"](run.run(100))[:6]
+    rows = [(_event(node, entry), entry.wall, entry.stamp) for _, node, entry in events]
+    return table(["event", "physical (ms)", "hybrid"], rows)
+
+
+def causal_broadcast(program: LocalProgram) -> Picture:
+    """An answer overtakes its question."""
+    roles = dict.fromkeys(("n1", "n2", "n3"), "CausalForum")
+    run = ScriptedRun(program, roles, labels={"Post": "{0.text}\n{0.clock}"})
+    for author, text, reader in ("n1", "question", "n2"), ("n2", "answer", "n3"):
+        run.nodes[author].timers[text] = (0, 0)  # a forum broadcasts the name of its timer
+        run.fire(author, text)
+        run.deliver("Post", author, reader)
+    assert run.state("n3")["feed"] == ()
+    run.note("n3", f"D = {run.state('n3')['count']}:\nholds it back")
+    run.wait(width=1.5)
+    run.deliver("Post", "n1", "n3")
+    assert run.state("n3")["feed"] == ("question", "answer")
+    run.note("n3", "delivers the question,\nthen the answer")
+    return run.picture(
+        "An answer that overtakes its question waits for it",
+        "n2 answers the question of n1. n3 receives the answer first, and delivers it after the question.",
+    )
 
 
 def total_order(program: LocalProgram) -> str:
@@ -66,35 +93,60 @@ def total_order(program: LocalProgram) -> str:
     return table(["arrives", "timestamp", "latest from n1", "latest from n3", "delivered so far"], rows)
 
 
-def snapshot(program: LocalProgram) -> str:
+def cuts(_program: LocalProgram) -> Picture:
+    """Two cuts cross the same message, in opposite directions."""
+    title = "A cut divides each node's events into past (shaded) and future"
+    description = "A consistent cut may contain a send without its receipt, but not the reverse."
+    parts = [
+        svg.heading(title, 760),
+        *_cut(40, 190, 110, INK, "Consistent: the message is in flight"),
+        *_cut(420, 50, 250, VIOLATION, "Inconsistent: received, but not yet sent"),
+    ]
+    return Picture(svg.picture(parts, 760, 210, title, description), f"{title}. {description}")
+
+
+def _cut(left: int, top_width: int, bottom_width: int, colour: str, caption: str) -> list[str]:
+    """Draw a message from n1 to n2, and a cut that contains the given lengths of their lines."""
+    edge = f"M{left + top_width} 40V80L{left + bottom_width} 130V170"
+    parts = [svg.path(f"{edge}H{left}V40Z", 0, fill=HIGHLIGHT)]
+    for id, event, x, y, label_y in ("n1", "send", 100, 70, 58), ("n2", "receipt", 200, 140, 160):
+        parts += [
+            svg.text_at(left - 8, y + 4, id, "end", font_size=13, font_weight="bold"),
+            svg.line(left, y, left + 310, y, FAINT),
+            svg.circle(left + x, y, 3),
+            svg.text_at(left + x, label_y, event, "middle", font_size=13),
+        ]
+    arrow = (left + 100, 70, left + 197, 138)
+    return [
+        *parts,
+        svg.line(*arrow, INK, 1.6),
+        svg.path(svg.arrow_head(*arrow), 0, fill=INK),
+        svg.path(edge, 2, stroke=colour, stroke_dasharray="6 4"),
+        svg.text_at(left, 194, caption, fill=colour, font_size=13),
+    ]
+
+
+def snapshot(program: LocalProgram) -> Picture:
     """A transfer and a marker pass each other."""
-    n1, n2 = _group(program, "Bank", 2)
-    rows = []
-
-    def record(event: str) -> None:
-        channel = dict(n1.observe()["channels"])["n2"]
-        rows.append((event, _balance(n1), _balance(n2), _listed([f"€{amount}" for amount in channel])))
-
-    (first_marker,) = n1.fire("snapshot")
-    record("n1 starts, and sends a marker")
-    (transfer,) = n2.fire("pay 1")
-    record(f"n2 sends €{transfer.amount}")
-    (second_marker,) = n2.deliver("n1", first_marker)
-    record("n2 receives the marker, and sends its own")
-    n1.deliver("n2", transfer)
-    record("n1 receives the transfer")
-    n1.deliver("n2", second_marker)
-    record("n1 receives the marker, and finishes")
-    (in_flight,) = dict(n1.observe()["channels"])["n2"]
-    assert n1.observe()["recorded"] + n2.observe()["recorded"] + in_flight == 200
-    assert not n1.observe()["open"]
-    return table(["event", "n1's balance", "n2's balance", "recorded on the channel to n1"], rows)
-
-
-def _first_events(program: LocalProgram, role: str) -> list[Any]:
-    run = Simulation(program, System.of(2, role), seed=1)
-    run.set_clock("n1", skew_ms=40)
-    return program.namespace["events_of"](run.run(100))[:7]
+    labels = {"Transfer": "€{0.amount}", "Marker": "marker"}
+    run = ScriptedRun(program, {"n1": "Bank", "n2": "Bank"}, labels=labels)
+    run.fire("n1", "snapshot")
+    run.note("n1", f"records €{run.state('n1')['recorded']}")
+    run.fire("n2", "pay 1")
+    run.deliver("Marker", "n1", "n2")
+    run.note("n2", f"records €{run.state('n2')['recorded']}")
+    run.deliver("Transfer", "n2", "n1")
+    (in_flight,) = dict(run.state("n1")["channels"])["n2"]
+    run.note("n1", f"records €{in_flight}\nas in flight")
+    run.deliver("Marker", "n2", "n1")
+    run.note("n1", "finished")
+    assert run.state("n1")["recorded"] + run.state("n2")["recorded"] + in_flight == 200
+    assert not run.state("n1")["open"]
+    return run.picture(
+        "A transfer that crosses the cut is recorded as the channel's state",
+        "n2 sends money before it records its balance. It reaches n1 after n1 has recorded, "
+        "but ahead of the marker of n2.",
+    )
 
 
 def _event(node: str, entry: Any) -> str:
@@ -114,13 +166,6 @@ def _broadcast(node: NodeHarness, text: str) -> Any:
     """Make a forum broadcast `text`, which it takes from a timer's name, and return the message."""
     node.timers[text] = (0, 0)
     return node.fire(text)[0]
-
-
-def _balance(branch: NodeHarness) -> str:
-    state = branch.observe()
-    if state["recorded"] is None:
-        return f"€{state['balance']}"
-    return f"€{state['balance']} (recorded €{state['recorded']})"
 
 
 def _listed(items: list[str]) -> str:

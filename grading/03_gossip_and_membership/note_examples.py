@@ -4,36 +4,66 @@ from __future__ import annotations
 
 from typing import Any
 
-from grading.authoring.notes import table
+from grading.authoring.notes import Picture, Reference, table
+from grading.authoring.scripted_run import ScriptedRun
 from labkit import node_harness
+from labkit.figures import svg
+from labkit.figures.theme import FAINT, HIGHLIGHT, INK, NODE_COLOURS, PAPER, VIOLATION, WASH
 from labkit.nodes.program import LocalProgram
 
 
-def anti_entropy(program: LocalProgram) -> str:
-    """One push-pull exchange repairs both nodes, one of which has a gap."""
-    n1 = node_harness(program, "AntiEntropy", "n1", peers=["n2"], clients=["c1"])
-    n2 = node_harness(program, "AntiEntropy", "n2", peers=["n1"], clients=["c1"])
-    for number, origin in enumerate((n1, n2, n2, n2), 1):
-        origin.deliver("c1", program.call("Request", number, "post", "smoke"))
-    n1.deliver("n2", n2.sent_to("n1"))
-    rows = []
+def anti_entropy(program: LocalProgram) -> Picture:
+    """One push-pull exchange repairs both nodes."""
+    run = ScriptedRun(
+        program,
+        {"n1": "AntiEntropy", "n2": "AntiEntropy", "c1": "Watcher"},
+        clients="c1",
+        labels={"Digest": _digest, "News": lambda news: _updates(news.sightings)},
+    )
 
-    def record(event: str) -> None:
-        rows.append((event, _updates(n1.observe()["book"]), _updates(n2.observe()["book"])))
+    def note_updates(id: str) -> None:
+        run.note(id, f"has {_updates(run.state(id)['book'])}")
 
-    (digest,) = n1.fire("compare")
-    pushed, response = n2.deliver("n1", digest)
-    record(f"n1 to n2: digest {_digest(digest)}")
-    n1.deliver("n2", pushed)
-    record(f"n2 to n1: updates {_updates(pushed.sightings)}")
-    (pulled,) = n1.deliver("n2", response)
-    record(f"n2 to n1: digest {_digest(response)}, as a response")
-    n2.deliver("n1", pulled)
-    record(f"n1 to n2: update {_updates(pulled.sightings)}")
-    assert _digest(digest) == "n1:1"
-    assert "n2#3" in _updates(pushed.sightings)
-    assert n1.observe()["book"] == n2.observe()["book"]
-    return table(["message", "n1 then has", "n2 then has"], rows)
+    for origin in ("n1", "n2", "n2"):
+        run.invoke("c1", "post", origin, "smoke")
+        run.round_trip("Request", "Reply", "c1", origin)
+    run.start_picture("n1 n2")
+    run.fire("n1", "compare")
+    note_updates("n1")
+    run.deliver("Digest", "n1", "n2")
+    note_updates("n2")
+    run.deliver("News", "n2", "n1")
+    note_updates("n1")
+    run.round_trip("Digest", "News", "n2", "n1")
+    note_updates("n2")
+    assert run.state("n1")["book"] == run.state("n2")["book"]
+    return run.picture(
+        "One exchange repairs both nodes",
+        "n1 sends its digest. n2 returns two updates and its own digest, and n1 sends the update that n2 lacks.",
+    )
+
+
+def indirect_probe(program: LocalProgram) -> Picture:
+    """A ping is lost, and a third member reaches its target."""
+    labels = {"Ping": "ping", "PingReply": "ack", "PingRequest": "please\nping {0.target}"}
+    run = ScriptedRun(program, dict.fromkeys(("n1", "n2", "n3"), "Swim"), labels=labels)
+    run.fire("n1", "period")
+    target = run.nodes["n1"].attributes()["target"]
+    (helper,) = {"n2", "n3"} - {target}
+    run.lose("Ping", "n1", target)
+    run.wait()
+    run.fire("n1", "no reply")
+    run.note("n1", "no ack in time")
+    run.deliver("PingRequest", "n1", helper)
+    run.round_trip("Ping", "PingReply", helper, target)
+    run.deliver("PingReply", helper, "n1")
+    run.fire("n1", "period")
+    assert dict(run.nodes["n1"].attributes()["table"])[target].status.name == "ALIVE"
+    run.note("n1", f"the period ends:\n{target} is not suspected")
+    return run.picture(
+        "An indirect probe avoids a bad link",
+        f"The ping from n1 to {target} is lost. {helper} pings {target}, and relays its acknowledgement.",
+    )
 
 
 def refutation(program: LocalProgram) -> str:
@@ -71,4 +101,4 @@ def _updates(updates: Any) -> str:
 
 
 def _digest(digest: Any) -> str:
-    return " ".join(f"{origin}:{number}" for origin, number in digest.have)
+    return "digest\n" + " ".join(f"{origin}:{number}" for origin, number in digest.have)

@@ -6,8 +6,11 @@ import runpy
 from pathlib import Path
 from typing import Any
 
-from grading.authoring.notes import Picture, table
+from grading.authoring.notes import Picture, Reference, table
+from grading.authoring.scripted_run import ScriptedRun
 from labkit import Link, Simulation, System, node_harness
+from labkit.figures import svg
+from labkit.figures.theme import FAINT, HIGHLIGHT, INK, NODE_COLOURS, PAPER, VIOLATION, WASH
 from labkit.judging.node_harness import NodeHarness
 from labkit.nodes.program import LocalProgram
 
@@ -63,40 +66,67 @@ def views(program: LocalProgram) -> str:
     return table(["view", "primary", "backup", "installed at (ms)", "acknowledged at (ms)"], rows)
 
 
-def fencing(program: LocalProgram) -> str:
-    """The backup is promoted in the middle of a request, and the old primary keeps running."""
-    n1 = node_harness(program, "Store", "n1", peers=["vs", "n2"], clients=["ann", "bob"])
-    n2 = node_harness(program, "Store", "n2", peers=["vs", "n1"], clients=["ann", "bob"])
-    second_view = program.call("ViewReply", program.call("View", 2, ("n1", 1), ("n2", 1)))
-    third_view = program.call("ViewReply", program.call("View", 3, ("n2", 1), None))
-    append = program.call("Request", "ann", 1, "append", "x", "a")
-    rows = []
-
-    def step(event: str, server: NodeHarness, source: str, message: Any) -> list[Any]:
-        sent = server.deliver(source, message)
-        response = f"`{type(sent[0]).__name__}`" if sent else "nothing"
-        rows.append((event, response, _state(n1), _state(n2)))
-        return sent
-
-    n2.deliver("vs", second_view)
-    (state,) = n1.deliver("vs", second_view)
-    (confirmation,) = n2.deliver("n1", state)
-    n1.deliver("n2", confirmation)
-    (forward,) = step("n1 receives Ann's append of a", n1, "ann", append)
-    step("n2 receives it; the confirmation will be lost", n2, "n1", forward)
-    step("n2 learns that it is the primary", n2, "vs", third_view)
-    step("n2 receives Ann's retry", n2, "ann", append)
-    (forward,) = step("n1 receives Bob's read", n1, "bob", program.call("Request", "bob", 1, "get", "x"))
-    responses = step("n2 receives it, marked with view 2", n2, "n1", forward)
-    assert responses == n1.all_sent_to("bob") == []
-    assert n2.observe()["data"] == (("x", "a"),)
-    return table(["event", "the server sends", "n1's view and value", "n2's view and value"], rows)
+def fencing(program: LocalProgram) -> Picture:
+    """A deposed primary cannot complete a read."""
+    run = _read_at_deposed_primary(program)
+    run.deliver("Forward", "n1", "n2")
+    assert not run.nodes["n2"].effects
+    assert len(run.nodes["n1"].all_sent_to("c1")) == 1
+    run.note("n2", "old view:\nignores it")
+    return run.picture(
+        "A replicated write, a failover, and a read that is fenced off",
+        "n1 replies to a put of a after n2 has confirmed it. n2 becomes the primary and stores b. "
+        "n1 forwards a get in the old view, and n2 ignores it.",
+    )
 
 
-def _state(server: NodeHarness) -> str:
-    state = server.observe()
-    value = dict(state["data"]).get("x", "empty")
-    return f"{state['view'].number}, {value}"
+def local_read(program: Reference) -> Picture:
+    """A deposed primary that does not forward reads returns a stale value."""
+    forward = "    index = self.executed + len(self.waiting) + 1\n"
+    answer = '    if request.f == "get":\n        return self.send(source, self.execute(request))\n'
+    run = _read_at_deposed_primary(program.edited(forward, answer + forward))
+    run.note("n1", "reads its\nown copy")
+    (reply,) = run.deliver("Reply", "n1", "c1")
+    assert reply.result == "a"
+    run.note("c1", "stale read", is_violation=True)
+    return run.picture(
+        "If reads are not forwarded, a deposed primary returns stale data",
+        "n2 has become the primary and stored b, but n1 answers a later get with a.",
+    )
+
+
+def _read_at_deposed_primary(program: LocalProgram) -> ScriptedRun:
+    """Write a in view 2 and b in view 3, and then send a read to the primary of view 2."""
+    run = ScriptedRun(
+        program,
+        {"c1": "StoreClient", "n1": "Store", "n2": "Store", "c2": "StoreClient", "vs": "ViewService"},
+        clients="c1 c2",
+        labels={
+            "Request": lambda request: f"{request.f} {request.value or ''}".strip(),
+            "Reply": lambda reply: reply.result or "ok",
+            "Forward": "forward\nview {0.view}",
+            "ForwardReply": "confirm",
+        },
+    )
+
+    def announce(ids: str, *view: Any) -> None:
+        run.send("vs", ids, program.call("ViewReply", program.call("View", *view)))
+        run.deliver("ViewReply", "vs", ids)
+
+    announce("n1 n2 c1", 2, ("n1", 1), ("n2", 1))
+    run.round_trip("State", "StateReply", "n1", "n2")
+    run.start_picture("c1 n1 n2 c2")
+    run.invoke("c1", "put", "x", "a")
+    run.deliver("Request", "c1", "n1")
+    run.round_trip("Forward", "ForwardReply", "n1", "n2")
+    run.deliver("Reply", "n1", "c1")
+    announce("n2 c2", 3, ("n2", 1), None)
+    run.note("n2", "becomes primary\nin view 3")
+    run.invoke("c2", "put", "x", "b")
+    run.round_trip("Request", "Reply", "c2", "n2")
+    run.invoke("c1", "get", "x")
+    run.deliver("Request", "c1", "n1")
+    return run
 
 
 def _picture(name: str, verdict: str, description: str) -> Picture:

@@ -5,13 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from grading.authoring.notes import table
+from grading.authoring.notes import Picture, Reference, table
+from grading.authoring.scripted_run import ScriptedRun
 from labkit import node_harness
+from labkit.figures import svg
+from labkit.figures.theme import FAINT, HIGHLIGHT, INK, NODE_COLOURS, PAPER, VIOLATION, WASH
 from labkit.judging.node_harness import NodeHarness
 from labkit.nodes.program import LocalProgram
 
 HOME_REPLICAS = ("n1", "n2", "n3")
-CLIENTS = ("box", "ana", "ben")
+CLIENTS = ("ana", "ben")
 
 
 class Store:
@@ -31,16 +34,14 @@ class Store:
             (reply,) = self.replicas[id].deliver(sender.id, request)
             sender.deliver(id, reply)
 
-    def run(self, client: str, *phases: Iterable[str], write: str | None = None) -> str:
-        """Run a read or a write whose phases reach these replicas, and describe its outcome."""
+    def read(self, client: str, reached: Iterable[str]) -> str:
+        """Run a read that reaches these replicas, and describe its result."""
         node = self.clients[client]
-        operation = node.invoke("write" if write else "read", None, write)
-        for reached in phases:
-            self.round_trip(node, reached)
+        operation = node.invoke("read")
+        self.round_trip(node, reached)
         outcome = node.outcome(operation)
-        if outcome is None:
-            return "pending"
-        return "completes" if write else f"returns {outcome[1] or 'no value'}"
+        assert outcome is not None
+        return f"returns {outcome[1] or 'no value'}"
 
     def row(self, step: str, outcome: str) -> list[str]:
         """Return a table row with the current state of each replica."""
@@ -56,32 +57,91 @@ def _stored(state: Mapping[str, Any]) -> str:
     return f"{state['value']} ({number}, {writer})"
 
 
-def quorum_reads(program: LocalProgram) -> str:
-    """Quorum reads see a completed write, but can disagree about a pending write."""
-    store = Store(program, "Shelf", "OneR2W2", HOME_REPLICAS)
-    rows = [
-        store.row("box writes A to n1 and n2", store.run("box", ["n1", "n2"], write="A")),
-        store.row("Ana reads n2 and n3", store.run("ana", ["n2", "n3"])),
-        store.row("box writes B, so far only to n1", store.run("box", ["n1"], write="B")),
-        store.row("Ana reads n1 and n2", store.run("ana", ["n1", "n2"])),
-        store.row("Ana reads n2 and n3", store.run("ana", ["n2", "n3"])),
+def overlap(_program: LocalProgram) -> Picture:
+    """A write quorum and a read quorum, as far apart as they can be."""
+    title = "A write has replaced A with B on W of five replicas, and a read asks R of them"
+    description = "With R = W = 3, the two quorums share n3. With R = 2, the read can miss the write."
+    parts = [svg.heading(title, 760), *_quorums(24, r=3, w=3), *_quorums(410, r=2, w=3)]
+    return Picture(svg.picture(parts, 760, 210, title, description), f"{title}. {description}")
+
+
+def _quorums(left: int, r: int, w: int) -> list[str]:
+    """Draw five replicas, of which the first `w` are written and the last `r` are read."""
+    pitch = 64
+    right = left + 5 * pitch
+    write_colour, read_colour = NODE_COLOURS[:2]
+    look: dict[str, Any] = {"rx": 12, "fill_opacity": 0.15, "stroke_width": 2}
+    parts = [
+        svg.rect(left + 2, 42, w * pitch - 4, 96, write_colour, stroke=write_colour, **look),
+        svg.rect(right - r * pitch + 2, 70, r * pitch - 4, 96, read_colour, stroke=read_colour, **look),
+        svg.text_at(left + 12, 61, f"write, W = {w}", font_size=13),
+        svg.text_at(right - 12, 157, f"read, R = {r}", "end", font_size=13),
     ]
-    assert [row[-1] for row in rows] == ["completes", "returns A", "pending", "returns B", "returns A"]
-    return table(["step", *store.replicas, "outcome"], rows)
+    for index in range(5):
+        x = left + (index + 0.5) * pitch
+        parts += [
+            svg.circle(x, 104, 22, PAPER, stroke=INK),
+            svg.text_at(x, 99, f"n{index + 1}", "middle"),
+            svg.text_at(x, 116, "B" if index < w else "A", "middle", font_size=14, font_weight="bold"),
+        ]
+    verdict = "R + W > 5: every read finds B" if r + w > 5 else "R + W ≤ 5: a read can miss B"
+    return [*parts, svg.text_at(left, 192, verdict, font_size=13)]
 
 
-def write_back(program: LocalProgram) -> str:
+def inversion(program: LocalProgram) -> Picture:
+    """Quorum reads can disagree about a pending write."""
+    run = _read_of_pending_write(program, "ManyR2W2")
+    assert run.nodes["c2"].attributes()["pending"] is None
+    run.note("c2", "returns B")
+    read = run.invoke("c2", "read")
+    run.round_trip("Query", "QueryReply", "c2", "n2 n3")
+    assert run.nodes["c2"].outcome(read) == ("ok", "A")
+    run.note("c2", "returns A", is_violation=True)
+    return run.picture(
+        "Overlapping quorums still allow a new-old inversion",
+        "A write of B has reached only n1. c2 reads B from n1 and n2, and then the older A from n2 and n3.",
+    )
+
+
+def write_back(program: LocalProgram) -> Picture:
     """With ABD, the first reader of a pending write stores it on a majority."""
-    store = Store(program, "Replica", "RegisterClient", HOME_REPLICAS)
-    left, right = ["n1", "n2"], ["n2", "n3"]
-    rows = [
-        store.row("box writes A to n1 and n2", store.run("box", left, left, write="A")),
-        store.row("box writes B, so far only to n1", store.run("box", left, ["n1"], write="B")),
-        store.row("Ana reads n1 and n2, and writes back", store.run("ana", left, left)),
-        store.row("Ana reads n2 and n3, and writes back", store.run("ana", right, right)),
-    ]
-    assert [row[-1] for row in rows] == ["completes", "pending", "returns B", "returns B"]
-    return table(["step", *store.replicas, "outcome"], rows)
+    run = _read_of_pending_write(program, "RegisterClient")
+    run.round_trip("Update", "UpdateReply", "c2", "n1 n2")
+    run.note("c2", "B is on a majority:\nreturns B")
+    read = run.invoke("c2", "read")
+    run.round_trip("Query", "QueryReply", "c2", "n2 n3")
+    run.round_trip("Update", "UpdateReply", "c2", "n2 n3")
+    assert run.nodes["c2"].outcome(read) == ("ok", "B")
+    run.note("c2", "returns B")
+    return run.picture(
+        "ABD: a read writes its value back before it returns",
+        "c2 finds B on n1, and writes it to n1 and n2. Its next read, from n2 and n3, returns B too.",
+    )
+
+
+def _read_of_pending_write(program: LocalProgram, client: str) -> ScriptedRun:
+    """Let a write of B reach only n1, and then let a read query n1 and n2."""
+    run = ScriptedRun(
+        program,
+        {"c1": client, **dict.fromkeys(HOME_REPLICAS, "Replica"), "c2": client},
+        clients="c1 c2",
+        storage={id: {"tag": (1, "c1"), "value": "A"} for id in HOME_REPLICAS},
+        labels={
+            "Query": "query",
+            "QueryReply": "{0.value}",
+            "Update": "update\n{0.value}",
+            "UpdateReply": "ok",
+        },
+    )
+    run.invoke("c1", "write", None, "B")
+    run.round_trip("Query", "QueryReply", "c1", "n1 n2")
+    run.start_picture("c1 n1 n2 n3 c2")
+    run.note("c1", "its other updates\nare delayed")
+    run.deliver("Update", "c1", "n1")
+    run.invoke("c2", "read")
+    replies = run.round_trip("Query", "QueryReply", "c2", "n1 n2")
+    assert [reply.value for reply in replies] == ["B", "A"]
+    return run
 
 
 def hinted_handoff(program: LocalProgram) -> str:
@@ -96,12 +156,12 @@ def hinted_handoff(program: LocalProgram) -> str:
     assert ana.outcome(write) == ("ok", None)
     rows = [
         store.row("Ana writes A without n1 and n2", "completes"),
-        store.row("Ben reads n1 and n2", store.run("ben", ["n1", "n2"])),
+        store.row("Ben reads n1 and n2", store.read("ben", ["n1", "n2"])),
     ]
     for fallback, owner in ("n4", "n1"), ("n5", "n2"):
         store.replicas[fallback].fire("handoff")
         store.round_trip(store.replicas[fallback], [owner])
         rows.append(store.row(f"{fallback} hands off to {owner}", ""))
-    rows.append(store.row("Ben reads n1 and n2", store.run("ben", ["n1", "n2"])))
+    rows.append(store.row("Ben reads n1 and n2", store.read("ben", ["n1", "n2"])))
     assert (rows[1][-1], rows[-1][-1]) == ("returns no value", "returns A")
     return table(["step", *store.replicas, "outcome"], rows)

@@ -4,8 +4,11 @@ from __future__ import annotations
 
 from typing import Any
 
-from grading.authoring.notes import table
+from grading.authoring.notes import Picture, Reference, table
+from grading.authoring.scripted_run import ScriptedRun
 from labkit import node_harness
+from labkit.figures import svg
+from labkit.figures.theme import FAINT, HIGHLIGHT, INK, NODE_COLOURS, PAPER, VIOLATION, WASH
 from labkit.nodes.program import LocalProgram
 
 
@@ -46,35 +49,83 @@ def or_set(program: LocalProgram) -> str:
     return table(["replica", "live tags", "vector"], rows)
 
 
-def transformation(program: LocalProgram) -> str:
-    """An insert and a concurrent delete give the same text in either order."""
-    insert = program.call("insert", 1, "h", "n1")
-    delete = program.call("delete", 2, "n2")
-    rows = []
-    for local, remote in ((insert, delete), (delete, insert)):
-        text = local.applied("cat")
-        transformed = remote.transform(local)
-        result = transformed.applied(text)
-        assert result == "cha"
-        rows.append((local.site, _edit(local), text, _edit(transformed), result))
-    return table(["site", "local edit", "text", "remote edit, transformed", "final text"], rows)
+def untransformed(program: LocalProgram) -> Picture:
+    """An insert and a concurrent delete do not commute."""
+    run = _concurrent_edits(program, "NaiveEditor")
+    assert [run.state(id)["text"] for id in ("n1", "n2")] == ["cht", "cha"]
+    run.note("n1", "deletes at 2:\ncht", is_violation=True)
+    return run.picture(
+        "Without transformation, the two texts diverge",
+        "n1 inserts h into cat while n2 deletes the t. The delete removes the a at n1: cht and cha.",
+    )
 
 
-def merkle_exchange(program: LocalProgram) -> str:
-    """Two replicas find the one key in which they differ."""
-    old = {f"key {number}": 1 for number in range(1_000)}
-    new = old | {"key 7": 2}
-    sender = node_harness(program, "MerkleStore", "n1", peers=["n2"], storage={"items": tuple(new.items())})
-    receiver = node_harness(program, "MerkleStore", "n2", peers=["n1"], storage={"items": tuple(old.items())})
-    rows = []
-    in_flight = sender.fire("repair")
-    while in_flight:
-        (message,) = in_flight
-        rows.append((sender.id, _contents(message)))
-        in_flight = receiver.deliver(sender.id, message)
-        sender, receiver = receiver, sender
-    assert dict(sender.storage["items"]) == dict(receiver.storage["items"]) == new
-    return table(["sender", "message"], rows)
+def transformation(program: LocalProgram) -> Picture:
+    """Transformed edits give the same text in either order."""
+    run = _concurrent_edits(program, "Editor")
+    assert run.state("n1")["text"] == run.state("n2")["text"] == "cha"
+    run.note("n1", "deletes at 3 instead:\ncha")
+    return run.picture(
+        "The receiver moves an edit past the edits that its sender had not seen",
+        "n1 moves the delete from position 2 to 3, and both sites end with cha.",
+    )
+
+
+def _concurrent_edits(program: LocalProgram, editor: str) -> ScriptedRun:
+    """Start from "cat", and exchange an insert at n1 and a delete at n2."""
+    roles = {"n1": editor, "n2": editor, "c1": "Caller", "c2": "Caller"}
+    run = ScriptedRun(program, roles, clients="c1 c2", labels={"Typed": lambda typed: _edit(typed.edit)})
+    for position, character in enumerate("cat"):
+        run.invoke("c1", "insert", position, character)
+        run.round_trip("Ask", "Answer", "c1", "n1")
+        run.round_trip("Typed", "Seen", "n1", "n2")
+    run.start_picture("n1 n2")
+    run.invoke("c1", "insert", 1, "h")
+    run.invoke("c2", "delete", 2)
+    for client, site in ("c1", "n1"), ("c2", "n2"):
+        run.deliver("Ask", client, site)
+        run.note(site, f"cat → {run.state(site)['text']}")
+    run.wait(width=1)
+    run.deliver("Typed", "n1", "n2")
+    run.note("n2", run.state("n2")["text"])
+    run.deliver("Typed", "n2", "n1")
+    return run
+
+
+def merkle_tree(program: Reference) -> Picture:
+    """The trees of two replicas that differ in one key."""
+    small = program.edited("DEPTH = 8", "DEPTH = 3")
+    old = {f"key {number}": 1 for number in range(100)}
+    ours, theirs = (
+        small.call("Shelf", tuple(sorted(keys.items()))).tree() for keys in (old, old | {"key 7": 2})
+    )
+
+    def centre(level: int, index: int) -> tuple[float, float]:
+        return 760 * (index + 0.5) / 2**level, 56 + 58 * level
+
+    def differs(level: int, index: int) -> bool:
+        return bool(ours[level][index] != theirs[level][index])
+
+    edges, boxes = [], []
+    for level, hashes in enumerate(ours):
+        for index, digest in enumerate(hashes):
+            x, y = centre(level, index)
+            if level:
+                edges.append(svg.line(x, y, *centre(level - 1, index // 2), FAINT))
+            if differs(level, index):
+                fill, stroke, text = PAPER, VIOLATION, f"{digest[:3]} ≠ {theirs[level][index][:3]}"
+            elif differs(level - 1, index // 2):
+                fill, stroke, text = HIGHLIGHT, INK, f"{digest[:3]} = {digest[:3]}"
+            else:
+                fill, stroke, text = WASH, WASH, "not sent"
+            boxes.append(svg.rect(x - 42, y - 14, 84, 28, fill, rx=5, stroke=stroke, stroke_width=1.5))
+            boxes.append(svg.text_at(x, y + 4, text, "middle", font_size=13))
+    buckets = [svg.text_at(centre(3, index)[0], 264, f"bucket {index}", "middle") for index in range(8)]
+    (bucket,) = (index for index in range(8) if differs(3, index))
+    title = "Two replicas compare their hashes, from the root to the bucket that differs"
+    description = f"In a tree over eight buckets, only the hashes on the path to bucket {bucket} differ."
+    parts = [svg.heading(title, 760), *edges, *boxes, *buckets]
+    return Picture(svg.picture(parts, 760, 280, title, description), f"{title}. {description}")
 
 
 def _vector(vector: Any) -> str:
@@ -93,13 +144,3 @@ def _tags(state: Any) -> str:
 def _edit(edit: Any) -> str:
     action = f"{edit.kind.value} {edit.character}".strip()
     return f"{action} at {edit.position}"
-
-
-def _contents(message: Any) -> str:
-    if type(message).__name__ == "Hashes":
-        positions = " and ".join(str(position) for position, _ in message.hashes)
-        return f"hashes of level {message.level}, at {positions}"
-    if message.back:
-        return f"all {len(message.items)} items of bucket {message.buckets[0]}"
-    ((key, version),) = message.items
-    return f"version {version} of {key}"

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
-from grading.authoring.notes import table
+from grading.authoring.notes import Picture, Reference, table
+from grading.authoring.scripted_run import ScriptedRun
 from labkit import Operation, Simulation, System, node_harness
+from labkit.figures import svg
+from labkit.figures.theme import FAINT, HIGHLIGHT, INK, NODE_COLOURS, PAPER, VIOLATION, WASH
 from labkit.nodes.program import LocalProgram
 
 REPLICAS = ("n1", "n2", "n3")
+REPLICA_ROLES = dict.fromkeys(REPLICAS, "TunableReplica")
 
 
 def _outcome(operation: Operation) -> str:
@@ -17,8 +21,7 @@ def _outcome(operation: Operation) -> str:
 
 def _across_partition(program: LocalProgram, write_level: str, read_level: str) -> list[str]:
     """Return the outcomes of a write on the majority side and a later read on the minority side."""
-    nodes = dict.fromkeys(REPLICAS, "TunableReplica")
-    run = Simulation(program, System.of(nodes, client="TunableClient", workload={"c1": [], "c3": []}))
+    run = Simulation(program, System.of(REPLICA_ROLES, client="TunableClient", workload={"c1": [], "c3": []}))
     run.at(0, run.invoke, "c1", "write ALL", "tea", "€3")
     run.at(100, run.partition, ["n1", "n2", "c1"], ["n3", "c3"])
     run.at(200, run.invoke, "c1", f"write {write_level}", "tea", "€4")
@@ -39,36 +42,55 @@ def partition(program: LocalProgram) -> str:
     return table(["write level", "read level", "write of €4", "later read at n3"], rows)
 
 
-def _read_after_write(program: LocalProgram, role: str) -> list[str]:
-    """Write through n3, then describe a read's state after the reply of each replica."""
-    disk = {"kept": (("tea", ((1, "c1"), "€3")),)}
-    replicas = {
-        id: node_harness(program, "TunableReplica", id, clients=["kim"], storage=disk) for id in REPLICAS
-    }
-    kim = node_harness(program, role, "kim", peers=REPLICAS)
+def stale_side(program: LocalProgram) -> Picture:
+    """A replica that answers during a partition misses a completed write."""
+    run = _store(program, {"c1": "TunableClient", **REPLICA_ROLES, "c3": "TunableClient"})
+    write = run.invoke("c1", "write QUORUM", "tea", "€4")
+    run.round_trip("Look", "Found", "c1", "n1 n2")
+    run.start_picture("c1 n1 n2 n3 c3")
+    run.note("c1", "writes €4")
+    run.round_trip("Keep", "Kept", "c1", "n1 n2")
+    run.note("c1", "the write completes")
+    run.fire("n2", "gossip")
+    run.lose("Rumour", "n2", "n3")
+    run.note("n2", "no message\nreaches n3")
+    run.wait()
+    read = run.invoke("c3", "read ONE", "tea")
+    run.round_trip("Look", "Found", "c3", "n3")
+    run.note("n3", "cannot know\nof the write")
+    run.note("c3", "stale read", is_violation=True)
+    assert (run.nodes["c1"].outcome(write), run.nodes["c3"].outcome(read)) == (("ok", None), ("ok", "€3"))
+    return run.picture(
+        "If both sides of a partition answer, a read can be stale",
+        "c1 writes €4 to n1 and n2. No message reaches n3, which later answers a read with €3.",
+    )
 
-    def round_trip(id: str) -> None:
-        (reply,) = replicas[id].deliver("kim", kim.sent_to(id))
-        kim.deliver(id, reply)
 
-    write = kim.invoke("write ONE", "tea", "€4")
-    round_trip("n3")
-    round_trip("n3")
-    assert kim.outcome(write) == ("ok", None)
-    read = kim.invoke("read ONE", "tea")
-    states = []
-    for id in REPLICAS:
-        round_trip(id)
-        outcome = kim.outcome(read)
-        states.append(f"has returned {outcome[1]}" if outcome else "waits")
-    return states
-
-
-def session(program: LocalProgram) -> str:
+def session(program: LocalProgram) -> Picture:
     """A session client waits for a replica that has its write."""
-    plain = _read_after_write(program, "TunableClient")
-    tracked = _read_after_write(program, "SessionClient")
-    assert plain[0] == "has returned €3"
-    assert tracked == ["waits", "waits", "has returned €4"]
-    headings = ["after the reply of", "read without a session", "read with a session"]
-    return table(headings, zip(REPLICAS, plain, tracked, strict=True))
+    run = _store(program, {"c1": "SessionClient", **REPLICA_ROLES})
+    run.invoke("c1", "write ONE", "tea", "€4")
+    run.round_trip("Look", "Found", "c1", "n2")
+    run.start_picture("n1 c1 n2")
+    run.note("c1", "writes €4")
+    run.round_trip("Keep", "Kept", "c1", "n2")
+    run.note("c1", "remembers tag 2")
+    read = run.invoke("c1", "read ONE", "tea")
+    run.round_trip("Look", "Found", "c1", "n1")
+    assert run.nodes["c1"].outcome(read) is None
+    run.note("c1", "too old: waits")
+    run.round_trip("Look", "Found", "c1", "n2")
+    assert run.nodes["c1"].outcome(read) == ("ok", "€4")
+    run.note("c1", "returns €4")
+    return run.picture(
+        "A session waits for a replica that has its write",
+        "c1 writes €4 to n2, and then reads. It does not accept €3 from n1, and waits for €4 from n2.",
+    )
+
+
+def _store(program: LocalProgram, roles: dict[str, str]) -> ScriptedRun:
+    """Return a run whose replicas all have the price €3."""
+    disk = {"kept": (("tea", ((1, "c1"), "€3")),)}
+    value = "{0.value}, tag {0.tag[0]}"
+    labels = {"Look": "query", "Found": value, "Keep": f"update\n{value}", "Kept": "ok", "Rumour": value}
+    return ScriptedRun(program, roles, clients="c1 c3", storage=dict.fromkeys(REPLICAS, disk), labels=labels)
