@@ -1,7 +1,8 @@
 """Add the navigation links to a lab's notebooks: home, the notes, and the previous and next notebooks.
 
-No link leads to another lab, so a notebook is the same in every handout. The links have their own cells, and
-the title remains the first cell. A ``Part`` is one notebook's source.
+No stored link leads to another lab, so a notebook is the same in every handout; the student's server adds the
+next lab (``labkit.notebook.home_link``). The links have their own cells, and the title remains the first
+cell. A ``Part`` is one notebook's source.
 """
 
 from __future__ import annotations

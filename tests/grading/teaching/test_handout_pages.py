@@ -30,7 +30,7 @@ def text_of(page):
 
 
 def anchors(page):
-    return {heading.lower().replace(" ", "-") for heading in re.findall(r"(?m)^#+ (.*)", text_of(page))}
+    return {heading.replace(" ", "-") for heading in re.findall(r"(?m)^#+ (.*)", text_of(page))}
 
 
 def dead_links(tree):

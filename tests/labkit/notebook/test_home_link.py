@@ -45,3 +45,49 @@ def test_the_link_changes_only_in_the_browser_and_outputs_stay_trusted(tmp_path,
         assert code.metadata.trusted
         result(manager.save(model, NAME))
         assert path.read_bytes() == stored
+
+
+@pytest.fixture
+def course(tmp_path):
+    """A handout without lab 02, in which lab 03 is an elective and lab 27 has two notebooks."""
+    notebooks = {
+        NAME: ("core", MAP_LINK),
+        "labs/03_lab/03_lab.ipynb": ("elective", MAP_LINK),
+        "labs/27_lab/27a_first.ipynb": ("core", f"{MAP_LINK} · [Next: B →](27b_b.ipynb)"),
+        "labs/27_lab/27a_first-Copy1.ipynb": ("core", MAP_LINK),
+        "labs/27_lab/27b_b.ipynb": ("core", f"{MAP_LINK}\n\nMy design"),
+    }
+    for name, (group, links) in notebooks.items():
+        path = tmp_path / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.with_name("lab.toml").write_text(f'title = "A <b>]"\ngroup = "{group}"')
+        nbformat.write(new_notebook(cells=[new_markdown_cell(links, id="text-01-links_top_0")]), path)
+    notary = NotebookNotary(db_file=":memory:", secret=b"test")
+    manager = LargeFileManager(root_dir=str(tmp_path), notary=notary)
+    home_link.install(manager)
+    return manager
+
+
+@pytest.mark.parametrize(
+    ("name", "after_home"),
+    [
+        (NAME, " · [Next lab: 27 A &#60;b&#62;&#93; →](../27_lab/27a_first.ipynb)"),
+        ("labs/27_lab/27a_first.ipynb", " · [Next: B →](27b_b.ipynb)"),
+        (
+            "labs/27_lab/27b_b.ipynb",
+            " · [Next lab: 03 A &#60;b&#62;&#93; →](../03_lab/03_lab.ipynb)\n\nMy design",
+        ),
+        ("labs/03_lab/03_lab.ipynb", ""),
+    ],
+)
+def test_the_last_notebook_links_to_the_next_lab_that_the_student_has(tmp_path, course, name, after_home):
+    stored = (tmp_path / name).read_bytes()
+    model = course.get(name)
+    assert model["content"].cells[0].source == MAP_LINK + after_home
+    course.save(model, name)
+    assert (tmp_path / name).read_bytes() == stored
+
+
+def test_a_notebook_opens_even_if_another_lab_has_a_broken_listing(tmp_path, course):
+    (tmp_path / "labs/27_lab/lab.toml").write_text("title =")
+    assert course.get(NAME)["content"].cells[0].source == MAP_LINK
