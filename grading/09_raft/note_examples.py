@@ -6,7 +6,8 @@ from collections.abc import Iterator, Sequence
 from types import SimpleNamespace
 from typing import Any, NamedTuple
 
-from grading.authoring.notes import Picture, table
+from grading.authoring.notes import Picture, Reference, table
+from grading.authoring.scripted_run import ScriptedRun
 from labkit.figures import svg
 from labkit.figures.replicas import COLOURS
 from labkit.figures.theme import FAINT, INK, WASH
@@ -54,6 +55,151 @@ def _replicate(leader: NodeHarness, follower: NodeHarness) -> None:
     leader.fire("heartbeat")
     while _terms(follower) != _terms(leader):
         _round_trip(leader, follower)
+
+
+# -- message diagrams ------------------------------------------------------------------------------
+
+
+def _entries_label(request: Any) -> str:
+    if not request.entries:
+        return f"heartbeat\ncommit {request.leader_commit}"
+    command = request.entries[-1].command
+    if isinstance(command, tuple):
+        return "entries"
+    return f"entry {request.prev_log_index + 1}\n{command}"
+
+
+def _cluster(program: LocalProgram, role: str, nodes: Sequence[str] = NODES) -> ScriptedRun:
+    return ScriptedRun(
+        program,
+        {"c1": "ShopClient"} | dict.fromkeys(nodes, role),
+        clients="c1",
+        labels={
+            "Submit": "{0.command}",
+            "SubmitReply": "done",
+            "RequestVote": "vote?\nterm {0.term}",
+            "RequestVoteReply": lambda reply: "yes" if reply.vote_granted else "no",
+            "AppendEntries": _entries_label,
+            "AppendEntriesReply": lambda reply: "ok" if reply.success else "no",
+        },
+    )
+
+
+def _election(run: ScriptedRun, candidate: str, voters: str) -> bool:
+    """Run one election, and return whether the candidate wins."""
+    run.fire(candidate, "election")
+    run.round_trip("RequestVote", "RequestVoteReply", candidate, voters)
+    return _role(run.nodes[candidate]) == "leader"
+
+
+def _submit(run: ScriptedRun, leader: str, command: object) -> None:
+    run.invoke("c1", "submit", leader, command)
+    run.deliver("Submit", "c1", leader)
+
+
+def one_command(program: LocalProgram) -> Picture:
+    """Follow a command from the client to the reply, with one slow follower."""
+    run = _cluster(program, "DurableRaft")
+    assert _election(run, "n1", "n2 n3")
+    run.start_picture("c1 n1 n2 n3")
+    _submit(run, "n1", "x = 1")
+    run.note("n1", "1. appends")
+    run.round_trip("AppendEntries", "AppendEntriesReply", "n1", "n2")
+    run.note("n2", "2. stores")
+    assert [run.state(id)["last_applied"] for id in NODES] == [1, 0, 0]
+    run.note("n1", "3. commits\nand applies")
+    run.deliver("SubmitReply", "n1", "c1")
+    run.note("c1", "4. has its reply")
+    run.round_trip("AppendEntries", "AppendEntriesReply", "n1", "n3")
+    run.note("n3", "slow, but nobody waited")
+    run.fire("n1", "heartbeat")
+    run.deliver("AppendEntries", "n1", "n2 n3")
+    assert [run.state(id)["last_applied"] for id in NODES] == [1, 1, 1]
+    run.note("n3", "5. both apply")
+    return run.picture(
+        "Raft: one command, from the request to the reply",
+        "The leader n1 appends the command and sends it to n2 and n3. When n2 has stored it, n1 commits it, "
+        "applies it and replies. The next heartbeat tells the followers to apply it.",
+    )
+
+
+def _crash_after_a_commit(program: LocalProgram) -> ScriptedRun:
+    run = _cluster(program, "DurableRaft")
+    assert _election(run, "n1", "n2 n3")
+    run.start_picture("n1 n2 n3")
+    _submit(run, "n1", "x = 1")
+    run.lose("AppendEntries", "n1", "n3")
+    run.round_trip("AppendEntries", "AppendEntriesReply", "n1", "n2")
+    assert run.state("n1")["commit_index"] == 1
+    run.note("n1", "commits x = 1")
+    run.crash("n1")
+    return run
+
+
+def failover(program: LocalProgram) -> Picture:
+    """Only the follower that has the committed entry can succeed the leader."""
+    run = _crash_after_a_commit(program)
+    assert not _election(run, "n3", "n2")
+    run.note("n2", "refuses: n3's\nlog is behind")
+    assert _election(run, "n2", "n3")
+    run.note("n2", "leads term 3,\nand has x = 1")
+    return run.picture(
+        "An election: only a node with every committed entry can win",
+        "n1 commits an entry with n2, and crashes. n3 lacks the entry, so n2 denies it the vote in term 2. "
+        "n2 then wins term 3 with the vote of n3.",
+    )
+
+
+def no_election_restriction(program: Reference) -> Picture:
+    """A leader that lacks a committed entry overwrites it."""
+    run = _crash_after_a_commit(program.edited("and free and self.up_to_date(request)", "and free"))
+    assert _election(run, "n3", "n2")
+    run.note("n2", "votes without\ncomparing logs")
+    run.note("n3", "leads with\nan empty log")
+    _submit(run, "n3", "x = 2")
+    run.deliver("AppendEntries", "n3", "n2")
+    assert [entry.command for entry in run.state("n2")["log"]] == ["x = 2"]
+    run.note("n2", "overwrites the\ncommitted entry", is_violation=True)
+    return run.picture(
+        "Without the election restriction, a committed entry is lost",
+        "n1 commits an entry with n2, and crashes. n2 votes for n3, whose log is empty. "
+        "The first entry of n3 then replaces the committed entry on n2.",
+    )
+
+
+def _competing_changes(program: LocalProgram) -> ScriptedRun:
+    """Ask two successive leaders of four nodes to remove different members."""
+    run = _cluster(program, "MemberRaft", (*NODES, "n4"))
+    assert _election(run, "n1", "n2 n3 n4")
+    run.round_trip("AppendEntries", "AppendEntriesReply", "n1", "n2 n3 n4")
+    run.start_picture("n1 n3 n2 n4")
+    _submit(run, "n1", ("members", "n1", "n2", "n3"))
+    run.note("n1", "leads term 1, appends\nC = {n1, n2, n3}")
+    run.crash("n1")
+    assert _election(run, "n2", "n3 n4")
+    _submit(run, "n2", ("members", "n2", "n3", "n4"))
+    run.note("n2", "leads term 2, appends\nD = {n2, n3, n4}")
+    run.fire("n2", "heartbeat")
+    run.round_trip("AppendEntries", "AppendEntriesReply", "n2", "n4")
+    run.note("n2", "commits D with n4:\na majority of D")
+    run.restart("n1")
+    run.fire("n1", "election")
+    assert _election(run, "n1", "n3")
+    return run
+
+
+def membership_bug(program: Reference) -> Picture:
+    """Run the bug that Ongaro reported in 2015."""
+    assert _competing_changes(program).state("n2")["commit_index"] == 0
+    run = _competing_changes(program.edited("return committed_in_term and ", "return "))
+    assert run.state("n2")["commit_index"] == 3
+    assert (_terms(run.nodes["n1"]), _terms(run.nodes["n2"])) == ([1, 1, 3], [1, 2, 2])
+    run.note("n1", "wins a majority of C,\nbut lacks D", is_violation=True)
+    return run.picture(
+        "If a new leader changes the configuration at once, two majorities can be disjoint",
+        "n1 appends a configuration without n4, and crashes. n2 wins term 2, and commits a configuration "
+        "without n1 on n2 and n4. n1 restarts, and wins term 3 with n3, although it lacks that entry.",
+    )
 
 
 # -- roles -----------------------------------------------------------------------------------------
@@ -246,34 +392,3 @@ def install_snapshot(program: LocalProgram) -> str:
         rows.append([" ".join(map(str, terms)), committed, outcome, ", ".join(kept) or "none"])
     assert [row[-1] for row in rows[1:3]] == ["4", "none"]
     return table(["terms in the log", "commit index", "the snapshot is", "indexes left in the log"], rows)
-
-
-def add_members(program: LocalProgram) -> str:
-    """Ask a new leader for changes that violate each condition in turn."""
-    given = SimpleNamespace(**program.namespace)
-    leader = node_harness(program, "MemberRaft", "n1", peers=["n2", "n3", "s1", "s2"], clients=["c1"])
-    _campaign(leader, _node(program, "MemberRaft", "n2"), 1)
-    four, five = ("members", *NODES, "s1"), ("members", *NODES, "s1", "s2")
-    events = [
-        ("request: add s1", "c1", given.Submit(1, four)),
-        ("n2 acknowledges entry 1, the no-op", "n2", given.AppendEntriesReply(1, True, 1)),
-        ("request: add s1 and s2", "c1", given.Submit(2, five)),
-        ("request: add s1", "c1", given.Submit(3, four)),
-        ("n2 acknowledges entry 2", "n2", given.AppendEntriesReply(1, True, 2)),
-        ("request: add s2", "c1", given.Submit(4, five)),
-        ("n3 acknowledges entry 2", "n3", given.AppendEntriesReply(1, True, 2)),
-        ("request: add s2", "c1", given.Submit(5, five)),
-    ]
-    rows = []
-    for event, source, message in events:
-        sent = leader.deliver(source, message)
-        state = leader.observe()
-        outcome = ""
-        if source == "c1":
-            is_refused = given.SubmitReply(message.number, None, "n1") in sent
-            outcome = "refused" if is_refused else f"appended as entry {len(state['log'])}"
-        members = given.members_in(state["log"][-1]) or NODES
-        rows.append([event, outcome, " ".join(members), state["commit_index"]])
-    assert [row[1] for row in rows].count("refused") == 3
-    assert [row[-1] for row in rows] == [0, 1, 1, 1, 1, 1, 2, 2]
-    return table(["event at n1", "the request is", "configuration", "commit index"], rows)

@@ -5,7 +5,8 @@ from __future__ import annotations
 from types import SimpleNamespace
 from typing import Any
 
-from grading.authoring.notes import table
+from grading.authoring.notes import Picture, table
+from grading.authoring.scripted_run import ScriptedRun
 from labkit.judging.node_harness import NodeHarness, node_harness
 from labkit.nodes.program import LocalProgram
 
@@ -24,7 +25,7 @@ def _leader(program: LocalProgram, role: str) -> NodeHarness:
 
 
 def _reaction(node: NodeHarness, source: str, message: Any) -> str:
-    """Deliver a message, and describe the replies and pings that the node sends."""
+    """Deliver a message, and describe the replies that the node sends."""
     already_sent = len(node.sent)
     node.deliver(source, message)
     actions = []
@@ -32,8 +33,6 @@ def _reaction(node: NodeHarness, source: str, message: Any) -> str:
         if receiver in CLIENTS:
             client = receiver.title()
             actions.append(f'returns "{sent.result}" to {client}' if sent.done else f"refuses {client}")
-        elif receiver == "n2" and type(sent).__name__ == "Ping":
-            actions.append(f"starts round {sent.round}")
     return ", ".join(actions)
 
 
@@ -62,53 +61,164 @@ def duplicates(program: LocalProgram) -> str:
     return table(["index", "request", "result", "Ana's session afterwards", "x afterwards"], rows)
 
 
-def confirmed_reads(program: LocalProgram) -> str:
-    """Send reads to a new leader: before its no-op commits, after that, and during a round."""
-    given = SimpleNamespace(**program.namespace)
-    node = _leader(program, "IndexStore")
-    assert not node.observe()["data"]
-    events = [
-        ("Ana's get arrives", "ana", given.Request(1, "get", "x")),
-        ("n2 acknowledges the no-op", "n2", given.AppendEntriesReply(2, True, 2)),
-        ("Ana's retry arrives", "ana", given.Request(1, "get", "x")),
-        ("Ben's get arrives", "ben", given.Request(2, "get", "x")),
-        ("n2 confirms round 1", "n2", given.Pong(2, 1)),
-        ("n3 confirms round 2", "n3", given.Pong(2, 2)),
-    ]
-    rows = []
-    for event, source, message in events:
-        reaction = _reaction(node, source, message)
-        state = node.observe()
-        reads = [f"{read.client.title()} ({read.index}, {read.round})" for read in state["reads"]]
-        rows.append([event, reaction, state["commit_index"], ", ".join(reads)])
-    assert [row[1] for row in rows[-2:]] == ['returns "a" to Ana', 'returns "a" to Ben']
-    return table(["event", "n1", "commit index", "pending reads (read index, round)"], rows)
+def _request_label(request: Any) -> str:
+    return "get x" if request.f == "get" else f"{request.f} {request.value}"
 
 
-def lease(program: LocalProgram) -> str:
+def _reply_label(reply: Any) -> str:
+    assert reply.done
+    return f"x = {reply.result}" if reply.result else "done"
+
+
+def _cluster(program: LocalProgram, role: str) -> ScriptedRun:
+    """Start three nodes, and elect n1."""
+    run = ScriptedRun(
+        program,
+        dict.fromkeys(("n1", *PEERS), role) | dict.fromkeys(CLIENTS, "Clerk"),
+        clients="ana ben",
+        labels={
+            "Request": _request_label,
+            "Reply": _reply_label,
+            "AppendEntries": "entry",
+            "AppendEntriesReply": "ok",
+            "RequestVote": "vote?",
+            "RequestVoteReply": lambda reply: "yes" if reply.vote_granted else "no",
+            "Ping": "Ping {0.round}",
+            "Pong": "Pong {0.round}",
+        },
+    )
+    if role == "LeaseStore":
+        run.fire("n1 n2 n3", "promise")
+    run.fire("n1", "election")
+    run.round_trip("RequestVote", "RequestVoteReply", "n1", "n2 n3")
+    run.round_trip("AppendEntries", "AppendEntriesReply", "n1", "n2 n3")
+    return run
+
+
+def _commit_request(run: ScriptedRun, client: str, leader: str, followers: str) -> None:
+    run.deliver("Request", client, leader)
+    run.round_trip("AppendEntries", "AppendEntriesReply", leader, followers)
+
+
+def _with_value(program: LocalProgram, role: str, value: str) -> ScriptedRun:
+    """Return a cluster in which n1 has committed a put of x."""
+    run = _cluster(program, role)
+    run.invoke("ana", "put", "x", value)
+    _commit_request(run, "ana", "n1", "n2 n3")
+    run.deliver("Reply", "n1", "ana")
+    return run
+
+
+def _retried_append(program: LocalProgram, role: str) -> ScriptedRun:
+    run = _cluster(program, role)
+    run.start_picture("ana n1 n2")
+    run.invoke("ana", "append", "x", "a")
+    request = run.nodes["ana"].sent_to("n1")
+    _commit_request(run, "ana", "n1", "n2")
+    run.note("n1", "entry 1: x = a")
+    run.lose("Reply", "n1", "ana")
+    run.wait(width=1.5)
+    run.send("ana", "n1", request)
+    run.note("ana", "no reply: retries")
+    _commit_request(run, "ana", "n1", "n2")
+    run.deliver("Reply", "n1", "ana")
+    return run
+
+
+def executed_twice(program: LocalProgram) -> Picture:
+    """A lost reply makes a store without sessions append twice."""
+    assert dict(_retried_append(program, "Store").state("n1")["data"]) == {"x": "a"}
+    run = _retried_append(program, "NaiveStore")
+    assert dict(run.state("n1")["data"]) == {"x": "aa"}
+    run.note("n1", "entry 2: x = aa", is_violation=True)
+    return run.picture(
+        "Without sessions, a retried request is executed twice",
+        "The leader n1 commits Ana's append, but its reply is lost. Ana retries, and n1 commits and "
+        "executes the append again.",
+    )
+
+
+def stale_leader(program: LocalProgram) -> Picture:
+    """A deposed leader answers a read from its own state."""
+    run = _with_value(program, "BlindStore", "old")
+    run.start_picture("ana n1 n3 n2 ben")
+    run.note("n1", "leads term 1, but is\ncut off from n2 and n3")
+    run.fire("n2", "election")
+    run.round_trip("RequestVote", "RequestVoteReply", "n2", "n3")
+    run.note("n2", "leads term 2")
+    run.invoke("ben", "put", "x", "new")
+    run.send("ben", "n2", run.nodes["ben"].sent_to("n1"))
+    _commit_request(run, "ben", "n2", "n3")
+    (written,) = run.deliver("Reply", "n2", "ben")
+    run.note("ben", "the put is complete")
+    run.invoke("ana", "get", "x")
+    (read,) = run.round_trip("Request", "Reply", "ana", "n1")
+    assert (written.done, read.result) == (True, "old")
+    run.note("n1", "still believes\nthat it leads")
+    run.note("ana", "a stale read", is_violation=True)
+    return run.picture(
+        "A leader that reads its own state may already have been replaced",
+        "n2 wins term 2 with n3, and completes Ben's put. Ana then reads from n1, which has heard nothing, "
+        "and gets the old value.",
+    )
+
+
+def confirmed_reads(program: LocalProgram) -> Picture:
+    """A read that arrives during a round waits for the next one."""
+    run = _with_value(program, "IndexStore", "a")
+    run.start_picture("ben ana n1 n2")
+    run.invoke("ana", "get", "x")
+    run.deliver("Request", "ana", "n1")
+    run.note("n1", "records the\nread index")
+    run.deliver("Ping", "n1", "n2")
+    run.note("n2", "confirms before\nBen's get begins")
+    run.invoke("ben", "get", "x")
+    run.deliver("Request", "ben", "n1")
+    run.deliver("Pong", "n2", "n1")
+    assert [read.client for read in run.state("n1")["reads"]] == ["ben"]
+    run.note("n1", "serves Ana,\nbut not Ben")
+    run.deliver("Reply", "n1", "ana")
+    run.round_trip("Ping", "Pong", "n1", "n2")
+    run.deliver("Reply", "n1", "ben")
+    return run.picture(
+        "ReadIndex: a read waits for a round that started after it arrived",
+        "Ana's get starts round 1, and Ben's later get starts round 2. The confirmation of round 1 lets "
+        "n1 answer only Ana. It answers Ben when round 2 is confirmed.",
+    )
+
+
+def lease(program: LocalProgram) -> Picture:
     """Confirm a round after 60 ms, and read before and after the lease ends."""
-    given = SimpleNamespace(**program.namespace)
-    node = _leader(program, "LeaseStore")
-    node.deliver("n2", given.AppendEntriesReply(2, True, 2))
-    node.pass_ms(1000)
-    node.fire("heartbeat")
-    number = node.sent_to("n2", given.Ping).round
-    assert node.observe()["lease_until"] == 0
-    rows = [["1000", "n1 sends a round of pings", "no lease"]]
-
-    node.pass_ms(60)
-    node.deliver("n2", given.Pong(2, number))
-    rows.append(["1060", "n2's Pong arrives", f"the lease ends at {node.observe()['lease_until']:.1f}"])
-
-    for client, wait_ms in [("ana", 70), ("ben", 40)]:
-        node.pass_ms(wait_ms)
-        node.deliver(client, given.Request(2, "get", "x"))
-        outcome = "n1 replies at once" if node.all_sent_to(client) else "n1 falls back to ReadIndex"
-        rows.append([str(node.now_us // 1000), f"{client.title()}'s get arrives", outcome])
-    assert node.sent_to("ana").result == "a"
-    assert [read.client for read in node.observe()["reads"]] == ["ben"]
-    assert node.now_us / 1000 < node.observe()["lease_until"] + 60
-    return table(["n1's clock (ms)", "event", "outcome"], rows)
+    run = _with_value(program, "LeaseStore", "a")
+    run.start_picture("ana n1 n2")
+    run.wait(1000)
+    run.fire("n1", "heartbeat")
+    run.note("n1", "sent at\n1000 ms")
+    run.deliver("Ping", "n1", "n2")
+    run.note("n2", "promises not to\nvote for 150 ms")
+    run.wait(60, width=1)
+    run.deliver("Pong", "n2", "n1")
+    lease_end_ms = run.state("n1")["lease_until"]
+    run.note("n1", f"1060: has a lease\nuntil {lease_end_ms:.0f}")
+    run.wait(70)
+    run.invoke("ana", "get", "x")
+    run.round_trip("Request", "Reply", "ana", "n1")
+    run.note("n1", "1130: replies\nat once")
+    run.wait(20, width=0)
+    run.fire("n2", "promise")
+    run.note("n2", "1150: may vote again")
+    run.wait(20, width=0)
+    run.invoke("ana", "get", "x")
+    run.deliver("Request", "ana", "n1")
+    assert [read.client for read in run.state("n1")["reads"]] == ["ana"]
+    assert lease_end_ms < run.nodes["n1"].now_us / 1000 < lease_end_ms + 60
+    run.note("n1", "1170: no lease,\nso ReadIndex")
+    run.lose("Ping", "n1", "n2")
+    return run.picture(
+        "A leader lease counts from the ping, and ends before the promise does",
+        "n1 pings at 1000 ms. The reply at 1060 gives it a lease until 1136, and the promise of n2 lasts "
+        "until 1150. n1 answers a read at 1130 at once, but starts a round for a read at 1170.",
+    )
 
 
 def covered_request(program: LocalProgram) -> str:

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from grading.authoring.notes import table
+from grading.authoring.notes import Picture, Reference, table
+from grading.authoring.scripted_run import ScriptedRun
 from labkit import node_harness
 from labkit.judging.node_harness import NodeHarness
 from labkit.nodes.program import LocalProgram
@@ -46,25 +47,110 @@ def reconciliation(program: LocalProgram) -> str:
     return table(["fetch", "response", "follower's epochs afterwards", "leader's high watermark"], rows)
 
 
-def fencing(program: LocalProgram) -> str:
-    """The coordinator ignores a duplicate and a zombie's transaction."""
-    transaction = program.namespace["Transaction"]
-    coordinator = node_harness(program, "SmallCoordinator", "accounts", peers=["accounts1", "accounts2"])
+def _fetched_label(response: Any) -> str:
+    if response.parting is not None:
+        return f"truncate\nto {response.parting}"
+    return "".join(f"{record.command[3]}, " for record in response.records) + f"HW {response.watermark}"
 
-    def row(event: str) -> list[object]:
-        state = coordinator.observe()
-        output = _listed(dict(state["bill"])["lima"])
-        return [event, state["generation"], dict(state["positions"])["lima"], output]
 
-    def submit(consumer: str, generation: int, offset: int, output: str) -> list[object]:
-        coordinator.deliver(consumer, transaction(generation, "lima", offset, (output,)))
-        return row(f"{consumer} sends (generation {generation}, offset {offset}, {output})")
+def _one_record(program: LocalProgram) -> ScriptedRun:
+    """Commit and acknowledge x, in an ISR of two brokers."""
+    run = ScriptedRun(
+        program,
+        {"c1": "Producer", "b1": "Broker", "b2": "Broker", "ctrl": "Controller"},
+        clients="c1",
+        labels={
+            "Produce": "produce {0.value}",
+            "Produced": "ack",
+            "Fetch": "Fetch {0.offset}",
+            "Fetched": _fetched_label,
+        },
+    )
+    run.start_picture("c1 b1 b2")
+    produce = run.invoke("c1", "produce", "all", "x")
+    run.deliver("Produce", "c1", "b1")
+    run.note("b1", "appends x")
+    run.fire("b2")
+    run.round_trip("Fetch", "Fetched", "b2", "b1")
+    run.note("b2", "appends x")
+    run.deliver("Fetch", "b2", "b1")
+    run.note("b1", "the ISR has x:\nHW = 1")
+    run.deliver("Produced", "b1", "c1")
+    assert run.nodes["c1"].outcome(produce) == ("ok", 0)
+    assert [run.state(id)["watermark"] for id in ("b1", "b2")] == [1, 0]
+    return run
 
-    rows = [submit("accounts1", 1, 1, "A"), submit("accounts1", 1, 1, "A")]
-    coordinator.fire(("absent", "accounts1"))
-    rows += [row("accounts1 times out"), submit("accounts1", 1, 2, "B"), submit("accounts2", 2, 2, "B")]
-    assert [row[-1] for row in rows] == ["A", "A", "A", "A", "A, B"]
-    return table(["event", "generation", "committed offset", "output"], rows)
+
+def commit_by_fetch(program: LocalProgram) -> Picture:
+    """A follower's second fetch commits a record."""
+    run = _one_record(program)
+    run.deliver("Fetched", "b1", "b2")
+    assert run.state("b2")["watermark"] == 1
+    run.note("b2", "learns that x\nis committed")
+    return run.picture(
+        "Kafka: the next fetch is the acknowledgement (HW is the high watermark)",
+        "The leader b1 appends x. b2 fetches from offset 0 and gets x. Its fetch from offset 1 lets b1 raise "
+        "the high watermark and acknowledge x. b2 learns the new high watermark from the response.",
+    )
+
+
+def truncation_loses_a_record(program: Reference) -> Picture:
+    """A follower that truncates to its own high watermark at a restart loses a committed record."""
+    loads_watermark = 'self.watermark: int = get("watermark", 0)'
+    truncates = f"{loads_watermark}; self.log = self.log[: self.watermark]"
+    run = _one_record(program.edited(loads_watermark, truncates))
+    run.lose("Fetched", "b1", "b2")
+    run.crash("b2")
+    run.restart("b2")
+    run.note("b2", "its HW is still 0:\ndeletes x")
+    run.crash("b1")
+    run.fire("ctrl", ("silence", "b1"))
+    run.wait()
+    run.deliver("Lead", "ctrl", "b2")
+    assert (run.state("b2")["leader"], run.state("b2")["log"]) == ("b2", ())
+    run.note("b2", "is elected,\nwithout x", is_violation=True)
+    return run.picture(
+        "If a follower truncates to its high watermark, an acknowledged record is lost",
+        "b1 commits and acknowledges x. b2 restarts before it learns this, and truncates x. "
+        "b1 crashes, and b2 becomes the leader with an empty log.",
+    )
+
+
+def fencing(program: LocalProgram) -> Picture:
+    """The coordinator ignores a zombie's transaction."""
+    run = ScriptedRun(
+        program,
+        {"accounts1": "Member", "accounts": "SmallCoordinator", "accounts2": "Member", "b1": "Shelf"},
+        labels={
+            "Turn": "generation {0.generation}:\nread from {0.positions[0][1]}",
+            "Transaction": "generation {0.generation}:\noutput, offset {0.position}",
+        },
+    )
+    run.start_picture("accounts1 accounts accounts2")
+
+    def process_a_batch(consumer: str) -> None:
+        run.deliver("Turn", "accounts", consumer)
+        run.fire(consumer, ("read", "lima"))
+        run.round_trip("On", "On", consumer, "b1")
+        run.note(consumer, "processes record 0")
+
+    run.note("accounts", "coordinator")
+    process_a_batch("accounts1")
+    run.fire("accounts", ("absent", "accounts1"))
+    run.note("accounts", "no heartbeat:\nrebalances")
+    process_a_batch("accounts2")
+    run.deliver("Transaction", "accounts1", "accounts")
+    assert dict(run.state("accounts")["bill"])["lima"] == ()
+    run.note("accounts", "stale:\nignored")
+    run.wait(width=1)
+    run.deliver("Transaction", "accounts2", "accounts")
+    assert dict(run.state("accounts")["bill"])["lima"] == ("parcel 1",)
+    run.note("accounts", "commits output\nand offset")
+    return run.picture(
+        "A record is processed twice, but its output is committed once",
+        "The consumer accounts1 processes record 0, but times out. The coordinator gives the partition to "
+        "accounts2 in generation 2. It ignores the late transaction of generation 1, and commits the other.",
+    )
 
 
 def late_events(program: LocalProgram) -> str:
