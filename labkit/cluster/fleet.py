@@ -187,12 +187,13 @@ class Fleet:
         """Kill a member with SIGKILL, and return its unread log rows."""
         member = self.members[member_id]
         member.process.send_signal(member.pid, "SIGKILL")
+        killed_us = self.clock.now_us()  # on a busy machine, the death is reported much later
         wait_in_halves(member.process.dead.wait, RESPONSE_TIMEOUT_S)
         if not member.process.dead.is_set():
             raise ClusterError(
                 f"{member_id} (process {member.pid}) is still alive {RESPONSE_TIMEOUT_S} s after SIGKILL."
             )
-        return self._reap(member)
+        return self._reap(member, killed_us)
 
     def restart(self, member_id: NodeId) -> list[Row]:
         """Start a new process on the member's existing storage. Return the old process's unread rows."""
@@ -225,7 +226,7 @@ class Fleet:
             if is_dead:
                 if member.up:  # killed by the OS or by an error: its log has no crash row
                     crashed_by_reason.setdefault(member.process.exit_reason, []).append(member.id)
-                rows += self._reap(member)
+                rows += self._reap(member, self.clock.now_us())
 
         for reason, ids in crashed_by_reason.items():
             names = ", ".join(ids)
@@ -237,10 +238,10 @@ class Fleet:
         """Whether the cluster's folder has been deleted."""
         return not Path(self._folder).is_dir()
 
-    def _reap(self, member: LiveMember) -> list[Row]:
+    def _reap(self, member: LiveMember, died_us: int) -> list[Row]:
         """Clean up a member's dead process, and return its unread log rows."""
         self._unreaped_processes.pop(member.id, None)
-        return member.reap(self.clock.now_us())
+        return member.reap(died_us)
 
     def close(self) -> list[Row]:
         """Stop all processes, and return their unread log rows."""

@@ -36,14 +36,16 @@ class Narration(NamedTuple):
 class Guide:
     """The progress through the steps with these `titles`. `shown` is the current narration.
 
-    A `caveat` is a warning that is shown at the start, with a failure and at the end. The end is not coloured
-    as a success if there is one, or if the tour `shows_flaw`.
+    A `caveat` is a warning that is shown at the start and at the end. The end is not coloured as a success if
+    there is one, or if the tour `shows_flaw`. A failure has its own advice, which replaces the caveat unless
+    the learner's code `is_outdated`.
     """
 
     def __init__(
         self, titles: Sequence[str], introduction: Narration, *, caveat: str = "", shows_flaw: bool = False
     ) -> None:
         self.caveat = caveat
+        self.is_outdated = False
         self._shows_flaw = shows_flaw
         self.titles = titles
         self.shown = introduction
@@ -97,7 +99,7 @@ class Guide:
 
         is_mid_tour = self.is_running or (self.steps and self.has_next)
         has_failed = self.shown.tone == "failed"
-        if self.caveat and (has_failed or not is_mid_tour):
+        if self._has_caveat() and (has_failed or not is_mid_tour):
             yield element("div", self.caveat, kind="lk-guide-caveat")
         for note in self.shown.notes:
             yield element("div", note, kind="lk-guide-note")
@@ -118,6 +120,9 @@ class Guide:
         for caption, command in others:
             yield _button(caption, command)
 
+    def _has_caveat(self) -> bool:
+        return bool(self.caveat) and (self.is_outdated or self.shown.tone != "failed")
+
     def _shown_tone(self) -> str:
         if self.shown.tone == "passed" and (self.caveat or self._shows_flaw):
             return "notice"
@@ -130,7 +135,7 @@ class Guide:
     def text(self) -> str:
         """Return the narration of the steps so far, and the caveat."""
         lines = ["\n  ".join([f"{step.title}. {step.text}", *step.notes]) for step in self.steps]
-        if self.caveat:
+        if self._has_caveat():
             lines.append(self.caveat)
         return "\n".join(lines)
 

@@ -247,7 +247,8 @@ class LiveTour(TourPanel):
 
     def _update_caveat(self) -> None:
         self._cells_run_at_caveat = _cells_run()
-        if self._is_outdated(self.cluster.bundle):
+        self._guide.is_outdated = self._is_outdated(self.cluster.bundle)
+        if self._guide.is_outdated:
             self._guide.caveat = EDITED_SINCE_START if self.steps else EDITED_BEFORE_START
         else:
             self._guide.caveat = self._caveat_for(self.cluster.bundle)

@@ -43,6 +43,23 @@ def test_a_crash_ends_the_process_and_loses_no_event(beats: Cluster) -> None:
 
 
 @pytest.mark.slow
+def test_a_crash_has_the_time_of_its_signal(beats: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    dead = beats._fleet.members["n1"].process.dead
+    wait_for_death = dead.wait
+    noticed_us = []
+
+    def notice_late(timeout: float) -> bool:
+        is_dead = wait_for_death(timeout)
+        noticed_us.append(beats._fleet.clock.now_us())
+        return is_dead
+
+    monkeypatch.setattr(dead, "wait", notice_late)
+    beats.crash("n1")
+    (crash,) = beats.trace.of_kind("crash")
+    assert crash.time_us <= noticed_us[0]
+
+
+@pytest.mark.slow
 def test_since_with_a_limit_of_zero_returns_only_lifecycle_events(beats: Cluster) -> None:
     wait(beats, heard(beats, "n2"))
     events, place = beats.since(0, 0)

@@ -384,12 +384,17 @@ def test_the_first_step_runs_edited_code_and_a_later_edit_is_reported() -> None:
     asyncio.run(run())
 
 
-def test_a_failure_in_the_middle_of_a_tour_shows_the_caveat() -> None:
+@pytest.mark.parametrize("is_edited", [False, True])
+def test_a_failure_replaces_the_caveat_unless_the_code_was_edited(is_edited: bool) -> None:
     async def run() -> None:
-        live = LiveTour(script(complain, write), lambda: PROGRAM, lambda _bundle: "Unchecked.")
+        live = LiveTour(
+            script(complain, write), lambda: PROGRAM, lambda _bundle: "Unchecked.", lambda _bundle: is_edited
+        )
         with live.cluster:
+            assert "Unchecked." in guide(live)
             await live.next()
             assert "Next: write" in guide(live)
-            assert "Unchecked." in guide(live)
+            assert "Unchecked." not in guide(live)
+            assert ("before your latest edit" in guide(live)) == is_edited
 
     asyncio.run(run())
