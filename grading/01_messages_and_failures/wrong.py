@@ -449,7 +449,9 @@ def on_request(self, source, request):
 
 
 @answer(
-    "1.7", misconception="a copy needs no answer", rejected_by="the second copy gets the first answer again"
+    "1.7",
+    misconception="a copy needs no answer",
+    rejected_by=("duplicates_get_the_same_reply", "sessions_are_independent"),
 )
 def on_request(self, source, request):
     last = self.answered.get(request.session)
@@ -485,7 +487,7 @@ def on_request(self, source, request):
 @answer(
     "1.7",
     misconception="a read may be executed again",
-    rejected_by="the second copy gets the first answer again",
+    rejected_by=("duplicates_get_the_same_reply", "sessions_are_independent"),
 )
 def on_request(self, source, request):
     last = self.answered.get(request.session)
@@ -577,7 +579,7 @@ def on_request(self, source, request):
 @answer(
     "1.7",
     misconception="the last numbers are noted beside the replies, which come back after a crash",
-    rejected_by="duplicates_get_the_same_reply",
+    rejected_by=("duplicates_get_the_same_reply", "sessions_are_independent"),
 )
 def on_request(self, source, request):
     self.last = getattr(self, "last", {})

@@ -437,7 +437,7 @@ def expect_client_follows_model(program, exercise, operations=EVENTFUL):
     for handler, number, detail in client_events(operations):
         sent_before, sends, was_idle = len(node.sent), handler == "1.4", outcome is not None
         if handler == "1.4":
-            ended = f"{outcome} after {tries} attempts" if outcome else ended
+            ended = f"{_in_lab_terms(outcome)} after {tries} attempts" if outcome else ended
             request, tries, outcome = Request("c1", number, *detail), 1, None
             operation, what = node.invoke(*detail), f"c1 started operation {number}, {detail}"
         elif handler == "1.5":
@@ -455,7 +455,7 @@ def expect_client_follows_model(program, exercise, operations=EVENTFUL):
         for name, got, wanted, rule in (
             ("self.tries is", attempts, tries, COUNTS_ATTEMPTS),
             ("it sent", node.sent[sent_before:], [("n1", request)] if sends else [], CLIENT_EFFECTS),
-            ("the outcome is", node.outcome(operation), outcome, CLIENT_EFFECTS),
+            ("the outcome is", _in_lab_terms(node.outcome(operation)), _in_lab_terms(outcome), CLIENT_EFFECTS),
             (
                 "its timers (from, to, in ms) are",
                 timers,
@@ -749,6 +749,11 @@ def reply_completes(program):
         expect(node.attributes()["pending"] is None, f"{what}, but self.pending is not None", rule=NOT_PENDING)
 
 
+def _in_lab_terms(outcome):
+    """Name the two outcomes that the harness reports as None and "info"."""
+    return "unknown" if outcome == ("info", None) else outcome or "pending"
+
+
 def _completed(node, operation, result, what):
     """Check that `operation` has completed with `result`, and that no timer is left."""
     got = node.outcome(operation)
@@ -968,6 +973,8 @@ MIXED_REQUESTS = (
 )
 """New, repeated and stale requests, as (source, request, expected result, reason)."""
 
+ORIGINAL_REPLY = Requirement("a duplicate gets the original reply")
+
 
 def rule_for(sent, wanted, is_retry):
     """Return the rule that a server breaks if it sends the replies `sent` instead of `wanted`."""
@@ -976,7 +983,7 @@ def rule_for(sent, wanted, is_retry):
     if sent == wanted:  # only the destination differs
         return LABELLED
     if is_retry:
-        return duplicates_get_the_same_reply
+        return ORIGINAL_REPLY
     return REPLIES if sent else new_requests_run
 
 
@@ -1060,7 +1067,7 @@ def expect_original_reply(program, copies):
             f"c1's get was answered with {first}, and c2 then appended to the key; the {copy} copy of the get got "
             f"{sent or 'no reply'}, expected the same reply once, since the first may have been lost",
             look_at="what you send for a retry",
-            rule=duplicates_get_the_same_reply,
+            rule=ORIGINAL_REPLY,
         )
 
 
@@ -1091,9 +1098,9 @@ def expect_no_session_evicted(program, role, count=1_100):
     if role == "DurableServer":
         with Requirement("the saved state contains every key and every session"):
             kept = len(saved_state(node.storage)["answered"])
-            expect(kept == count + 1, f"the server has {count + 1:,} sessions, but saved the replies of {kept:,}")
+            expect(kept == count + 1, f"the server should have {count + 1:,} sessions, but saved the replies of {kept:,}")
             tabs = saved_state(node.storage)["tabs"]
-            expect(len(tabs) == count + 1, f"the server has {count + 1:,} keys, but saved {len(tabs):,}")
+            expect(len(tabs) == count + 1, f"the server should have {count + 1:,} keys, but saved {len(tabs):,}")
     remembered = repr(node.attributes().get("answered"))
     for reply in (replies[0], replies[-1]):
         sent = node.deliver("c1", Request(reply.session, 1, "get", "table 4"))
@@ -1104,7 +1111,7 @@ def expect_no_session_evicted(program, role, count=1_100):
             f"the server restarted with replies for {count:,} sessions in self.answered and gained one more; a "
             f"retry of a get from {reply.session} then did not get the expected replies",
             look_at="what you do with a request whose Reply is in self.answered" if is_remembered else FORGOTTEN,
-            rule=duplicates_get_the_same_reply,
+            rule=ORIGINAL_REPLY,
         )
 
 
@@ -1236,7 +1243,7 @@ def old_duplicates_do_not_run(program):
     expect_mixed_requests(server_of(program, "AtMostOnceServer"))
 
 
-@checks("1.7", "a duplicate gets the original reply", points=2)
+@checks("1.7", "duplicates get the original reply, new requests a new one, and stale requests none", points=2)
 def duplicates_get_the_same_reply(program):
     expect_original_reply(program, ("second", "third"))
     expect_server_follows_model(server_of(program, "AtMostOnceServer"))
@@ -1251,6 +1258,7 @@ def duplicates_get_the_same_reply(program):
             "n1 restarted with the reply to request 5 in self.answered; a duplicate of that request did not "
             "get the expected replies",
             look_at="what you do with a request whose Reply is in self.answered",
+            rule=ORIGINAL_REPLY,
         )
 
 
@@ -1548,7 +1556,7 @@ def durable_duplicates_do_not_run(program):
         (1, 1, "", new_requests_run),
         (3, 1, "", gaps_are_no_matter),
         (1, 0, " again, after request 3", old_duplicates_do_not_run),
-        (3, 1, " again", duplicates_get_the_same_reply),
+        (3, 1, " again", ORIGINAL_REPLY),
     ):
         sent = node.deliver("c1", Request("c1", number, "append", "table 4", f"{number};"))
         expect(

@@ -1004,7 +1004,7 @@ def records_nothing_else(program):
                 expect_equal(
                     got,
                     wanted,
-                    f"n1 is recording the channels from {sorted(still)} and received {amount} from {peer}; the "
+                    f"n1 should be recording the channels from {sorted(still)}, and received {amount} from {peer}; the "
                     "recorded transfers are wrong",
                     rule=CHANNEL_STATE,
                 )

@@ -652,7 +652,7 @@ def rounds_end(program):
             )
             expect(
                 ("round" in node.timers) == bool(hot),
-                f"with {count_of(len(hot), 'hot rumour')}, n5's timers are {list(node.timers)}; expected "
+                f"n5 should have {count_of(len(hot), 'hot rumour')}, and its timers are {list(node.timers)}; expected "
                 "'round' only while a rumour is hot",
             )
 

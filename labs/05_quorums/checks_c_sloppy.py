@@ -320,7 +320,7 @@ class Holding(Hints):
         got, wanted = self.node.sent_to("c2", QueryReply), max(self.own, *self.hints.values(), self.own)
         expect(
             (got.tag, got.value) == wanted,
-            f"n4 holds {self.own} and the hints {self.hints}; it replied {got}, expected {wanted}",
+            f"n4 should hold {self.own} and the hints {self.hints}; it replied {got}, expected {wanted}",
             rule=answers_with_the_newest,
         )
 
@@ -671,7 +671,7 @@ def answers_with_the_newest(program):
         expect_equal(
             got,
             wanted,
-            f"n4 holds {own or 'no value'} and {hints or 'no hints'}; its reply to a query is wrong",
+            f"n4 was sent {own or 'no value'} and {hints or 'no hints'}; its reply to a query is wrong",
             look_at=choice_advice([own or (NO_TAG, None), *hints.values()], reply.value)
             if reply.value != wanted[1]
             else "",
@@ -684,7 +684,7 @@ def answers_with_the_newest(program):
         kept = handed_off(node)
         expect(
             kept == hints,
-            f"n4 held {hints or 'no hints'}, but after a query it handed off {kept or 'nothing'}",
+            f"n4 was sent {hints or 'no hints'}, but after a query it handed off {kept or 'nothing'}",
             rule=READ_ONLY,
         )
     node = stand_in(program)

@@ -70,6 +70,12 @@ def replicas(count):
     return tuple(f"n{number}" for number in range(1, count + 1))
 
 
+def in_words(outcome):
+    """Describe an outcome of the harness, or just its status, in the notebook's terms."""
+    status = outcome[0] if isinstance(outcome, tuple) else outcome
+    return {None: "pending", "fail": "'failed'", "info": "'unknown'"}.get(status, repr(outcome))
+
+
 def client_of(program, role="TunableClient", count=5, id="c1"):
     return by_hand(program, role, id, peers=replicas(count))
 
@@ -164,7 +170,7 @@ class Operations:
         got, sent = self.node.outcome(self.operation), dict(self.node.sent[self.since :])
         expect(
             got is None and set(sent) == set(self.ids) and isinstance(sent["n1"], Keep),
-            f"{self.about}; its outcome is {got or 'pending'} and it sent {sent or 'nothing'}, expected a "
+            f"{self.about}; its outcome is {in_words(got)} and it sent {sent or 'nothing'}, expected a "
             f"Keep to all {self.count} replicas",
             rule=(linearizable_reads_write_back if value is None else writes_take_two_phases) if got else PROGRESS,
         )
@@ -217,7 +223,7 @@ class Operations:
             rule = reads_give_the_newest if wanted and got and got[0] == "ok" else PROGRESS
         expect(
             got == wanted,
-            f"{self.about}; its outcome is {got or 'pending'}, expected {wanted or 'pending'}",
+            f"{self.about}; its outcome is {in_words(got)}, expected {in_words(wanted)}",
             rule=rule,
         )
         expect(
@@ -286,7 +292,7 @@ def quorums_meet(program):
 def expect_read(node, operation, pairs, level, look_at):
     """A read without a write-back has returned the newest value among the replies `pairs`."""
     got, wanted = node.outcome(operation), ("ok", max(pairs)[1])
-    what = f"a read at {level} got the replies {pairs}; its outcome is {got or 'pending'}, expected {wanted}"
+    what = f"a read at {level} got the replies {pairs}; its outcome is {in_words(got)}, expected {wanted}"
     expect(got is not None, what, rule=reads_make_one_trip)
     expect(got == wanted, what, look_at=look_at, rule=reads_give_the_newest)
 
@@ -377,7 +383,7 @@ def writes_take_two_phases(program):
         expect(
             node.outcome(operation) == ("ok", None),
             f"a write at {level} got {counted(count, 'acknowledgement')}; its outcome is "
-            f"{node.outcome(operation) or 'pending'}, expected ('ok', None)",
+            f"{in_words(node.outcome(operation))}, expected ('ok', None)",
             rule=ENDS_AFTER_UPDATE,
         )
 
@@ -446,7 +452,7 @@ def linearizable_reads_write_back(program):
         expect(
             got == ("ok", newest[1]),
             f"three of five replicas acknowledged the write-back of {newest}; the outcome of the read is "
-            f"{got or 'pending'}, expected {('ok', newest[1])}",
+            f"{in_words(got)}, expected {('ok', newest[1])}",
             look_at="the value that you pass to self.end after the update phase" if got else "",
             rule=reads_give_the_newest if got else ENDS_AFTER_UPDATE,
         )
@@ -476,14 +482,14 @@ def linearizable_reads_write_back(program):
         operation = node.invoke("read LINEARIZABLE", "tea")
         found(node, **dict.fromkeys(quorum, (keep.tag, keep.value)) | {quorum[-1]: OLD})
         got = node.outcome(operation)
-        expect(got is None, f"only {len(quorum) - 1} of {count} replicas are known to have c1's write at ONE; the read ended as {got}, expected a write-back first")
+        expect(got is None, f"only {len(quorum) - 1} of {count} replicas are known to have c1's write at ONE; the read ended as {in_words(got)}, expected a write-back first")
     with suppress(Unwritten):  # without exercise 7.6 no time is ever up
         node = client_of(program)
         for _ in range(2):
             operation = node.invoke("read LINEARIZABLE", "tea")
             found(node, n1=OLD, n2=NEW, n3=OLD)
             got = node.outcome(operation)
-            expect(got is None, f"only n2 has the newest value, and an earlier write-back timed out; the next read ended as {got}, expected it to write back again")
+            expect(got is None, f"only n2 has the newest value, and an earlier write-back timed out; the next read ended as {in_words(got)}, expected it to write back again")
             node.fire("patience")
 
 
@@ -626,7 +632,7 @@ def expect_outcome_after_any_operation(program, kind, times_out_in, wanted):
             expect(
                 got == (wanted, None),
                 f"an earlier {earlier} {phases[earlier_timeout]}; a later {kind} {phases[times_out_in]} and ended "
-                f"as {got}, expected {(wanted, None)}",
+                f"as {in_words(got)}, expected {in_words(wanted)}",
                 look_at="any state that you keep from earlier operations"
                 if got
                 else "whether every branch reports an outcome",
@@ -649,7 +655,7 @@ def expect_outcome_after_any_operation(program, kind, times_out_in, wanted):
 def refused_before_anything_was_sent(program):
     for reads, level in enumerate(("QUORUM", "LINEARIZABLE", "ALL")):
         _, ended = ended_after_patience(program, (f"write {level}", "tea", "mine"), False, reads=reads)
-        expect(ended == "fail", f"a write at {level} timed out in the query phase and ended as {ended!r}, expected 'fail': no replica has its value")
+        expect(ended == "fail", f"a write at {level} timed out in the query phase and ended as {in_words(ended)}, expected 'failed': no replica has its value")
     node = client_of(program)
     for level in LEVELS:
         for answered in sorted({0, needed_at(level, 5) - 1}):
@@ -657,7 +663,7 @@ def refused_before_anything_was_sent(program):
             found(node, **dict.fromkeys(replicas(answered), NEW))
             node.fire("patience")
             got = node.outcome(operation)
-            expect(got == ("fail", None), f"a write at {level} timed out in the query phase with {answered} of 5 replies and ended as {got}, expected {('fail', None)}")
+            expect(got == ("fail", None), f"a write at {level} timed out in the query phase with {answered} of 5 replies and ended as {in_words(got)}, expected 'failed'")
     expect_outcome_after_any_operation(program, "write", Look, "fail")
 
 
@@ -672,7 +678,7 @@ def unknown_once_it_was_sent(program):
         for confirmed, value in ((level != "ONE", "mine"), (False, "mine"), (False, "")):
             _, ended = ended_after_patience(program, (f"write {level}", "tea", value), True, confirmed)
             about = "one acknowledgement" if confirmed else "no acknowledgement"
-            expect(ended == "info", f"a write of {value!r} at {level} timed out with {about} and ended as {ended!r}, expected 'info' (unknown): a replica may have its value",
+            expect(ended == "info", f"a write of {value!r} at {level} timed out with {about} and ended as {in_words(ended)}, expected 'unknown': a replica may have its value",
                    look_at="" if value else "the empty string, which is a valid value")  # fmt: skip
     node = client_of(program)
     for level, answered in (("QUORUM", 2), ("ALL", 3), ("ALL", 4)):
@@ -681,7 +687,7 @@ def unknown_once_it_was_sent(program):
         confirm(node, *replicas(answered))
         node.fire("patience")
         got = node.outcome(operation)
-        expect(got == ("info", None), f"a write at {level} timed out with {answered} of 5 acknowledgements and ended as {got}, expected {('info', None)} (unknown)")
+        expect(got == ("info", None), f"a write at {level} timed out with {answered} of 5 acknowledgements and ended as {in_words(got)}, expected 'unknown'")
     expect_outcome_after_any_operation(program, "write", Keep, "info")
 
 
@@ -690,14 +696,14 @@ def reads_fail(program):
     for level, looked in (("QUORUM", False), ("ALL", False), ("LINEARIZABLE", False), ("LINEARIZABLE", True)):
         _, ended = ended_after_patience(program, (f"read {level}", "tea"), looked)
         phase = "update" if looked else "query"
-        expect(ended == "fail", f"a read at {level} timed out in the {phase} phase and ended as {ended!r}, expected 'fail'")
+        expect(ended == "fail", f"a read at {level} timed out in the {phase} phase and ended as {in_words(ended)}, expected 'failed'")
     node = client_of(program)
     for level, answered in (("ONE", 0), ("QUORUM", 0), ("QUORUM", 2), ("ALL", 4)):
         operation = node.invoke(f"read {level}", "tea")
         found(node, **dict.fromkeys(replicas(answered), NEW))
         node.fire("patience")
         got = node.outcome(operation)
-        expect(got == ("fail", None), f"a read at {level} timed out with {answered} of 5 replies and ended as {got}, expected {('fail', None)}")
+        expect(got == ("fail", None), f"a read at {level} timed out with {answered} of 5 replies and ended as {in_words(got)}, expected 'failed'")
     for times_out_in in (Look, Keep):
         expect_outcome_after_any_operation(program, "read", times_out_in, "fail")
 
@@ -714,18 +720,18 @@ def goes_on_afterwards(program):
         node, ended = ended_after_patience(program, call, looked)
         for replica in ("n4", "n5"):
             late = [*node.deliver(replica, Found(1, *NEW)), *node.deliver(replica, Kept(2))]
-            expect(not late, f"a {call[0]} had ended as {ended}; a late reply from {replica} then made c1 send {late[:1]}")
+            expect(not late, f"a {call[0]} had ended as {in_words(ended)}; a late reply from {replica} then made c1 send {late[:1]}")
         operation = node.invoke("read ONE", "tea")
         node.deliver("n5", Found(1, *NEW))
-        expect(node.outcome(operation) is None, f"a {call[0]} had ended as {ended}; the next read accepted a late reply to it")
+        expect(node.outcome(operation) is None, f"a {call[0]} had ended as {in_words(ended)}; the next read accepted a late reply to it")
         found(node, n4=OLD)
         expect(
-            node.outcome(operation) == ("ok", "old"), f"the next operation ended as {node.outcome(operation)}"
+            node.outcome(operation) == ("ok", "old"), f"the next operation ended as {in_words(node.outcome(operation))}"
         )
         operation = node.invoke("write QUORUM", "tea", "mine")
         node.fire("patience")
         got = node.outcome(operation)
-        expect(got == ("fail", None), f"a {call[0]} had ended as {ended}; the next write timed out in the query phase and ended as {got}, expected {('fail', None)}")
+        expect(got == ("fail", None), f"a {call[0]} had ended as {in_words(ended)}; the next write timed out in the query phase and ended as {in_words(got)}, expected 'failed'")
     questions(program, Timeouts, nodes=2, longest=40)
 
 
@@ -847,7 +853,7 @@ def older_answers_do_not_count(program):
     found(node, n4=((4, "c1"), "newer"))
     expect(
         node.outcome(operation) == ("ok", "newer"),
-        f"n4 replied with a tag above the session's, but the read's outcome is {node.outcome(operation) or 'pending'}",
+        f"n4 replied with a tag above the session's, but the read's outcome is {in_words(node.outcome(operation))}",
         rule=nothing_is_refused_in_vain,
     )
 
@@ -871,7 +877,7 @@ def own_writes_or_nothing(program):
     found(node, n5=OLD, n1=OLD)  # n1 has lost its disk
     expect(node.outcome(operation) is None, "no replica replied with the session's write, but the read ended before its timeout")
     node.fire("patience")
-    expect(node.outcome(operation) == ("fail", None), f"no replica had the session's write; the read ended as {node.outcome(operation)}, expected a failure")
+    expect(node.outcome(operation) == ("fail", None), f"no replica had the session's write; the read ended as {in_words(node.outcome(operation))}, expected a failure")
 
 
 @checks(
@@ -938,7 +944,7 @@ def nothing_is_refused_in_vain(program):
         operation = node.invoke("read ONE", key)
         found(node, n1=((3, "c1"), f"newer {key}"))
         got = node.outcome(operation)
-        expect(got == ("ok", f"newer {key}"), f"a read of tea timed out after a stale reply; the next read got a reply that is new enough for {key} and ended as {got}, expected 'newer {key}'",
+        expect(got == ("ok", f"newer {key}"), f"a read of tea timed out after a stale reply; the next read got a reply that is new enough for {key} and ended as {in_words(got)}, expected 'newer {key}'",
                look_at="state from earlier reads")  # fmt: skip
 
 
@@ -967,7 +973,7 @@ def sessions_at_every_level(program):
         expect(
             node.outcome(operation) == ("ok", "new"),
             f"a read at {level} got a reply that is new enough, and every acknowledgement that it needs; its outcome "
-            f"is {node.outcome(operation) or 'pending'}, expected ('ok', 'new')",
+            f"is {in_words(node.outcome(operation))}, expected ('ok', 'new')",
             rule=GOES_ON,
         )
     for level, kind in product(LEVELS, ("read", "write")):
@@ -1115,7 +1121,7 @@ def sides_of_a_partition(program):
                 expect(ops, f"{client} at {level}: no operation ended within {4 * PATIENCE_MS} ms")
                 expect(
                     not odd,
-                    f"{client} at {level}, during the partition: {odd and odd[0]}, expected the outcome {wanted!r}",
+                    f"{client} at {level}, during the partition: {odd and odd[0]}, expected the outcome {in_words(wanted)}",
                     rule=REACHABLE,
                 )
 

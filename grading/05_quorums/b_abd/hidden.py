@@ -121,7 +121,7 @@ def replies_after_giving_up(program):
         expect(
             got == ("info", None),
             f"all replies arrived after c7 had given up; the outcome of the write is {got}, expected "
-            "('info', None)",
+            "an unknown outcome",
         )
 
 
@@ -147,7 +147,7 @@ def phases_have_their_own_tries(program):
     expect(
         node.outcome(operation) == ("info", None),
         f"after {TRIES_MAX} attempts without a reply, the outcome is {node.outcome(operation)}, expected "
-        "('info', None)",
+        "an unknown outcome",
         rule=ATTEMPTS,
     )
 
@@ -177,7 +177,7 @@ def only_the_silent_are_asked(program):
                 )
         expect(
             node.outcome(operation) == ("info", None),
-            f"c7 never reached a majority; the outcome is {node.outcome(operation)}, expected ('info', None)",
+            f"c7 never reached a majority; the outcome is {node.outcome(operation)}, expected an unknown outcome",
             rule=ATTEMPTS,
         )
         expect(not node.timers, "the operation has ended, but a timer is still set", rule=STOPS)

@@ -10,6 +10,7 @@ from checks_b_tunable import (
     expect_needed,
     found,
     harm,
+    in_words,
     is_fresh,
     is_linearizable,
     keeps_sessions,
@@ -71,7 +72,7 @@ def any_short_operation(program):
                     continue
                 _, ended = ended_after_patience(program, call, looked, confirmed=False)
                 wanted = "info" if looked and call[0].startswith("write") else "fail"
-                expect(ended == wanted, f"a {call[0]} in phase {1 + looked} ended as {ended}, expected {wanted}")
+                expect(ended == wanted, f"a {call[0]} in phase {1 + looked} ended as {in_words(ended)}, expected {in_words(wanted)}")
 
 
 @checks("7.7", "the session tracks random tags and keys", points=2)

@@ -1,0 +1,39 @@
+"""The checks of labs 01 to 07 use the notebooks' terms, and say nothing false about the learner's code."""
+
+from __future__ import annotations
+
+import pytest
+
+from grading.authoring.edits import apply_edits
+from labkit.judging.verdict import Verdict, run_check
+from labkit.loading.bundle import Section
+from labkit.nodes.program import LocalProgram
+from tests.labs.loaded_labs import lab_of
+
+pytestmark = pytest.mark.slow
+
+
+def failures(exercise: str, old: str, new: str) -> dict[str, Verdict]:
+    """Return the public checks' failures for an edited solution, by the title that the gradebook lists."""
+    lab = lab_of(exercise.partition(".")[0].zfill(2))
+    answer = Section(f"exercise {exercise}", apply_edits(lab.exercises[exercise].solved, [(old, new)]))
+    loaded = lab.program([*lab.submitted(), answer], (exercise,)).load()
+    checks = [one for one in lab.checks_over(loaded.given) if one.exercise == exercise]
+    program = LocalProgram(loaded.namespace)
+    verdicts = {one.title: run_check(one, program) for one in checks if one.name in lab.public}
+    return {title: verdict for title, verdict in verdicts.items() if verdict.rejects}
+
+
+@pytest.mark.lab("01")
+def test_replying_to_stale_requests_fails_only_checks_that_name_them() -> None:
+    assert set(failures("1.7", "if request.number == last.number:", "if True:")) == {
+        "a request older than its session's latest has no effect and gets no reply",
+        "duplicates get the original reply, new requests a new one, and stale requests none",
+    }
+
+
+@pytest.mark.lab("07")
+def test_an_unknown_outcome_is_not_called_info() -> None:
+    found = failures("7.6", "isinstance(self.request, Look)", "self.request == Look")
+    assert found
+    assert all("ended as 'unknown', expected 'failed'" in verdict.what for verdict in found.values())
