@@ -209,7 +209,7 @@ assert "n1 and n2 both claim to be the leader" in output and "1 step" in output 
 # 3. **Check** your answer. ○ means not written yet, ✓ means passed, and ✗ comes with an explanation of what went wrong.
 # 4. Ask for a **hint** if you are stuck. Each exercise has three, which you open one at a time, and the last one is close to the solution. Your instructor may withhold some or all of them.
 #
-# `progress()` shows how many checks you have passed in each lab.
+# `progress()` shows how many checks you have passed in each lab, and where to continue. Run it again whenever you want an update.
 
 # %% run
 from labkit import progress
@@ -218,7 +218,7 @@ progress()
 
 # %% [markdown]
 # You have finished this lab.
-# Go to Home for your next lab, or continue with the optional tour of the debugger.
+# Click **Continue** in the card above to open your next lab, or first take the optional tour of the debugger.
 
 # %% part=debugging
 

@@ -25,3 +25,16 @@ def posts(event: Event) -> str | None:
     if event.kind == "timer":
         return f"posts: {event.data}"
     return f"shows: {event.data[1]}" if (event.kind, event.node) == ("fact", "n3") else None
+
+
+def numbered_posts(run: Any) -> Callable[[Event], str | None]:
+    """Return notes that quote each post where it is written, and number it where n3 displays it."""
+    feed = run.observe("n3")["feed"]
+
+    def note(event: Event) -> str | None:
+        if (event.kind, event.node) != ("fact", "n3"):
+            return posts(event)
+        text = event.data[1]
+        return f"{feed.index(text) + 1}. {text}"
+
+    return note

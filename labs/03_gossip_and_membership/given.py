@@ -859,21 +859,28 @@ def detection_figure(rows: Sequence[dict[str, Any]]) -> Any:
 
 
 class Scripted(Node):
-    """Sends a fixed list of messages, each given as (time in ms, sender, receiver, message)."""
+    """Sends a fixed list of messages, each given as (trigger, sender, receiver, message).
 
-    script: tuple[tuple[int, NodeId, NodeId, Any], ...] = ()
+    The trigger is the time of a timer in ms, or the (source, class) of a message that the sender receives.
+    """
+
+    script: tuple[tuple[int | tuple[NodeId, type], NodeId, NodeId, Any], ...] = ()
 
     def on_start(self) -> None:
-        for at_ms in sorted({at_ms for at_ms, sender, _, _ in self.script if sender == self.id}):
+        triggers = {trigger for trigger, sender, _, _ in self.script if sender == self.id}
+        for at_ms in sorted(trigger for trigger in triggers if isinstance(trigger, int)):
             self.set_timer(at_ms, at_ms)
 
     def on_timer(self, name: Any) -> None:
-        for at_ms, sender, receiver, content in self.script:
-            if (at_ms, sender) == (name, self.id):
-                self.send(receiver, content)
+        self._follow(name)
 
     def on_message(self, source: NodeId, message: Any) -> None:
-        pass
+        self._follow((source, type(message)))
+
+    def _follow(self, event: Any) -> None:
+        for trigger, sender, receiver, content in self.script:
+            if (trigger, sender) == (event, self.id):
+                self.send(receiver, content)
 
 
 SMOKE_AT_N1 = (("n1", 1, "smoke"),)
@@ -885,20 +892,20 @@ class FloodExample(Scripted):
     script = (
         (0, "n1", "n2", News(SMOKE_AT_N1)),
         (0, "n1", "n3", News(SMOKE_AT_N1)),
-        (11, "n2", "n4", News(SMOKE_AT_N1)),
-        (14, "n3", "n4", News(SMOKE_AT_N1)),
-        (22, "n4", "n3", News(SMOKE_AT_N1)),
+        (("n1", News), "n2", "n4", News(SMOKE_AT_N1)),
+        (("n1", News), "n3", "n4", News(SMOKE_AT_N1)),
+        (("n2", News), "n4", "n3", News(SMOKE_AT_N1)),
     )
 
 
 class AntiEntropyExample(Scripted):
-    """Each node has one update that the other lacks. For two nodes and a link delay of 10 ms."""
+    """Each node has one update that the other lacks. For two nodes."""
 
     script = (
         (0, "n1", "n2", Digest((("n1", 1),))),
-        (11, "n2", "n1", News((("n2", 1, "sparks"),))),
-        (15, "n2", "n1", Digest((("n2", 1),), is_answer=True)),
-        (26, "n1", "n2", News(SMOKE_AT_N1)),
+        (("n1", Digest), "n2", "n1", News((("n2", 1, "sparks"),))),
+        (("n1", Digest), "n2", "n1", Digest((("n2", 1),), is_answer=True)),
+        (("n2", Digest), "n1", "n2", News(SMOKE_AT_N1)),
     )
 
 
@@ -912,8 +919,8 @@ class RumourExample(Scripted):
         (40, "n2", "n5", News(SMOKE_AT_N1)),
         (70, "n4", "n1", News(SMOKE_AT_N1)),
         (70, "n4", "n5", News(SMOKE_AT_N1)),
-        (81, "n1", "n4", Known(SMOKE_AT_N1)),
-        (81, "n5", "n4", Known(SMOKE_AT_N1)),
+        (("n4", News), "n1", "n4", Known(SMOKE_AT_N1)),
+        (("n4", News), "n5", "n4", Known(SMOKE_AT_N1)),
     )
 
 
@@ -922,12 +929,12 @@ class SwimExample(Scripted):
 
     script = (
         (0, "n1", "n2", Ping(1, "n1")),
-        (11, "n2", "n1", PingReply(1, "n1")),
+        (("n1", Ping), "n2", "n1", PingReply(1, "n1")),
         (PERIOD_MS, "n1", "n3", Ping(2, "n1")),
         (PERIOD_MS + PING_MS, "n1", "n2", PingRequest(2, "n3")),
-        (PERIOD_MS + PING_MS + 11, "n2", "n3", Ping(2, "n1")),
-        (PERIOD_MS + PING_MS + 22, "n3", "n2", PingReply(2, "n1")),
-        (PERIOD_MS + PING_MS + 33, "n2", "n1", PingReply(2, "n1")),
+        (("n1", PingRequest), "n2", "n3", Ping(2, "n1")),
+        (("n2", Ping), "n3", "n2", PingReply(2, "n1")),
+        (("n3", PingReply), "n2", "n1", PingReply(2, "n1")),
     )
 
 

@@ -1,12 +1,19 @@
-"""Scripted runs that show each protocol before its exercises. They need no solved exercise."""
+"""Scripted runs that show each protocol before its exercises. They need no solved exercise.
+
+The module also has two helpers that prepare a run for drawing.
+"""
 
 from __future__ import annotations
 
+from bisect import bisect_left
+from dataclasses import replace
+from types import SimpleNamespace
 from typing import Any
 
 from given import Forward, ForwardReply, Obedient, Reply, Request, Seating, View
 
-from labkit import Node, NodeId, simulate
+from labkit import History, Node, NodeId, history_figure, simulate
+from labkit.nodes.trace import Trace
 from labkit.runs.simulation import Simulation
 
 N1, N2 = ("n1", 1), ("n2", 1)
@@ -61,10 +68,35 @@ def view_change() -> Simulation:
     def crash(run: Simulation) -> None:
         run.at(140, run.crash, "n1")
 
-    nodes = {"n1": "Server", "vs": "ScriptedService", "n2": "Server"}
+    nodes = {"vs": "ScriptedService", "n1": "Server", "n2": "Server"}
     return simulate(Server, nodes=nodes, script=crash, delay_ms=(10, 10), until_ms=400)
+
+
+def key_events(trace: Trace) -> Trace:
+    """Return the trace of `view_change` without disk writes, idle ticks and the backup's routine pings."""
+    promotion_ms = max(VIEWS)
+    second_ping_ms = 76
+    kept = []
+    for row, event in enumerate(trace):
+        time_ms = (event.time_us or 0) / 1000
+        is_idle_tick = (event.kind, event.node) == ("timer", "vs") and time_ms != promotion_ms
+        is_routine = "n2" in (event.node, event.peer) and second_ping_ms <= time_ms < promotion_ms
+        if not (event.kind == "save" or is_idle_tick or is_routine):
+            kept.append(row)
+    shown = Trace(trace.nodes, [trace.rows[row] for row in kept])
+    shown.leadership = [(bisect_left(kept, row), node, leads) for row, node, leads in trace.leadership]
+    return shown
 
 
 def replicated_write() -> Simulation:
     """One write travels from the client through the primary to the backup, and back."""
     return simulate(Relay, nodes=dict.fromkeys(("ann", "n1", "n2"), "Relay"), delay_ms=(10, 10), until_ms=45)
+
+
+def waiting_figure(run: Simulation, verdict: Any) -> Any:
+    """Draw a history to scale, with each request that is still waiting extended to the end of the run."""
+    end_us = round(run.now_ms * 1000)
+    waiting = {op.id: "still waiting when the run ends" for op in run.history if op.returned_us is None}
+    history = History([replace(op, returned_us=end_us) if op.id in waiting else op for op in run.history])
+    source = SimpleNamespace(history=history, trace=run.trace)
+    return history_figure(source, verdict, to_scale=True, highlight=waiting)

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from given import Replica, StandIn, cut_off
+from statistics import median
 
-from labkit import Client, History, Simulation, simulate
+from given import REGIONS, Replica, Shelf, StandIn, across, cut_off
+
+from labkit import Client, History, Operation, Simulation, simulate
 from labkit.consistency import staleness
 
 
@@ -20,6 +22,40 @@ def freshness(values: list[str | None], new: str) -> str:
     if new not in values:
         return "old"
     return "new" if set(values) == {new} else "either"
+
+
+def prices(client: type[Client], *, isolated: str | None = None) -> History:
+    """Return the history of two seconds in which Amsterdam keeps writing and Tokyo keeps reading."""
+
+    def script(run: Simulation) -> None:
+        across({**REGIONS, "box": "West Europe", "kim": "Japan East"})(run)
+        if isolated:
+            run.isolate(isolated)
+
+    count = 400  # more than even the fastest client can complete
+    work = {"box": [("write", None, f"price {n}") for n in range(count)], "kim": [("read",)] * count}
+    run = simulate(Shelf, client=client, workload=work, script=script, delay_ms=(0.5, 0.5), until_ms=2_000)
+    return run.history
+
+
+def trade_offs(client: type[Client]) -> dict[str, float]:
+    """Measure staleness and latency without faults, and availability with Tokyo's replica isolated."""
+    normal, faulty = prices(client), prices(client, isolated="n3")
+    row = {"stale %": 100 * _share([read.versions > 0 for read in staleness(normal)])}
+    for f in ("read", "write"):
+        latencies_us = [(op.returned_us or 0) - (op.invoked_us or 0) for op in _ended(normal, f)]
+        row[f"{f} ms"] = median(latencies_us or [0]) / 1000
+        row[f"{f}s completed %"] = 100 * _share([op.outcome == "ok" for op in _ended(faulty, f)])
+    return row
+
+
+def _ended(history: History, f: str) -> list[Operation]:
+    """Return the reads or the writes that have completed or timed out."""
+    return [op for op in history if op.f == f and op.returned_us is not None]
+
+
+def _share(outcomes: list[bool]) -> float:
+    return sum(outcomes) / max(1, len(outcomes))
 
 
 def median_ms(client: type[Client], slow: int) -> dict[str, float]:
@@ -38,9 +74,13 @@ def median_ms(client: type[Client], slow: int) -> dict[str, float]:
 
 
 def compare(quorums: str, client: type[Client], homes: int) -> dict[str, object]:
-    """Measure availability and freshness while the reader is cut off with n6 and `homes` home replicas."""
+    """Measure availability and freshness while the reader is cut off with n6 and `homes` home replicas.
+
+    All three shares count the operations that start and end during the partition, including timeouts.
+    """
+    cut_ms, heal_ms = 100, 1_100
     writes = [("write", None, f"c1.{n}") for n in range(60)]
-    script = cut_off(100, 1_100, "c2", "n6", *("n1", "n2")[:homes])
+    script = cut_off(cut_ms, heal_ms, "c2", "n6", *("n1", "n2")[:homes])
     run = simulate(
         StandIn,
         nodes=6,
@@ -48,16 +88,17 @@ def compare(quorums: str, client: type[Client], homes: int) -> dict[str, object]
         workload={"c1": writes, "c2": [("read",)] * 120},
         script=script,
         delay_ms=(2, 6),
-        until_ms=40_000,
+        until_ms=heal_ms,
     )
-    frame = run.history.to_frame()
-    during = frame[frame.invoked_ms.between(100, 800)]
-    completed = (during.outcome == "ok").groupby(during.f).mean()
-    fresh = [read.versions == 0 for read in staleness(run.history)] or [True]
+    during = {
+        f: [op for op in _ended(run.history, f) if (op.invoked_us or 0) >= cut_ms * 1000]
+        for f in ("read", "write")
+    }
+    fresh = {found.read.id for found in staleness(run.history) if found.versions == 0}
     return {
         "quorums": quorums,
         "homes": homes,
-        "fresh reads": sum(fresh) / len(fresh),
-        "completed reads": completed.get("read"),
-        "completed writes": completed.get("write"),
+        "fresh reads": _share([op.id in fresh for op in during["read"]]),
+        "completed reads": _share([op.outcome == "ok" for op in during["read"]]),
+        "completed writes": _share([op.outcome == "ok" for op in during["write"]]),
     }

@@ -7,6 +7,7 @@ from typing import Any
 from given import Handoff, HandoffReply, HintedUpdate, Query, QueryReply, Update, UpdateReply
 
 from labkit import Node, NodeId, simulate
+from labkit.nodes.trace import Trace
 from labkit.runs.simulation import Simulation
 
 Script = list[tuple[float, NodeId, NodeId, Any]]
@@ -82,3 +83,14 @@ def hinted_handoff() -> Simulation:
     script += _phase(0, {"n4": 14}, HintedUpdate(2, *write, "n1"), [UpdateReply(2)])
     script += [(60, "n4", "n1", Handoff(*write)), (70, "n1", "n4", HandoffReply(write[0]))]
     return play(script, delays_ms, outage=("n1", 45))
+
+
+def last_operations(run: Simulation) -> Trace:
+    """Return the run's trace without the events of each client before its last operation."""
+    start_us: dict[NodeId | None, int] = {op.client: op.invoked_us or 0 for op in run.history}
+    rows = [
+        row
+        for row, event in zip(run.trace.rows, run.trace, strict=True)
+        if (event.time_us or 0) >= max(start_us.get(event.node, 0), start_us.get(event.peer, 0))
+    ]
+    return Trace(run.trace.nodes, rows)

@@ -445,7 +445,7 @@ charts.sweep(rows, "skew (ms)", "mean error (ms)", by="clock",
              title="How far timestamps are ahead of true time")
 
 # %% [markdown]
-# As the skew grows, almost half of the messages are inverted with physical timestamps, and none with hybrid ones.
+# As the skew grows, about half of the messages are inverted with physical timestamps, and none with hybrid ones.
 # The price is accuracy.
 # Hybrid timestamps are further ahead of true time, because every node that hears from a fast clock adopts its value.
 # Their error still never exceeds the skew, because every `l` was read from some node's physical clock.

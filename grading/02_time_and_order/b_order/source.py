@@ -31,7 +31,7 @@ predict("2.5", "In which order does n3 display the posts?", key="naive_feed",
                  "thanks_first": "thank you → leaking → fixed"})
 
 # %% run
-from diagram_notes import posts
+from diagram_notes import numbered_posts
 
 class House(NaiveForum):
     story = BOILER
@@ -47,15 +47,16 @@ print_feeds(run)
 position = run.observe("n3")["feed"].index("Thank you!")
 outcome = ("thanks_first", "thanks_second", "thanks_last")[position]
 display(reveal("naive_feed", outcome))
-spacetime(run, title="Three posts, displayed as they arrive", notes=posts)
+spacetime(run, title="Three posts, displayed as they arrive",
+          notes=numbered_posts(run))
 
 # %% claim
-assert output.index("shows: Thank you!") < output.index("shows: It is fixed.")
+assert output.index("2. Thank you!") < output.index("3. It is fixed.")
 
 # %% [markdown]
 # To n3, it looks as if n2 were grateful for the leak.
 # The reply took a faster route than the post that caused it.
-# (Each flag in the diagram is a node displaying a post.)
+# (Each flag in the diagram is a node displaying a post, and the numbers give n3's order.)
 #
 # The fix is to separate **receiving** a message from the network and **delivering** it to the application.
 # In **causal broadcast**, a node delivers a message only after all the messages that happened before it.
@@ -408,18 +409,20 @@ predict("2.8", "Which totals can such an audit report?", key="naive_audit",
 
 # %% run
 totals = []
-for seed in range(13, 18):
+for seed in range(100):
     run = simulate(NaiveBank, seed=seed, delay_ms=(1, 20))
     balances = dict(run.observe("n1")["counted"])
     totals.append(sum(balances.values()))
-    print(f"seed {seed}: {balances}, total €{totals[-1]}")
+print(f"{len(totals)} audits reported €{min(totals)} to €{max(totals)}:",
+      f"{sum(euros < 300 for euros in totals)} were too low,",
+      f"and {sum(euros > 300 for euros in totals)} too high.")
 display(
     reveal("naive_audit", "either" if max(totals) > 300
            else "less" if min(totals) < 300 else "exact"))
 
 # %% [markdown]
 # The audit misses money that is in flight.
-# It also counts money twice if one branch reports its balance and then pays another branch that has not reported yet.
+# Less often, it reports too much: money is counted twice if one branch reports its balance and then pays another branch that has not reported yet.
 #
 # Without synchronized clocks, the branches cannot all record their state at the same instant.
 # Instead, each one records at its own point in time, and together these points form a **cut**.
@@ -436,7 +439,8 @@ display(
 # Each message ends in a dot where it is delivered.
 
 # %% claim
-assert min(totals) < 300 < max(totals) and totals[2] == 352
+assert min(totals) < 300 < max(totals) and totals[15] == 352
+assert sum(euros > 300 for euros in totals) < sum(euros < 300 for euros in totals)
 
 # %% run
 run = simulate(ScriptedSnapshot, delay_ms=(20, 20))
@@ -572,7 +576,7 @@ check("2.S")
 
 # %% [markdown]
 # ### The audit, again
-# With seed 15, the naive audit reported €352.
+# With seed 15, the naive audit reports €352.
 # Here is your snapshot with the same seed.
 
 # %% run
@@ -602,37 +606,44 @@ cut_figure(run, "The cut that your snapshot recorded")
 
 # %% [markdown]
 # ## 6. The cost of ordering
-# Finally, we compare the two broadcast protocols on four nodes while making n4's links slower and slower.
-# We measure the median time until a post by n1, n2 or n3 is delivered at each of those three nodes.
+# Finally, we compare the two broadcast protocols on four nodes, first with all of n4's links slow, and then with only its link to n3 slow.
+# We measure the mean time until a post by n1, n2 or n3 is delivered at the other two, so these posts never need a slow link.
 
 # %% chart
+from itertools import product
 from labkit.figures import charts
-from measurements import median_latency_ms
+from measurements import mean_latency_ms, slow_link, slow_node
 
-rows = []
-for slow_ms in (2, 25, 50, 100, 200):
-    for order, forum in (("causal", CausalForum), ("total", TotalForum)):
-        for seed in range(5):
-            run = simulate(forum, nodes=4, seed=seed, delay_ms=(2, 10),
-                           script=lambda run: run.slow("n4", (slow_ms,) * 2))
-            sent = len(run.trace.of_kind("send"))
-            rows.append({"link delay at n4 (ms)": slow_ms, "order": order,
-                         "latency (ms)": median_latency_ms(run),
-                         "messages": sent / (4 * forum.posts)})
-per_post = pandas.DataFrame(rows).groupby("order").messages.mean()
+forums = {"causal": CausalForum, "total": TotalForum}
+cases = {"All of n4's links are slow": slow_node,
+         "Only the link from n4 to n3 is slow": slow_link}
+rows = {case: [] for case in cases}
+per_post = {}
+for case, order, ms, seed in product(cases, forums, (2, 50, 100, 200), range(5)):
+    run = simulate(forums[order], nodes=4, seed=seed, delay_ms=(2, 10),
+                   script=lambda run: cases[case](run, ms))
+    per_post[order] = len(run.trace.of_kind("send")) / (4 * Forum.posts)
+    rows[case].append({"link delay (ms)": ms, "order": order,
+                       "mean latency (ms)": mean_latency_ms(run)})
 for order, count in per_post.items():
     print(f"{order} order: {count:.0f} messages per post")
-charts.sweep(rows, "link delay at n4 (ms)", "latency (ms)", by="order",
-             title="Delivery latency with one slow node")
+for case in cases:
+    display(charts.sweep(rows[case], "link delay (ms)", "mean latency (ms)",
+                         by="order", title=case))
 
 # %% [markdown]
-# Causal broadcast is unaffected, because a post waits only for its own dependencies.
-# Total-order broadcast slows down with n4, because every post waits for the slowest node.
+# Each line is the median of five runs, and its band spans them all.
+# Total-order broadcast slows down in both cases, because every post waits for a timestamp from n4.
 # It also needs n(n − 1) messages per post instead of n − 1, which is 12 instead of 3 here.
+#
+# In causal broadcast, a post waits only for its own dependencies.
+# That costs nothing in the first case, because n4's posts reach all the others at the same time.
+# In the second, n1 and n2 see a post by n4 long before n3 does, and n3 must hold back their later posts until it arrives.
 
 # %% claim solved
-latency = pandas.DataFrame(rows).groupby(["order", "link delay at n4 (ms)"])["latency (ms)"].mean()
-assert latency["causal"].max() < 10 and latency["total"].is_monotonic_increasing and latency["total"][200] > 200
+node, link = (pandas.DataFrame(found).groupby(["order", "link delay (ms)"])["mean latency (ms)"].median() for found in rows.values())
+assert node["causal"].max() < 10 and node["total"].is_monotonic_increasing and node["total"][200] > 200
+assert link["total"].is_monotonic_increasing and 3 * link["causal"][2] < link["causal"][200] < link["total"][200]
 assert "causal order: 3 messages" in output and "total order: 12 messages" in output
 
 # %% [markdown]

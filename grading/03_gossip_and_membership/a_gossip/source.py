@@ -62,7 +62,8 @@ assert [(e.peer, e.node) for e in run.trace.of_kind("drop")] == [("n3", "n1")]
 # Here is a scripted flood on a 2 × 2 grid, in which n1 and n4 are opposite corners.
 
 # %% run
-run = simulate(FloodExample, nodes=4, delay_ms=(10, 10))
+run = simulate(FloodExample, nodes=4, delay_ms=(10, 10),
+               script=lambda run: run.set_link("n3", "n4", delay_ms=(15, 15)))
 spacetime(run, title="Flooding one update from n1")
 
 # %% [markdown]
@@ -153,7 +154,7 @@ assert sent == 24 + 2 * 16 and [len(times) for times in heard_at(run).values()] 
 # When n1's digest arrives, n2 pushes one update and pulls the other by sending its own digest.
 
 # %% run
-run = simulate(AntiEntropyExample, nodes=2, delay_ms=(10, 10))
+run = simulate(AntiEntropyExample, nodes=2, delay_ms=(5, 15))
 display(spacetime(run, title="Push-pull anti-entropy"))
 show_source(Digest, AntiEntropy.on_timer)
 
@@ -541,9 +542,11 @@ assert tour.passed, tour
 # ## 8. How many nodes does a rumour miss?
 # The share of nodes that never receive a rumour is called its **residue**.
 # We spread 50 rumours among 100 nodes, and measure the residue and the message cost for *k* from 1 to 5.
+# A message that carries several rumours counts once for each, so the cost does not depend on how many spread at once.
 
 # %% chart
 from labkit.figures.charts import sweep
+from measurements import messages_per_rumour
 
 rows = []
 work = {"c1": [("post", f"n{n}", f"rumour {n}") for n in range(1, 51)]}
@@ -553,7 +556,7 @@ for k in range(1, 6):
                    until_ms=4_000)
     reached = sum(len(times) for times in heard_at(run).values()) / (50 * 100)
     rows.append({"k": k,
-                 "messages per rumour": messages_between_nodes(run) / 50,
+                 "messages per rumour": messages_per_rumour(run),
                  "residue (%)": 100 * (1 - reached)})
 sweep(rows, "messages per rumour", "residue (%)",
       title="Residue and message cost, from k = 1 (left) to k = 5 (right)")
@@ -564,14 +567,14 @@ import pandas
 pandas.DataFrame(rows).set_index("k").round(2)
 
 # %% [markdown]
-# Each increase in *k* costs more messages and cuts the residue by more than half, but even *k* = 5 misses a few nodes.
-# (There can be fewer messages than nodes reached, because one message carries all of its sender's hot rumours.)
-# Reaching *almost* every node is cheap, and anti-entropy can take care of the rest.
+# On average, each increase in *k* costs about 200 more messages: one more redundant `News` from each node, and its `Known` reply.
+# The returns diminish: *k* = 1 already reaches about nine nodes in ten, and *k* = 5 costs about three times as much without guaranteeing the rest.
+# So it is better to keep *k* small, and leave the last few nodes to anti-entropy.
 
 # %% claim solved
-for low, high in zip(rows, rows[1:]):
-    assert low["messages per rumour"] < high["messages per rumour"] and 0 < high["residue (%)"] < low["residue (%)"] / 2
-assert rows[0]["messages per rumour"] < 100 - rows[0]["residue (%)"]
+cost, residue = ([row[column] for row in rows] for column in ("messages per rumour", "residue (%)"))
+assert cost == sorted(cost) and 180 < (cost[4] - cost[0]) / 4 < 230 and 2.7 < cost[4] / cost[0] < 3.5
+assert 7 < residue[0] < 14 and residue[0] - residue[1] > residue[1] - residue[4] > 0
 
 # %% [markdown]
 # ## 9. Summary

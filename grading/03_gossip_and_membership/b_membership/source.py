@@ -198,7 +198,7 @@ detection_figure(rows)
 
 # %% [markdown]
 # The ideal detector would be in the bottom left corner, but for both of ours, faster detection means more false suspicions.
-# All the links here behave alike, so a well-chosen timeout does about as well as φ, and sometimes better.
+# All the links here behave alike, so a well-chosen timeout does about as well as φ; which one is slightly ahead varies from run to run.
 # The advantage of φ is that one threshold adapts to different links and to changing conditions.
 #
 # Both detectors share two problems.

@@ -129,7 +129,7 @@ reveal("shorter_interval",
 # The solid line is the median of twelve crashes, the band spans the best and the worst case, and the dotted line is an estimate.
 # On average, the crash comes halfway between two shipments, so about half an interval's worth of writes is lost.
 # The loss is therefore roughly proportional to the interval.
-# A lucky crash loses nothing, but even the shortest interval loses writes on average.
+# A crash just after a shipment loses little or nothing, but even the shortest interval loses writes on average.
 # To rule out the loss, the primary must wait for the backup *before* it replies.
 # That is **synchronous replication**, which you build in part b.
 
@@ -254,10 +254,11 @@ assert 0 < sum(entry[0] == "b" for entry in lists["ann"]) < 14
 
 # %% run
 from diagram_notes import views
-from diagrams import view_change
+from diagrams import key_events, view_change
 
 scripted = view_change()
-spacetime(scripted, title="A view change (scripted run)", notes=views)
+spacetime(key_events(scripted.trace),
+          title="A view change (scripted run)", notes=views)
 
 # %% claim
 assert "view 1: n1;" in output
@@ -268,7 +269,7 @@ assert "view 3: n2;" in output
 # The labels on the line of `vs` name each new view, its primary and any backup. View 0 is empty.
 # A server's line is tinted while it considers itself the primary.
 # n1 pings first and becomes the primary of view 1.
-# n2 becomes its backup in view 2.
+# n2 becomes its backup in view 2, and keeps pinging; the diagram omits those pings until the next view.
 # Then n1 crashes.
 # When the service has not heard from n1 for about 200 ms, it promotes n2 in view 3, and n2 learns this from the reply to its next ping.
 

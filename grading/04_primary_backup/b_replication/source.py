@@ -276,16 +276,18 @@ predict("4.9", "The primary forwards request 11 to the restarted backup. "
                  "never": "no reply, ever", "wrong": "a wrong result"})
 
 # %% run
+from diagrams import waiting_figure
+
 def restart_backup(run):
     run.at(300, run.crash, "n2").at(350, run.restart, "n2")
 
 coffees = [("append", "ann", f"{n};") for n in range(1, 25)]
 restart = dict(client=StoreClient,
                workload={"ann": [*coffees, ("get", "ann")]},
-               script=restart_backup, delay_ms=(2, 6), until_ms=2_000)
-run = simulate(Pair, nodes=members("Pair"), **restart)
+               script=restart_backup, delay_ms=(4, 4))
+run = simulate(Pair, nodes=members("Pair"), until_ms=800, **restart)
 verdict = check_linearizable(run.history, KeyValue())
-display(history_figure(run, verdict))
+display(waiting_figure(run, verdict))
 finished = all(op.outcome == "ok" for op in run.history)
 reveal("empty_backup",
        "wrong" if not verdict else "late" if finished else "never")
@@ -308,6 +310,8 @@ reveal("empty_backup",
 # %% claim solved
 assert verdict and [op.outcome == "ok" for op in run.history] == [True] * 10 + [False]
 assert (run.observe("n1")["executed"], run.observe("n2")["executed"]) == (10, 0)
+assert "-800.0 ms" in output and "still waiting" in output
+assert sum(op.outcome == "ok" for op in run.run(5_000).history) == 10
 
 # %% run
 show_source(View, State, StateReply, RejoiningStore.on_state_reply)
@@ -511,14 +515,17 @@ class LocalReads(Store):
             Store.on_request(self, source, request)
 
 work = {"ann": [("get", "list")] * 40,
-        "bob": [("append", "list", f"{n};") for n in range(1, 20)]}
+        "bob": [("append", "list", f"b{n} ") for n in range(1, 20)]}
 run = simulate(LocalReads, nodes=members("LocalReads"), workload=work, **split)
 
 # %% chart
-display(history_figure(run, check_linearizable(run.history, KeyValue())))
+verdict = check_linearizable(run.history, KeyValue())
+title = f"Local reads: {'linearizable' if verdict else 'not linearizable'}"
+display(history_figure(run, verdict, title=title,
+                       highlight=missed_entries(run.history, verdict)))
 done = [op for op in run.history if op.outcome == "ok"]
 written = sum(op.f == "append" for op in done)
-seen = max((op.result.count(";") for op in done if op.result), default=0)
+seen = max((len(op.result.split()) for op in done if op.result), default=0)
 reveal("local_reads",
        "stale" if seen < written - 1
        else "future" if seen > written + 1 else "nothing",
@@ -534,6 +541,7 @@ reveal("local_reads",
 
 # %% claim solved
 assert "not linearizable" in output and seen == 2 and written > 10
+assert "[get lacks b3 and " in output
 
 # %% [markdown]
 # ## 6. On real processes

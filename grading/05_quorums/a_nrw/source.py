@@ -460,46 +460,17 @@ assert reads_after("box", run.history, "kim") == [None] and "not linearizable" i
 # %% [markdown]
 # ## 7. Measure the trade-offs
 # We now compare all nine combinations of R and W on three replicas.
-# A client in Amsterdam writes, while clients in Virginia and Tokyo read.
-# Each combination runs twice: without faults, to measure stale reads and latency, and with Tokyo's replica isolated, to measure availability.
-
-# %% run
-regions = {**REGIONS, "c1": "West Europe", "c2": "East US", "c3": "Japan East"}
-work = {"c1": [("write", None, f"price {n}") for n in range(25)],
-        "c2": [("read",)] * 40, "c3": [("read",)] * 40}
-
-def history_of(r, w, script):
-    return simulate(Shelf, client=globals()[f"OneR{r}W{w}"], workload=work,
-                    script=script, delay_ms=(0.5, 0.5),
-                    until_ms=60_000).history
-
-def without_tokyo(run):
-    across(regions)(run)
-    run.at(0, run.isolate, "n3")
-
-# %% [markdown]
+# For two seconds, the box office in Amsterdam keeps writing, and Kim in Tokyo keeps reading.
 # A read counts as stale if it missed at least one completed write.
 
 # %% chart
 from itertools import product
-from labkit.consistency import staleness
+from demos import trade_offs
 from labkit.figures.charts import quorum_grid
 
-cells = []
-for r, w in product((1, 2, 3), repeat=2):
-    normal = history_of(r, w, across(regions))
-    faulty = history_of(r, w, without_tokyo)
-    frame = normal.to_frame()
-    latency = ((frame.returned_ms - frame.invoked_ms)
-               .groupby(frame.f).median().fillna(0))
-    missed = [read.versions > 0 for read in staleness(normal)] or [False]
-    cells.append({
-        "r": r, "w": w, "stale %": 100 * sum(missed) / len(missed),
-        "completed %": 100 * (faulty.to_frame().outcome == "ok").mean(),
-        "read ms": latency["read"], "write ms": latency["write"]})
-stale = quorum_grid(cells, "stale %", title="Stale reads")
-available = quorum_grid(cells, "completed %", title="Availability")
-(stale | available).resolve_scale(color="independent")
+cells = [{"r": r, "w": w, **trade_offs(globals()[f"OneR{r}W{w}"])}
+         for r, w in product((1, 2, 3), repeat=2)]
+quorum_grid(cells, "stale %", title="Stale reads")
 
 # %% chart
 reads = quorum_grid(cells, "read ms", title="Median read latency")
@@ -511,16 +482,24 @@ writes = quorum_grid(cells, "write ms", title="Median write latency")
 # None of them has a stale read, but in each one, reads or writes wait for another continent.
 # R = 2 with W = 1 has no stale reads either, but only because of these particular link latencies.
 #
-# With Tokyo's replica isolated, every operation that needs all three replicas times out.
-# That leaves R = W = 2 as the only outlined cell with full availability.
+# To measure availability, we repeat each run with Tokyo's replica isolated. Kim can still reach the other two.
+
+# %% chart
+reads = quorum_grid(cells, "reads completed %", title="Read availability")
+writes = quorum_grid(cells, "writes completed %", title="Write availability")
+(reads | writes).resolve_scale(color="independent")
+
+# %% [markdown]
+# With R = 3, every read times out, and with W = 3, every write does.
+# That leaves R = W = 2 as the only outlined cell in which both are available.
 
 # %% claim solved
 grid = {(cell["r"], cell["w"]): cell for cell in cells}
 overlapping = {size: cell for size, cell in grid.items() if sum(size) > 3}
 assert all(c["stale %"] == 0 and max(c["read ms"], c["write ms"]) > 80 for c in overlapping.values())
 assert grid[2, 1]["stale %"] == 0 < grid[1, 2]["stale %"] < grid[1, 1]["stale %"]
-assert [size for size, c in overlapping.items() if c["completed %"] == 100] == [(2, 2)]
-assert grid[3, 3]["completed %"] == 0
+for (r, w), cell in grid.items():
+    assert (cell["reads completed %"], cell["writes completed %"]) == (100 * (r < 3), 100 * (w < 3))
 
 # %% [markdown]
 # ### Tail latency and throughput

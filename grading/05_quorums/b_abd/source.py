@@ -37,16 +37,19 @@ predict("5.9", "Ana has read platform 4. What can Ben's later reads return?",
 
 # %% run
 from diagram_notes import values
+from diagrams import last_operations
 
 night = dict(client=NaiveClient, script=slow_cables(6), delay_ms=(2, 2))
 run = simulate(NaiveReplica, workload=STATION, until_ms=62, **night)
-spacetime(run, title="The second update has reached only n1", notes=values)
+spacetime(last_operations(run), notes=values,
+          title="The second update has reached only n1")
 
 # %% claim
-assert output.count("stores platform 4") == 1
+assert output.count("stores platform 4") == output.count("reads platform 9") == 1
 assert output.index("reads platform 4") < output.rindex("reads platform 9")
 
 # %% [markdown]
+# The diagram shows only each client's last operation; an earlier write has put platform 9 on every replica.
 # The signal box sends platform 4 at 9 ms, and n1 receives it at 11 ms.
 # The updates to n2 and n3 are still in flight when the diagram ends.
 # Ana's quorum includes n1, so she reads platform 4.
@@ -577,6 +580,7 @@ for slow, (regular, atomic) in enumerate(rows):
 
 # %% [markdown]
 # An atomic read takes two round trips, so its latency is twice that of a regular read.
+# (If your client skips the write-back when a majority already has the value, the two are about equally fast here, because no read overlaps a write.)
 # One or two slow replicas make little difference, because the other three still form a majority.
 # With three slow replicas, every majority includes one of them, and each round trip takes 160 ms.
 

@@ -448,6 +448,8 @@ assert hinted and all(cluster.observe(update.owner)["tag"] >= update.tag for upd
 # ## 7. Measure the trade-off
 # Finally, we compare strict and sloppy quorums on six nodes, during a partition of one second.
 # A writer is on one side, and a reader is on the other side with n6 and either one or two of the home replicas.
+# We count only the operations that start and end during the partition.
+# A read is *fresh* if it completes and misses no completed write.
 
 # %% chart
 import pandas
@@ -463,23 +465,25 @@ bars = alt.Chart(alt.Data(values=long.to_dict("records"))).mark_bar().encode(
     x=alt.X("share:Q", scale=alt.Scale(domain=[0, 1]),
             axis=alt.Axis(format="%")),
     y=alt.Y("quorums:N", title=None))
-grid = bars.properties(width=150, height=50).facet(
+labels = bars.mark_text(align="left", dx=3).encode(
+    text=alt.Text("share:Q", format=".0%"))
+grid = (bars + labels).properties(width=150, height=50).facet(
     row=alt.Row("homes:N", title="home replicas on the reader's side"),
     column=alt.Column("metric:N", title=None))
 finished(grid, frame.to_dict("records"),
-         "Availability and freshness with a partition")
+         "Availability and freshness during the partition")
 
 # %% [markdown]
-# With strict quorums, no read is stale, but the side with only one home replica is unavailable.
-# With sloppy quorums, every operation completes on both sides, but reads miss the writes from the other side.
-# No protocol can avoid this choice during a partition, as lab 07 explains.
+# With strict quorums, every read that completes is fresh, but the side with only one home replica is unavailable.
+# With sloppy quorums, every operation completes on both sides, but reads are fresh only until the first write completes on the other side.
+# No row has three full bars, and no protocol can avoid this choice during a partition, as lab 07 explains.
 
 # %% claim solved
 table = frame.set_index(["quorums", "homes"])
-assert table.loc["strict", 1].to_dict() == {"fresh reads": 1, "completed reads": 0, "completed writes": 1}
+assert table.loc["strict", 1].to_dict() == {"fresh reads": 0, "completed reads": 0, "completed writes": 1}
 assert table.loc["strict", 2].to_dict() == {"fresh reads": 1, "completed reads": 1, "completed writes": 0}
 sloppy = table.loc["sloppy"]
-assert (sloppy[["completed reads", "completed writes"]] == 1).all(axis=None) and (sloppy["fresh reads"] < 0.95).all()
+assert (sloppy[["completed reads", "completed writes"]] == 1).all(axis=None) and (sloppy["fresh reads"] < 0.25).all()
 
 # %% [markdown]
 # ## 8. Summary

@@ -453,23 +453,28 @@ check("7.2")
 # Predict the result for each store, and remember that one run can satisfy a stronger model than the store guarantees.
 
 # %% predict
+models = {model: model for model in LADDER if model != "sequential"}
+models["causal"] = "sequential or causal"
 for store in STORES:
     question = ("Which is the strongest model that the history of "
                 f"{store!r} satisfies?")
-    display(
-        predict("7.2", question, key=f"model_{slug(store)}", options=LADDER))
+    display(predict("7.2", question, key=f"strongest_{slug(store)}",
+                    options=models))
 
 # %% run
 partitioned = run_stores(scenarios.MIXED)
 display(consistency_table(partitioned))
 for store, run in partitioned.items():
-    display(reveal(f"model_{slug(store)}", strongest_model(run)))
+    model = strongest_model(run)
+    display(reveal(f"strongest_{slug(store)}",
+                   "causal" if model == "sequential" else model))
 
 # %% [markdown]
 # <details><summary>Explanation (open it after you predict)</summary>
 #
 # Both CP stores are linearizable.
 # Both AP stores are causal in this run, but not sequential: no single order of all operations explains what their clients saw.
+# That depends on the workload: with other random operations, their histories are often sequential too.
 #
 # A history can disprove a guarantee, but it cannot prove one.
 # Neither AP store tracks causal dependencies, so another run could violate causal consistency.
