@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from functools import partial
+from itertools import product
 
 from given import ClientRequest, InstallSnapshot
 
@@ -103,6 +104,26 @@ def crash_while_saving(driver: Driver, *, saves: int) -> None:
     require_restored(driver, driver.servers, "restarted after many entries")
 
 
+def last_copy_in_a_snapshot(driver: Driver, *, saves: int, on_leader: bool) -> None:
+    """A server crashes between the saves of a snapshot, and then no running server can repair its log."""
+    set_threshold(driver, 2)
+    leader = driver.require_leader()
+    follower, behind = driver.others(leader)
+    survivor = leader if on_leader else follower
+    driver.crash(behind)
+    outgrow_log(driver, 2)
+    crash = driver.run.crash_between_saves(survivor, saves)
+    for _ in range(5):
+        driver.invoke("c1", "append")
+    driver.until(lambda: crash.node or not driver.pending("c1"), 1_000)
+    crash.lift()
+    driver.crash(leader, follower)
+    driver.restart(survivor, behind)
+    when = f"after {survivor} and {behind} restarted"
+    driver.require_progress([survivor, behind], when)
+    driver.call("get", when=when)
+
+
 def crash_while_replacing_a_log(driver: Driver, *, saves: int, acknowledges: bool) -> None:
     """A server whose conflicting entries reach beyond a snapshot crashes between two saves as it installs it.
 
@@ -187,6 +208,8 @@ def snapshot_recovery(program: Program) -> None:
     drive(program, 5, scenario, clients="c1 c2")
     drive(program, 5, vote_after_replacing_a_log, clients="c1 o1", runs=2)
     drive(program, 5, vote_before_catching_up)
+    for saves, on_leader in product((1, 2), (True, False)):
+        drive(program, 5, partial(last_copy_in_a_snapshot, saves=saves, on_leader=on_leader))
 
 
 def faults_with_snapshots(driver: Driver, rounds: int = 8) -> None:
