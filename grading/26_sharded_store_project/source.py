@@ -319,6 +319,7 @@ class ShardServer(Node):
 # ```
 #
 # Each milestone below has a `check` cell. A change for one milestone can break an earlier one, so run `check_project()` in a new cell from time to time. It checks all five.
+# Each check tries its smallest clusters first, and a report lists the nodes of the cluster that failed.
 # You can also run the checks on your saved files from a terminal (File > New > Terminal):
 #
 # | command | effect |
