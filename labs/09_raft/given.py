@@ -366,10 +366,14 @@ class LogRaft(Raft):
         self.send(peer, self.news_for(peer))
 
     def on_append_entries_reply(self, source: NodeId, reply: AppendEntriesReply) -> None:
+        before = self.match_index.get(source), self.next_index.get(source)
         self.note_reply(source, reply)
         if self.role is not Role.LEADER:
             return
-        if self.next_index[source] <= self.last_log_index:
+        # If every reply triggered a request, each heartbeat or duplicate would start
+        # another exchange that lasts as long as the clients are busy.
+        made_progress = (self.match_index[source], self.next_index[source]) != before
+        if made_progress and self.next_index[source] <= self.last_log_index:
             self.send_news(source)
         index = self.committable()
         if index > self.commit_index:
@@ -1000,10 +1004,18 @@ class MemberRaft(DurableRaft):
 
     # -- elections ---------------------------------------------------------------------------
 
+    def is_disruptive(self, request: RequestVote) -> bool:
+        """Is the candidate a non-member whose log could not win this node's vote?
+
+        A candidate with an up-to-date log is always heard, because this node's
+        configuration may be the stale one.
+        """
+        return request.candidate_id not in self.configuration() and not self.up_to_date(request)
+
     def on_message(self, source: NodeId, message: Any) -> None:
         match message:
-            case RequestVote() if self.was_removed(message.candidate_id):
-                pass  # a removed node must not disrupt the cluster
+            case RequestVote() if self.is_disruptive(message):
+                pass  # do not even adopt its term
             case _:
                 super().on_message(source, message)
 
@@ -1251,5 +1263,7 @@ class TransferClient(ShopClient):
 def longest_gap(run: Any, after_ms: float) -> float:
     """Return the longest time after `after_ms` without an acknowledged command, in ms."""
     done = [op.returned_us / 1000 for op in run.history if op.f == "submit" and op.outcome == "ok"]
+    if any(op.f == "submit" and op.returned_us is None for op in run.history):
+        done.append(run.now_ms)  # a client is still waiting, so the last gap lasts until now
     times = [after_ms, *sorted(time for time in done if time > after_ms)]
     return max((later - earlier for earlier, later in pairwise(times)), default=0.0)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from grading.content.course import open_lab
-from labkit import node_harness
+from labkit import node_harness, simulate
 from labkit.nodes.program import LocalProgram
 
 pytestmark = pytest.mark.lab("09")
@@ -20,11 +20,11 @@ def lab():
     return course.program(course.submitted(), ()).load().namespace
 
 
-def vote_for(lab, candidate, *log):
-    """Return the vote of n3, which has this log, for a `candidate` with a longer log; None for no reply."""
+def vote_for(lab, candidate, *log, last=(9, 5)):
+    """Return the vote of n3, which has this log, or None. The candidate's log ends at `last`."""
     disk = {"current_term": 5, "log": tuple(lab["LogEntry"](term, command) for term, command in log)}
     node = node_harness(LocalProgram(lab), "MemberRaft", "n3", peers=("n1", "n2", "n4", "s1"), storage=disk)
-    replies = node.deliver(candidate, lab["RequestVote"](6, candidate, 9, 5))
+    replies = node.deliver(candidate, lab["RequestVote"](6, candidate, *last))
     return replies[0].vote_granted if replies else None
 
 
@@ -33,8 +33,45 @@ def test_a_new_member_gets_a_vote_from_a_node_that_missed_its_addition(lab):
     assert vote_for(lab, "s1") is True
 
 
-def test_a_removed_node_is_ignored(lab):
-    assert vote_for(lab, "n4", (4, ("members", *FEWER))) is None
+def test_a_removed_node_that_lacks_its_removal_is_ignored(lab):
+    assert vote_for(lab, "n4", (4, "tea"), (4, ("members", *FEWER)), last=(1, 4)) is None
+
+
+def test_a_node_whose_addition_was_overwritten_is_ignored(lab):
+    assert vote_for(lab, "s1", (5, "tea"), last=(1, 4)) is None
+
+
+def test_a_removed_node_with_a_better_log_gets_a_vote(lab):
+    assert vote_for(lab, "n4", (4, ("members", *FEWER))) is True
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fault", ["crash", "isolate"])
+def test_a_majority_elects_a_leader_after_an_uncommitted_removal(lab, fault):
+    """n1 alone stores the removal of n3. n2 leads a term with n3 and fails, and then n1 returns."""
+
+    class InTurn(lab["MemberRaft"]):
+        def restart_election_timer(self):
+            if self.current_term < 2:
+                self.set_timer("election", {"n1": 150, "n2": 200, "n3": 280}[self.id])
+            else:
+                super().restart_election_timer()
+
+    def script(run):
+        run.isolate("owner")  # it retries at n1 after 300 ms
+        run.at(290, run.heal).at(291, run.partition, ("n1", "owner"), ("n2", "n3"))
+        run.at(320, run.crash, "owner").at(320, getattr(run, fault), "n1")
+
+    work = {"owner": [("submit", "n3", ("members", "n1", "n2"))]}
+    run = simulate(InTurn, client=lab["ShopClient"], workload=work, script=script, until_ms=1_000)
+    assert run.observe("n2")["role"] is lab["Role"].LEADER
+    run.crash("n2")
+    run.restart("n1")
+    run.heal()
+    assert run.observe("n1")["log"][-1].command == ("members", "n1", "n2")
+    run.run(4_000)
+    n1, n3 = run.observe("n1"), run.observe("n3")
+    assert (n3["role"], n3["commit_index"], n1["log"]) == (lab["Role"].LEADER, 3, n3["log"])
 
 
 def test_a_node_that_was_added_back_is_a_member_again(lab):
