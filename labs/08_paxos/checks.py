@@ -211,7 +211,7 @@ class Requests:
             ballot[1],
             request,
             wanted,
-            f"a1 has promised {known[0]} and accepted {known[1:]}",
+            f"by now, a1 should have promised {known[0]} and accepted {known[1:]}",
             rule=rule_for(request),
         )
 
@@ -229,7 +229,7 @@ def promises_rise(program):
     node, promised = acceptor_of(program), NO_BALLOT
     look_at = "which ballots you compare, and what you assign to self.promised"
     for ballot in ((2, "p1"), (1, "p2"), (5, "p2"), (3, "p1"), (4, "p1"), (9, "p1"), (8, "p2"), (12, "p1")):
-        why = "a1 has promised nothing" if promised == NO_BALLOT else f"a1 has promised {promised}"
+        why = "a1 has promised nothing" if promised == NO_BALLOT else f"by now, a1 should have promised {promised}"
         if ballot < promised:
             wanted = Nack(ballot, promised)
         else:
@@ -264,7 +264,7 @@ def promises_tell(program):
                 "p2",
                 Prepare((number, "p2")),
                 wanted,
-                f"a1 has accepted {accepted}{since}",
+                f"a1 started with the accepted proposal {accepted}{since}",
                 look_at="the condition under which you reject a Prepare",
                 rule=promises_rise,
             )
@@ -345,7 +345,7 @@ def accepts_unless_promised(program):
                 ballot[1],
                 Accept(ballot, "Ana"),
                 wanted,
-                f"a1 has promised {promised}{times}",
+                f"a1 started with a promise for {promised}{times}",
                 look_at="which two ballots you compare, and how",
             )
     node = acceptor_of(program, promised=(4, "p2"), accepted=((3, "p1"), "Ana"))
@@ -413,7 +413,7 @@ def expect_all_triples(program, owner):
         for kind, source in triple:
             ballot, value = (number, source), "" if source == owner else "Ben"
             request = Prepare(ballot) if kind is Prepare else Accept(ballot, value)
-            why = f"a1 has promised {state[0]} and accepted {state[1:]}"
+            why = f"by now, a1 should have promised {state[0]} and accepted {state[1:]}"
             wanted, state = answer_of(state, request)
             expect_answer(node, source, request, wanted, why, rule=rule_for(request))
             stored = tuple(node.storage.get(name) for name in ("promised", "accepted_ballot", "accepted_value"))
@@ -437,7 +437,7 @@ def accepts_again(program):
             ballot[1],
             Accept(ballot, value),
             wanted,
-            f"a1's last accepted proposal is {last}",
+            f"a1's last accepted proposal should be {last}",
             rule=accepts_unless_promised,
         )
         last = last if refused else (ballot, value)
@@ -446,7 +446,7 @@ def accepts_again(program):
         "p2",
         Prepare((9, "p2")),
         Promise((9, "p2"), *last),
-        f"a1's last accepted proposal is {last}",
+        f"a1's last accepted proposal should be {last}",
         rule=promises_rise,
     )
     node = acceptor_of(program)

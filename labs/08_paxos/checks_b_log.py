@@ -405,9 +405,9 @@ class Follower:
 
     def learn(self, draw):
         slot, disk, chosen = self._slot(draw), dict(self.node.storage), self.log["chosen"]
-        why = f"n1 had applied up to slot {self.applied} and had slots {sorted(chosen)} in self.chosen"
+        why = f"n1 should have applied up to slot {self.applied}, with slots {sorted(chosen)} in self.chosen"
         if lost := sorted(at for at in self.log["accepted"] if at % 2 and at > self.applied):
-            why += f", with votes in slots {lost} for commands that are not chosen"
+            why += f", and votes in slots {lost} for commands that are not chosen"
         self.node.deliver("n2", Chosen(slot, self.commands[slot - 1]))
         is_new = slot > self.applied and slot not in chosen
         if is_new:

@@ -103,3 +103,44 @@ def standalone(role: type[Node], id: NodeId, peers: Iterable[NodeId], **storage:
     """
     clients = [client for client in ("p1", "p2", "c1") if client != id]
     return by_hand(LocalProgram.of(role), role.__name__, id, peers=peers, clients=clients, storage=storage)
+
+
+def later_ballots(run: Any) -> Any:
+    """Leave out the messages of each proposer's first ballot, and all disk writes, for `spacetime`."""
+    if run.violation:
+        return run
+    rows: list[Any] = []
+    is_later = False
+    for event in run.trace.of_kind("send", "deliver", "ok"):
+        if event.kind != "ok":  # a decision belongs to the message before it
+            is_later = event.data.ballot[0] > 1
+        if is_later:
+            rows.append(event)
+    return Trace(run.trace.nodes, rows)
+
+
+def decision_times(run: Any) -> dict[str, float]:
+    """Time the first and the last decision. An undecided proposer counts with the length of the run."""
+    times = [op.returned_us / 1000 if op.outcome == "ok" else run.now_ms for op in run.history]
+    return {"first decision (ms)": min(times, default=0), "last decision (ms)": max(times, default=0)}
+
+
+def command_latency(run: Any, commands: int, *, after_ms: float, until_ms: float) -> dict[str, float]:
+    """Continue a run until `commands` commands have completed, but at most until `until_ms`.
+
+    The latency is the client's total wait after `after_ms`, divided by the commands that completed in that
+    time. The wait for a command that never completes therefore counts too.
+    """
+
+    def completed() -> int:
+        return sum(op.outcome == "ok" for op in run.history)
+
+    while completed() < commands and run.now_ms < until_ms and not run.violation:
+        run.run(min(until_ms, run.now_ms + 200))
+    waited_us, served = 0.0, 0
+    for op in run.history:
+        end_us = op.returned_us or run.now_us
+        if end_us > after_ms * 1000:
+            waited_us += end_us - max(op.invoked_us, after_ms * 1000)
+            served += op.outcome == "ok"
+    return {"latency (ms)": waited_us / 1000 / max(1, served), "completed": completed()}

@@ -21,6 +21,16 @@ def commits(event: Event) -> str | None:
     return terms(event)
 
 
+def appends(event: Event) -> str | None:
+    """Like `commits`, but also name the commands and configurations that clients submit."""
+    match event.kind, getattr(event.data, "command", None):
+        case "deliver", ("members", *members):
+            return f"appends {{{', '.join(members)}}}"
+        case "deliver", str(command):
+            return f"appends {command}"
+    return commits(event)
+
+
 def votes(event: Event) -> str | None:
     """Name the terms that nodes win, and the votes that they grant."""
     is_vote = event.kind == "send" and getattr(event.data, "vote_granted", False)

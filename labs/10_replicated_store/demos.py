@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from math import ceil
+from types import SimpleNamespace
 from typing import Any
 
 from given import (
@@ -25,13 +26,15 @@ from given import (
     RequestVoteReply,
     SnapshotStore,
     Store,
+    _renumbered,
     lab09,
     size_of,
 )
 
-from labkit import Node, Operation, by_hand
+from labkit import History, Node, Operation, by_hand
+from labkit.nodes.history import Annotation
 from labkit.nodes.program import LocalProgram
-from labkit.nodes.trace import Trace
+from labkit.nodes.trace import Event, Trace
 from labkit.notebook.demonstrations import Outcome, scripted
 from labkit.notebook.demonstrations import reveal_from as reveal_from
 
@@ -65,6 +68,30 @@ def normal_read(*, lease: bool = False) -> Trace:
             (reply_ms, "n1", "reader", Reply(1, True, "code 1", "n1")),
         ],
     )
+
+
+def lease_read() -> Any:
+    """A read under a lease, with a band for the time in which the leader may serve reads locally."""
+    history = History([])
+    history.annotations.append(Annotation(start_us=10_000, end_us=None, text="n1 may use its lease"))
+    return SimpleNamespace(trace=normal_read(lease=True), history=history)
+
+
+def lease_notes(event: Event) -> str | None:
+    """Name the peers' promises and the local read."""
+    match event.kind, event.data:
+        case "deliver", Ping():
+            return f"grants no vote for {ELECTION_MS[0]} ms"
+        case "deliver", Request():
+            return "reads locally"
+    return None
+
+
+def history_of_key(run: Any, key: str) -> Any:
+    """Return the history of one key. A history is linearizable exactly if that of each key is."""
+    if run.violation:
+        return run.history
+    return History(list(_renumbered([op for op in run.history if op.key == key])))
 
 
 def stale_reads(run: Any) -> list[Operation]:

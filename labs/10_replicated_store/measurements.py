@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from demos import percentile
-from given import WRITER, Clerk, IndexStore, LeaseStore, Store, leader_of, size_of
+from given import PATIENCE_MS, WRITER, Clerk, IndexStore, LeaseStore, Store, leader_of, size_of
 
 from labkit import simulate
 
@@ -20,42 +22,69 @@ def entries_per_operation(loss: float, seed: int) -> dict[str, float]:
     return {"loss rate": loss, "entries per operation": len(log) / max(1, done)}
 
 
+def _run_readers(store: type[Store], readers: int, seed: int, seconds: int = 1, loss: float = 0) -> Any:
+    """Keep the readers busy during a warm-up, and for `seconds` after it."""
+    end_ms = WARM_UP_US // 1000 + 1_000 * seconds
+    reads_max = int(end_ms / 10)  # a round trip takes at least 10 ms
+    gets = {f"r{n}": [("get", "door")] * reads_max for n in range(readers)}
+    return simulate(
+        store,
+        nodes=5,
+        client=Clerk,
+        workload={WRITER: [("put", "door", "code 0")]} | gets,
+        seed=seed,
+        delay_ms=(5, 15),
+        loss=loss,
+        until_ms=end_ms,
+        events_max=30 * reads_max * (readers + 1),
+    )
+
+
+def _count(run: Any, kind: str) -> int:
+    """Count the events of this kind after the warm-up."""
+    return sum(event.time_us >= WARM_UP_US for event in run.trace.of_kind(kind))
+
+
+def _latencies_ms(run: Any) -> list[float]:
+    """Time the reads that end after the warm-up. An overdue read counts with its wait so far."""
+    latencies = []
+    for op in run.history:
+        end_us = op.returned_us or run.now_us
+        waited_ms = (end_us - op.invoked_us) / 1000
+        if op.f == "get" and end_us >= WARM_UP_US and (op.outcome == "ok" or waited_ms > PATIENCE_MS):
+            latencies.append(waited_ms)
+    return latencies
+
+
 def measure(
     store: type[Store], readers: int, seed: int, seconds: int = 1, loss: float = 0
 ) -> tuple[list[float], int]:
     """Return the read latencies in ms and the number of messages, after a warm-up."""
-    gets = {f"r{n}": [("get", "door")] * 400 for n in range(readers)}
-    work = {WRITER: [("put", "door", "code 0")]} | gets
-    end_ms = WARM_UP_US / 1000 + 1_000 * seconds
-    run = simulate(
-        store, nodes=5, client=Clerk, workload=work, seed=seed, delay_ms=(5, 15), loss=loss, until_ms=end_ms
-    )
-    reads = [op for op in run.history if op.f == "get" and op.outcome == "ok"]
-    spans = [(op.invoked_us or 0, op.returned_us or 0) for op in reads]
-    latencies = [(end - start) / 1000 for start, end in spans if start >= WARM_UP_US]
-    send_times = [event.time_us or 0 for event in run.trace.of_kind("send")]
-    return latencies, sum(time_us >= WARM_UP_US for time_us in send_times)
+    run = _run_readers(store, readers, seed, seconds, loss)
+    return _latencies_ms(run), _count(run, "send")
 
 
 def cost_of_reads(protocol: str, readers: int, seed: int) -> dict[str, object]:
-    """Measure throughput, latency, and the messages beyond those of an idle store."""
+    """Measure throughput, latency, disk writes, and the messages beyond those of an idle store."""
     _, idle = measure(PROTOCOLS[protocol], 0, seed)
-    latencies, busy = measure(PROTOCOLS[protocol], readers, seed)
+    run = _run_readers(PROTOCOLS[protocol], readers, seed)
+    reads = _count(run, "ok")
     return {
         "protocol": protocol,
         "readers": readers,
-        "reads per second": len(latencies),
-        "median latency (ms)": percentile(latencies, 50),
-        "messages per read": (busy - idle) / max(1, len(latencies)),
+        "reads per second": reads,
+        "median latency (ms)": percentile(_latencies_ms(run), 50),
+        "messages per read": (_count(run, "send") - idle) / max(1, reads),
+        "disk writes per read": _count(run, "save") / max(1, reads),
     }
 
 
 def disk_usage(store: type[Store], cars: int, seed: int) -> dict[str, object]:
-    """Measure n1's log and snapshot after this many cars."""
+    """Measure n1's peak disk usage for this many cars: its longest log, and its snapshot."""
     work = {gate: [("put", gate, f"{n} cars") for n in range(cars // 2)] for gate in ("north", "south")}
     run = simulate(store, nodes=3, client=Clerk, workload=work, seed=seed, until_ms=500 + 14 * cars)
-    state = run.observe("n1")
-    size = size_of((state.get("log"), state.get("snapshot")))
+    logs = [event.data.get("log", ()) for event in run.trace.of_kind("save") if event.node == "n1"]
+    size = size_of((max(logs, key=len, default=()), run.observe("n1").get("snapshot")))
     return {"cars": cars, "store": store.__name__, "bytes on disk": size}
 
 

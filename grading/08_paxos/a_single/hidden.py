@@ -35,7 +35,7 @@ def play_acceptor(draw, kinds, steps=150):
     """Requests of these kinds, and for each the answer that the rules demand."""
     promised, accepted = NO_BALLOT, (NO_BALLOT, None)
     for step in range(steps):
-        ballot, state = some_ballot(draw, 3 + step // 6), f"a2 has promised {promised} and accepted {accepted}"
+        ballot, state = some_ballot(draw, 3 + step // 6), f"a2 should have promised {promised} and accepted {accepted}"
         request = Prepare(ballot) if draw.choice(kinds) == "prepare" else Accept(ballot, f"by {ballot}")
         if ballot < promised:
             wanted = Nack(ballot, promised)

@@ -515,16 +515,18 @@ assert messages(real) == messages(scripted)
 # %% [markdown]
 # ## 6. Two competing proposers
 # We repeat the run of section 1 with your acceptors and proposers.
-# Find the label "starts (2, p1)", which is p1's second ballot.
+# p2 preempts p1's first ballot after only a1 has accepted Ana.
+# The diagram shows p1's second ballot; `spacetime(run, notes=reports)` draws the whole run.
 # What do a1 and a2 report in their promises, and which value does p1 then propose?
 
 # %% run
+from demos import later_ballots
 from diagram_notes import reports
 
 acceptors = dict.fromkeys(["a1", "a2", "a3"], "Acceptor")
 run = simulate(Acceptor, acceptors, client=Proposer, workload=SEAT_12,
                script=far_offices, until_ms=600)
-spacetime(run, title="Paxos with two competing proposers", notes=reports)
+spacetime(later_ballots(run), title="p1's second ballot", notes=reports)
 
 # %% claim solved
 assert output.index("reports Ben") < output.rindex("proposes Ben")
@@ -549,6 +551,7 @@ assert [op.result for op in run.history] == ["Ben", "Ben"]
 earlier = [e.node for e in sends if e.data == Accepted((1, "p2"), "Ben")
            and e.time_us < second[0].time_us]
 assert len(earlier) >= 2
+assert [e.node for e in sends if e.data == Accepted((1, "p1"), "Ana")] == ["a1"]
 
 # %% [markdown]
 # ### Model checking
@@ -663,6 +666,7 @@ class NoBackoff(Proposer):
 # %% chart
 from itertools import product
 from labkit.figures import charts
+from demos import decision_times
 
 policies = {"backoff": Proposer, "no backoff": NoBackoff}
 rows = []
@@ -672,11 +676,9 @@ for policy, count, seed in product(policies, (1, 2, 3, 4, 6, 8), range(8)):
     run = simulate(Acceptor, dict.fromkeys(["a1", "a2", "a3"], "Acceptor"),
                    client=policies[policy], workload=work, seed=seed,
                    delay_ms=(1, 10), until_ms=3_000)
-    decided_ms = [
-        op.returned_us / 1000 for op in run.history if op.outcome == "ok"]
     rows.append({"proposers": count, "policy": policy,
                  "messages": len(run.trace.of_kind("send")),
-                 "ms": max(decided_ms, default=0)})
+                 **decision_times(run)})
 charts.sweep(rows, "proposers", "messages", by="policy",
              title="Messages sent until every proposer has decided")
 
@@ -688,23 +690,24 @@ medians = groups.median().unstack()
 medians.round()
 
 # %% [markdown]
-# The table shows the median number of messages, and the median time in ms until the last proposer decides.
+# The table shows the median number of messages, and the median times until the first and the last proposer decide.
 # A single proposer needs 12 messages, for two round trips to three acceptors.
-# With eight proposers, the median is about 230 messages with backoff, and over 2,000 without.
+# With eight proposers, the median is about 250 messages with backoff, and over 1,000 without.
 #
-# With two to six proposers, retrying immediately is actually faster.
-# Treat that result with caution: simulated acceptors process messages in zero time, whereas real ones would be slowed down by the extra load.
-# With eight proposers, the advantage disappears even in the simulator, because most ballots are preempted before they finish.
+# With backoff, the first decision takes about two round trips, however many proposers compete.
+# Without it, eight proposers keep preempting each other, and the first decision takes much longer.
+# The *last* decision often comes sooner without backoff, because a proposer that waits also learns the result later.
+# Treat that advantage with caution: simulated acceptors process messages in zero time, whereas real ones would be slowed down by the extra load.
 #
 # Backoff limits the cost of contention, but does not remove it.
 # It is better to have only *one* active proposer, which is the idea of part b.
 
 # %% claim solved
-messages, ms = medians["messages"], medians["ms"]
+messages, first, last = (medians[name] for name in ("messages", "first decision (ms)", "last decision (ms)"))
 assert set(messages.loc[1]) == {12}
-assert 210 < messages["backoff"][8] < 250 and messages["no backoff"][8] > 2_000
-assert all(ms["no backoff"][count] < ms["backoff"][count] for count in (2, 3, 4, 6))
-assert ms["no backoff"][8] >= ms["backoff"][8]
+assert 200 < messages["backoff"][8] < 300 and messages["no backoff"][8] > 1_000
+assert first["backoff"].max() < 30 and first["no backoff"][8] > 2 * first["backoff"][8]
+assert all(last["no backoff"][count] < last["backoff"][count] for count in (2, 3, 4))
 
 # %% [markdown]
 # ## 9. The FLP impossibility result

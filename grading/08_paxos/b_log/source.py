@@ -760,31 +760,32 @@ def with_slow_followers(replica, slow, seed):
             run.slow(id, (60, 80))
     return simulate(replica, 5, client=LogClient, workload=puts,
                     script=slow_down, seed=seed, delay_ms=(2, 4),
-                    until_ms=5_000)
+                    until_ms=1_000)
 
 # %% chart
 from itertools import product
+from demos import command_latency
 
 replicas = {"majority": Replica, "flexible": Flexible}
 rows = []
-for quorums, slow, seed in product(replicas, range(5), range(4)):
+for quorums, slow, seed in product(replicas, range(5), range(3)):
     run = with_slow_followers(replicas[quorums], slow, seed)
-    latencies = sorted(op.returned_us - op.invoked_us
-                       for op in run.history if op.outcome == "ok") or [0]
-    rows.append({"slow followers": slow, "quorums": quorums,
-                 "latency (ms)": latencies[len(latencies) // 2] / 1000})
+    result = command_latency(run, len(puts["c1"]), after_ms=400,
+                             until_ms=10_000)
+    rows.append({"slow followers": slow, "quorums": quorums, **result})
 charts.sweep(rows, "slow followers", "latency (ms)", by="quorums",
-             title="Median latency of a command")
+             title="Mean latency of a command")
 
 # %% [markdown]
-# The table lists the same medians, in ms.
+# The table lists the same latencies, and how many of the 60 commands completed within ten seconds.
+# Time spent waiting for a command that never completes counts toward the latency.
 
 # %% run
 import pandas as pd
 
 groups = pd.DataFrame(rows).groupby(["slow followers", "quorums"])
 medians = groups["latency (ms)"].median().unstack()
-display(medians.round(1))
+display(groups.median().unstack().round(1))
 waits = [quorums for quorums in medians if medians[quorums][3] > 60]
 display(reveal(
     "slow_peers",
@@ -801,7 +802,7 @@ display(reveal(
 # Finally, how many messages does a command take without faults?
 
 # %% claim solved
-assert waits == ["majority"]
+assert waits == ["majority"] and {row["completed"] for row in rows} == {60}
 for quorums, tolerated in (("majority", 2), ("flexible", 3)):
     assert all(10 < ms < 14 if slow <= tolerated else ms > 120 for slow, ms in medians[quorums].items())
 

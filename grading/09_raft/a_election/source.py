@@ -621,9 +621,11 @@ assert tour.passed, tour
 # ## 9. Measure: choosing the election timeout
 # The next cell isolates the leader and measures the time until a new one is elected.
 # It tries five timeout ranges with 50 runs each, on links with a delay of 1 to 10 ms.
+# It also counts the elections in five seconds *without* any fault, where one should be enough.
 
 # %% chart
 import pandas as pd
+from measurements import elections_without_faults
 from measurements import failover_time_ms, with_timeout
 
 RANGES = ((12, 24), (50, 100), (150, 300), (150, 160), (600, 1_200))
@@ -632,21 +634,26 @@ rows = [{"timeout (ms)": f"{low} to {high}",
         for low, high in RANGES for seed in range(50)]
 failover = pd.DataFrame(rows).groupby("timeout (ms)", sort=False)["ms"]
 failover = failover.agg(["median", "max"]).round()
-failover.add_suffix(" failover (ms)")
+table = failover.add_suffix(" failover (ms)")
+table["elections without faults"] = [
+    elections_without_faults(with_timeout(low, high), seed=0)
+    for low, high in RANGES]
+table
 
 # %% [markdown]
 # Shorter timeouts generally give faster failover, with two caveats.
 #
-# - The range 12 to 24 ms is shorter than the heartbeat interval of 50 ms. Followers keep deposing healthy leaders, so this cluster is unstable despite its good numbers.
-# - The range 150 to 160 ms has too little randomness. The nodes time out almost together and split the vote, so the median is nearly twice that of 150 to 300 ms, and the worst case exceeds a second.
+# - The two fastest ranges are unstable. Heartbeats leave every 50 ms and their delays vary, so even a timeout of 50 to 100 ms can expire between two of them. Followers keep deposing healthy leaders, as the last column shows.
+# - The range 150 to 160 ms has too little randomness. The nodes often time out almost together and split the vote, so the worst case is far slower than with 150 to 300 ms.
 #
 # Raft's timing requirement is *broadcast time ≪ election timeout ≪ mean time between failures*, where the broadcast time is a round trip to all peers in parallel.
 
 # %% claim solved
 median = failover["median"]
 assert median["12 to 24"] < median["50 to 100"] < median["150 to 300"] < median["600 to 1200"]
-assert 1.6 < median["150 to 160"] / median["150 to 300"] < 2 and failover["max"]["150 to 160"] > 1_000
-assert len(simulate(with_timeout(12, 24), nodes=5, seed=0, until_ms=1_000).facts) > 10
+assert failover["max"]["150 to 160"] > 1.5 * failover["max"]["150 to 300"]
+held = list(table["elections without faults"])
+assert held[0] > held[1] > 3 and held[2:] == [1, 1, 1]
 
 # %% [markdown]
 # ## 10. Summary

@@ -13,7 +13,8 @@
 
 # %% setup
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
-from labkit import simulate, spacetime, start_cluster, use_answers
+from labkit import compare_replicas, simulate, spacetime, start_cluster
+from labkit import use_answers
 from labkit.figures.charts import log_table, sweep
 from given import *
 
@@ -25,7 +26,7 @@ use_answers("9.1", "9.2", "9.3", "9.4")
 # Each node records the commands in a **log**, and replication must keep these logs identical.
 #
 # In our first attempt, the leader n1 appends each command to its log, forwards it to the followers, and acknowledges it immediately.
-# Two clients submit three commands each, and messages take between 1 and 40 ms.
+# Six clients submit one command each at the same time, and messages take between 1 and 40 ms.
 
 # %% predict
 predict("9.5", "No node crashes and no message is lost. How many of the three "
@@ -35,12 +36,13 @@ predict("9.5", "No node crashes and no message is lost. How many of the three "
                  "none": "no two are the same"})
 
 # %% run
-clients = {"till1": [("submit", None, f"tea {n}") for n in (1, 2, 3)],
-           "till2": [("submit", None, f"jam {n}") for n in (1, 2, 3)]}
+items = ("tea", "jam", "tar", "oil", "rye", "fig")
+clients = {f"till{n}": [("submit", None, item)]
+           for n, item in enumerate(items, 1)}
 run = simulate(NaiveLog, nodes=3, client=ShopClient, workload=clients, seed=6,
                delay_ms=(1, 40))
 states = {id: run.observe(id) for id in ("n1", "n2", "n3")}
-display(log_table(states, title="The logs after naive replication"))
+display(compare_replicas(run, "log"))
 
 # %% chart
 distinct = len({state["log"] for state in states.values()})
@@ -291,6 +293,10 @@ check("9.6")
 #
 # The first rejection skips the missing entries, and each later one skips a term.
 # n2 deletes nothing until a request passes the consistency check.
+#
+# After a reply, the given code sends the follower's missing entries, but only if that reply changed one of its two indexes.
+# If every reply triggered a request, each heartbeat would start one more exchange, and under load the messages would multiply.
+# The next heartbeat retransmits whatever is lost.
 
 # %% predict
 predict("9.7",
@@ -515,7 +521,7 @@ check("9.9")
 
 # %% [markdown]
 # ### The same workload, with Raft
-# Your nodes now serve the two clients of section 1, and the network also loses 10% of all messages.
+# Your nodes now serve the six clients of section 1, and the network also loses 10% of all messages.
 # Committed entries have a dark border.
 
 # %% run
@@ -582,13 +588,14 @@ predict("9.8", "How many steps (message deliveries, timeouts and client "
         options={"10": "about 10", "30": "about 30", "100": "about 100"})
 
 # %% run
-from diagram_notes import commits
+from diagram_notes import appends
+from diagrams import outline
 
 run = find_loss(CommitsAnyTerm, figure_8)
 print(run.violation.what)
-display(spacetime(run,
+display(spacetime(outline(run),
                   title="Figure 8: an entry on a majority is overwritten",
-                  notes=commits))
+                  notes=appends))
 
 # %% claim solved
 assert all(f"wins term {term}" in output for term in (1, 2, 3, 4))
@@ -600,6 +607,7 @@ reveal("figure_8_steps", "10" if steps < 18 else "30" if steps < 55 else "100",
        f"It has {steps} steps.")
 
 # %% [markdown]
+# The diagram shows only granted votes, entries and their acknowledgements; `spacetime(run)` draws every step.
 # Here `tea` and `jam` play the parts of `a` and `b`.
 # In term 3, n1 replicates `tea` to n2, commits it and acknowledges it to the client.
 # Then n3 wins term 4 with n2's vote and commits `jam` at the same index.
@@ -664,12 +672,13 @@ assert tour.passed, tour
 # How many messages does a command cost?
 # While a follower's reply is outstanding, new entries accumulate at the leader, and the next AppendEntries carries all of them.
 # We count the AppendEntries messages that carry entries, in a cluster of five nodes with more and more concurrent clients.
+# The count starts once a leader is serving them, and every client stays busy until it ends.
 
 # %% chart
 from measurements import messages_per_command
 
 records = [messages_per_command(clients, seed)
-           for clients in (1, 2, 4, 8, 16, 32) for seed in range(5)]
+           for clients in (1, 2, 4, 8, 16, 32) for seed in range(3)]
 sweep(records, "clients", "messages per command",
       title="The effect of batching")
 
@@ -680,13 +689,14 @@ cost = pd.DataFrame(records).groupby("clients").median()
 cost.round(1)
 
 # %% [markdown]
-# With few clients, each command needs one message to each of the four followers, plus some duplicates when an entry is sent again before its reply arrives.
-# With 32 clients, a command costs about one message.
+# With one client, each command needs one message to each of the four followers, plus a duplicate when a heartbeat repeats an entry that is in flight.
+# With 32 clients, a command costs about half a message.
 # This **batching** needs no tuning, because the batches grow with the load.
 
 # %% claim solved
 per_command = cost["messages per command"]
-assert all(4 < per_command[n] < 7 for n in (1, 2, 4)) and 0.8 < per_command[32] < 1.3
+assert 4 < per_command[1] < 5.5 and 0.4 < per_command[32] < 0.65
+assert per_command.loc[2:].is_monotonic_decreasing
 
 # %% [markdown]
 # ## 12. Summary

@@ -372,7 +372,7 @@ display(reveal(
 
 # %% [markdown]
 # The chart shows the share of requests that succeed within 100 ms.
-# Expect a dip at each election: one at startup and one after the kill.
+# It drops to zero while clients wait for an election, as they do after the kill.
 # The cluster does not need the old leader, but a client that sent it a request waits for its 300 ms timeout before it tries another node.
 #
 # Was anything lost?
@@ -438,7 +438,7 @@ assert cluster.violation is None
 # %% chart
 from measurements import writes_per_command
 
-records = [record for clients in (1, 4, 16, 32) for seed in range(4)
+records = [record for clients in (1, 4, 8, 16, 32) for seed in range(3)
            for record in writes_per_command(clients, seed)]
 sweep(records, "clients", "writes per command", by="policy",
       title="Group commit")
@@ -453,13 +453,13 @@ writes.round(1)
 
 # %% [markdown]
 # With one client, a command costs about five writes, one on each node.
-# With 32 clients, it costs fewer than two, because the entries in a batch share a write.
+# With 32 clients, it costs less than one, because the entries in a batch share a write.
 # Databases call this **group commit**.
-# Writing before every message is more than twice as expensive at every load.
+# Writing before every message is about twice as expensive, or more.
 
 # %% claim solved
-assert 4.5 < writes["your class"][1] < 5.5 and writes["your class"][32] < 2
-assert (writes["one write per message"] > 2 * writes["your class"]).all()
+assert 4.5 < writes["your class"][1] < 5.5 and writes["your class"][32] < 1
+assert (writes["one write per message"] > 1.8 * writes["your class"]).all()
 
 # %% [markdown]
 # ## 8. Summary

@@ -105,7 +105,7 @@ show_source(members_in, MemberRaft.changes_pending, MemberRaft.committable)
 # - `self.peers` now lists the other members of the current configuration.
 # - Elections and commits both use your `is_majority`.
 # - A new leader immediately appends a **no-op entry**, with the command `NEW_LEADER` (`"a new leader"`).
-# - A removed node may never learn of its removal and keep starting elections, so the members ignore its RequestVote messages.
+# - A removed node may never learn of its removal and keep starting elections. A node therefore ignores RequestVote from a non-member whose log is less up-to-date than its own.
 
 # %% [markdown]
 # ## 3. The current configuration
@@ -417,11 +417,13 @@ predict("9.19", "How many elections does the counterexample need?",
                  "many": "more than four"})
 
 # %% run
-from diagram_notes import terms
+from diagram_notes import appends
+from diagrams import outline
 
 run = find_loss(WithoutFix, two_leaders_change)
 print(run.violation.what)
-display(spacetime(run, title="The single-server membership bug", notes=terms))
+display(spacetime(outline(run), title="The single-server membership bug",
+                  notes=appends))
 two_leaders = "leader of term" in run.violation.rule
 display(reveal("bug_of_2015", "two_leaders" if two_leaders else "lost_entry"))
 count = len({(event.node, event.data.term)
@@ -435,6 +437,7 @@ display(reveal(
 assert output.count("wins term 3") == 2
 
 # %% [markdown]
+# The diagram shows only granted votes and replicated entries; `spacetime(run)` draws every step.
 # n1 wins term 3 with n3's vote, and n4 wins the same term with n2's vote.
 # Each has a majority of the configuration in its own log.
 # Other schedules for this bug overwrite a committed entry instead, as in Ongaro's announcement.
@@ -566,7 +569,7 @@ assert BATCH_MAX == 64
 #
 # 1. Let the sizes be n and n + 1. The majorities have at least ⌊n/2⌋ + 1 and ⌊(n + 1)/2⌋ + 1 nodes, which adds up to n + 2. There are only n + 1 nodes, so they share one.
 # 2. Nodes learn of commits at different times. One node could still be using the first configuration while another uses the third, and those may have disjoint majorities.
-# 3. An unknown candidate may have been added by an entry that the voter lacks, and may need that vote to win. `MemberRaft.on_message` therefore ignores only nodes that its log shows as removed. The dissertation (section 4.2.3) instead ignores every RequestVote while a node is hearing from a leader.
+# 3. The voter's configuration may be the stale one. It may lack the entry that added the candidate, or hold a removal that was never committed. That candidate may be the only node that can win, so `MemberRaft.is_disruptive` ignores a non-member only if its log could not win the vote anyway. The dissertation (section 4.2.3) instead ignores every RequestVote while a node is hearing from a leader.
 # 4. No. The survivor cannot be elected or commit anything without a majority of the current configuration. Recovery needs an unsafe manual override, such as etcd's `--force-new-cluster`, which can lose committed entries.
 # 5. If n3 is healthy, add first: four members tolerate one failure, whereas two tolerate none. If n3 has failed, remove it first. Adding s1 would raise the majority to three while only two members work, so if s1 failed to start, nothing could commit, not even a change that removes it again.
 #

@@ -52,7 +52,7 @@ reveal("pause_after_stop",
        f"In five runs, the pause lasts {min(pauses)} to {max(pauses)} ms.")
 
 # %% [markdown]
-# Nothing is lost, but the service is unavailable for about 300 ms.
+# Nothing is lost, but the service is unavailable for about 300 ms, or longer if the election is slow.
 # The followers must wait for an election timeout, and the clients must wait for their own timeout of 300 ms before they try another node.
 # For a planned change, neither wait is necessary.
 
@@ -303,7 +303,7 @@ class KeepsAccepting(TransferRaft):
 
 # %% [markdown]
 # This cannot violate safety, since the rules for voting and committing are unchanged.
-# To see the effect on liveness, we time a transfer under load from four clients, on links with a delay of 10 to 20 ms.
+# To see the effect on liveness, we time a transfer under load from twelve clients, on links with a delay of 10 to 20 ms.
 
 # %% predict
 predict("9.T",
@@ -315,18 +315,12 @@ predict("9.T",
                  "much_longer": "more than 10"})
 
 # %% chart
-work = {f"till{c}": [("submit", None, f"{c}.{n}") for n in range(900)]
-        for c in range(4)} | office
-times = {TransferRaft: [], KeepsAccepting: []}
+from measurements import transfer_time_ms
+
+times = {node: [transfer_time_ms(node, seed) for seed in range(5)]
+         for node in (TransferRaft, KeepsAccepting)}
 for node, results in times.items():
-    for seed in range(1, 5):
-        run = simulate(node, nodes=5, client=TransferClient, workload=work,
-                       seed=seed, script=connect_office_later,
-                       delay_ms=(10, 20), until_ms=4_600)
-        won = [event.time_us for event in elections(run.trace)
-               if event.node == "n2"]
-        results.append(round(won[0] / 1000 - 1_000) if won else float("inf"))
-    cells = [f"{ms} ms" if ms < 3_600 else "unfinished" for ms in results]
+    cells = [f"{ms:.0f} ms" if ms < 2_000 else "unfinished" for ms in results]
     print(f"{node.__name__:15}", *(f"{cell:>11}" for cell in cells))
 yours, theirs = (sorted(results)[2] for results in times.values())
 reveal("transfer_slowdown",
@@ -334,14 +328,14 @@ reveal("transfer_slowdown",
        "longer" if theirs >= 2 * yours else "same")
 
 # %% [markdown]
-# Each column is one seed.
+# Each column is one seed, and "unfinished" means that two requests, a second apart, both failed.
 # Your class finishes on the first request, in a few message delays.
 # With `KeepsAccepting`, there is almost always a new entry in flight, so the target rarely catches up before the transfer is aborted.
 # A transfer succeeds only if the load happens to pause.
 
 # %% claim solved
 assert all(0 < ms < 150 for ms in times[TransferRaft])
-assert all(ms > 300 for ms in times[KeepsAccepting]) and "unfinished" in output
+assert theirs > 10 * yours and "unfinished" in output
 
 # %% [markdown]
 # ## 8. On real processes
@@ -407,17 +401,17 @@ availability(History([op for op in cluster.history if op.f == "submit"]),
 
 # %% chart
 from itertools import product
+from measurements import transfer_under_load
 
 records = []
 for method, delay_ms, seed in product(("transfer", "stop the leader"),
-                                      (5, 10, 20, 40), range(4)):
-    work, script = clients, stop_leader
+                                      (5, 20, 40), range(5)):
     if method == "transfer":
-        request = ("transfer", None, "n2" if seed % 2 else "n3")
-        work, script = clients | {"office": [request]}, connect_office_later
-    run = simulate(TransferRaft, nodes=5, client=TransferClient, workload=work,
-                   seed=seed, script=script, delay_ms=(1, delay_ms),
-                   until_ms=1_900)
+        run = transfer_under_load(TransferRaft, seed, (1, delay_ms)).run(1_900)
+    else:
+        run = simulate(TransferRaft, nodes=5, client=TransferClient,
+                       workload=clients, seed=seed, script=stop_leader,
+                       delay_ms=(1, delay_ms), until_ms=1_900)
     records.append({"method": method, "maximum delay (ms)": delay_ms,
                     "pause (ms)": longest_gap(run, 650)})
 sweep(records, "maximum delay (ms)", "pause (ms)", by="method",

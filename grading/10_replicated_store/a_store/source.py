@@ -62,7 +62,8 @@ reveal("duplicated_items",
 # Raft cannot know that the two entries are the same order.
 # Retries alone give **at-least-once** semantics.
 #
-# Next we add a third client that reads both keys, and run the linearizability checker from lab 05 on the history.
+# Next we add a third client that reads both keys, and run the linearizability checker from lab 05.
+# Each key can be checked on its own, so we draw only the operations on Ana's key.
 
 # %% claim solved
 assert data["ana"].count("rye") == 2 and min(counts) == 1
@@ -72,14 +73,18 @@ for node in ("n1", "n2", "n3"):
     assert commands.count(("ana", 5, "append", "ana", "rye;")) == 2
 
 # %% run
+from demos import history_of_key
+
 with_reads = orders | {"staff": [("get", "ana"), ("get", "ben")] * 4}
 run = simulate(NaiveStore, nodes=3, client=NaiveClerk, workload=with_reads,
                seed=3, loss=0.2, until_ms=9_000)
-judgement = check_linearizable(run.history, KeyValue())
-history_figure(run, judgement, title=f"Linearizability: {judgement.verdict}")
+history = history_of_key(run, "ana")
+judgement = check_linearizable(history, KeyValue())
+history_figure(history, judgement,
+               title=f"Linearizability of Ana's key: {judgement.verdict}")
 
 # %% claim solved
-assert "rye;rye;fig;: cannot be ordered" in history_figure(run, judgement).svg()
+assert "rye;rye;fig;: cannot be ordered" in history_figure(history, judgement).svg()
 
 # %% [markdown]
 # No order of the operations explains the marked read: Ana appended rye once, but the read returns it twice.
@@ -340,10 +345,12 @@ assert demos.late_success()[0] == "completes" and (PATIENCE_MS, TRIES_MAX) == (3
 # %% run
 run = simulate(Store, nodes=3, client=Clerk, workload=with_reads, seed=3,
                loss=0.2, until_ms=9_000)
-judgement = check_linearizable(run.history, KeyValue())
+history = demos.history_of_key(run, "ana")
+judgement = check_linearizable(history, KeyValue())
 print(dict(run.observe("n1")["data"]))
 verdict = run.violation.what if run.violation else judgement.verdict
-history_figure(run, judgement, title=f"Linearizability: {verdict}")
+history_figure(history, judgement,
+               title=f"Linearizability of Ana's key: {verdict}")
 
 # %% [markdown]
 # Every item is stored once, and the history is linearizable.
@@ -351,6 +358,7 @@ history_figure(run, judgement, title=f"Linearizability: {verdict}")
 
 # %% claim solved
 assert set(dict(run.observe("n1")["data"]).values()) == {"tea;jam;tar;oil;rye;fig;"}
+assert check_linearizable(run.history, KeyValue()).verdict == "ok"
 assert verdict == "ok" and len(run.observe("n1")["log"]) > len(run.history)
 
 # %% run

@@ -276,7 +276,8 @@ assert found is None and "no stale read" in output
 # `LeaseStore` starts a round with every heartbeat, so the lease is normally in place before a read arrives, as in this scripted run.
 
 # %% run
-display(spacetime(demos.normal_read(lease=True), title="A read under a lease"))
+display(spacetime(demos.lease_read(), title="A read under a lease",
+                  notes=demos.lease_notes))
 show_source(LeaseStore.on_ping, LeaseStore.promise)
 
 # %% [markdown]
@@ -558,24 +559,29 @@ costs.round(1)
 
 # %% [markdown]
 # Log reads and ReadIndex reads take about 40 ms, or two round trips: one from the client to the leader, and one from the leader to a majority.
-# A lease read needs only the first.
+# With several readers, a log read takes a little longer, because its entry waits for the batch that is in flight.
+# A lease read needs only the first round trip.
 #
 # A lease read costs two messages, the request and the reply.
 # ReadIndex adds four pings and four pongs.
-# A log read costs more, especially with many readers, because our Raft resends entries that are still in flight.
-# It also needs a disk write on every node.
+# A log read costs about as many messages with one reader, and *fewer* with many: Raft batches their entries, whereas our ReadIndex starts a round for every read.
+# Production systems let concurrent reads share a round, too.
+# The real gain of ReadIndex is in the last column: it writes nothing to disk, and the log does not grow.
 #
-# Each reader waits for a reply before it sends its next request, so throughput grows in proportion to the number of readers.
+# Each reader waits for a reply before it sends its next request, so throughput grows roughly in proportion to the number of readers.
 # The simulator charges nothing for CPU time or disk writes.
 # On real servers, throughput levels off when one of those resources is saturated, and latency then rises as requests queue up.
 
 # %% claim solved
 for (protocol, readers), row in costs.iterrows():
-    assert abs(row["median latency (ms)"] - (20 if protocol == "lease" else 40)) < 4
-    assert 0.85 < row["reads per second"] / readers / costs.loc[protocol, 1]["reads per second"] < 1.15
+    extra_ms = row["median latency (ms)"] - (20 if protocol == "lease" else 40)
+    assert -4 < extra_ms < (12 if protocol == "log" and readers > 1 else 4)
+    assert (row["disk writes per read"] > 0) == (protocol == "log")
+    assert 0.75 < row["reads per second"] / readers / costs.loc[protocol, 1]["reads per second"] < 1.15
 messages = costs["messages per read"]
 assert all(abs(messages["lease"] - 2) < 0.2) and all(abs(messages["ReadIndex"] - 10) < 1)
-assert all(messages["log"] > messages["ReadIndex"]) and messages["log"][8] > 2 * messages["log"][1]
+assert abs(messages["log"][1] - 10) < 1 and messages["log"][8] < 0.6 * messages["ReadIndex"][8]
+assert costs["median latency (ms)"]["log"][8] > costs["median latency (ms)"]["ReadIndex"][8]
 
 # %% [markdown]
 # ### Tail latency

@@ -481,7 +481,7 @@ from measurements import disk_usage
 
 usage = [disk_usage(store, cars, seed) for store in (Store, SnapshotStore)
          for cars in range(40, 281, 40) for seed in range(2)]
-sweep(usage, "cars", "bytes on disk", by="store", title="Disk usage")
+sweep(usage, "cars", "bytes on disk", by="store", title="Peak disk usage")
 
 # %% [markdown]
 # Without snapshots, disk usage grows with every car; with them, it stays bounded.
