@@ -341,7 +341,7 @@ def follows_the_window(program, role, count):
             request, before = draw.choice((X, Y, NOTHING)), len(node.sent)
             is_valid = (source, said) == (primary, view) and low < number <= low + WINDOW
             is_new = is_valid and number not in wanted
-            story = (f"n4 is in view {view}, whose primary is {primary}; its stable checkpoint is {low}, and it has "
+            story = (f"n4 is in view {view}, whose primary is {primary}; its stable checkpoint is {low}, and it should have "
                      f"accepted sequence numbers {sorted(wanted)}; {source} sent {PrePrepare(said, number, request)}")  # fmt: skip
             if is_new:
                 wanted[number] = request
@@ -436,7 +436,7 @@ def prepares_at_the_quorum(program, count, id, view, primary_votes):
     is_for_x = isinstance(got, Certificate) and (got.view, got.number, got.request) == (view, 1, X)
     expect(
         is_for_x and len({seal.by for seal in got.seals} - {primary}) >= enough - 1,
-        f"{id} has prepared x in view {view}; self.prepared[1] is {got}, expected a Certificate with the "
+        f"{id} has received a quorum of votes for x in view {view}; self.prepared[1] is {got}, expected a Certificate with the "
         f"signatures of {counted(enough - 1, 'backup')}",
         look_at="what you store in self.prepared, and how often you call self.certificate",
         rule=CERTIFIES,
@@ -507,13 +507,13 @@ def executes_in_order(program):
     commit(node, "n4", second, 2)
     expect(
         not book(node),
-        f"sequence number 2 is committed and must wait for 1, but n2's log is {book(node)}",
+        f"sequence number 2 has a quorum of Commits and must wait for 1, but n2's log is {book(node)}",
         look_at="the sequence number whose Commits you count",
     )
     commit(node, "n1")
     expect(
         book(node) == ["x", "second"],
-        f"sequence numbers 1 and 2 are both committed, but n2's log is {book(node)}",
+        f"sequence numbers 1 and 2 should both be committed, but n2's log is {book(node)}",
         look_at="whether your own Commit counts, and whether one vote can release several requests",
     )
     commit(node, "n4")
@@ -529,7 +529,7 @@ def executes_in_order(program):
         commit(node, voter, third, 3)
     expect(
         book(node) == ["x", "second"],
-        "n2 has three Commits for sequence number 3 but has not prepared it, so it should have "
+        "n2 has three Commits for sequence number 3 but too few Prepares, so it should have "
         f"executed only 1 and 2; its log is {book(node)}",
         look_at="whether you call self.is_prepared before you execute, and for which sequence number",
     )
@@ -537,7 +537,7 @@ def executes_in_order(program):
     node.deliver("n4", prepare("n4", third, number=3))
     expect(
         book(node) == ["x", "second", "third"],
-        "n2 has a quorum of Commits for sequence number 3 and has now prepared it, but its log is "
+        "n2 has received a quorum of Commits for sequence number 3, and now of Prepares too, but its log is "
         f"{book(node)}",
         look_at="which votes can lead to an execution, and whether you keep Commits that arrive early",
     )
@@ -556,7 +556,7 @@ def executes_in_order(program):
     kept = sorted(dict(seen["prepared"]))
     expect(
         kept == sorted(requests),
-        f"n2 prepared sequence numbers {sorted(requests)} and executed 1 to 4; self.prepared has {kept}, but "
+        f"n2 should have prepared sequence numbers {sorted(requests)}, and executed 1 to 4; self.prepared has {kept}, but "
         "a view change needs all of these certificates",
         rule=CERTIFIES,
     )
@@ -601,7 +601,7 @@ def counts_in_any_order(program, count, seed):
             if agreed >= enough and (view, number) not in commits:
                 commits.append((view, number))
             done += number == done + 1 and min(agreed, confirmed) >= enough
-        story = (f"the quorum size is {enough} of {count}; in view {view}, the pre-prepared sequence numbers have these "
+        story = (f"the quorum size is {enough} of {count}; in view {view}, the pre-prepared sequence numbers should have these "
                  f"(prepare, commit) votes, including early ones: {tally}")  # fmt: skip
         sent, got = sorted((vote.view, vote.number) for vote in node.all_sent_to("n1", Commit)), node.observe()["done"]
         expect(
@@ -660,7 +660,7 @@ def executes_at_the_quorum(program, count, id, view):
         got, wanted = book(node), ["x"] * (commits >= enough)
         expect(
             got == wanted,
-            f"the quorum size is {enough} of {count}; {id} has prepared x in view {view} and has {commits} "
+            f"the quorum size is {enough} of {count}; {id} should have prepared x in view {view} and counted {commits} "
             f"Commits, including its own; its log is {got}, expected {wanted}",
             look_at="how many Commits you require, and whose you count",
         )

@@ -34,16 +34,29 @@ def checkpoint(by, number, state="state"):
     return Checkpoint(number, state, Seal(by, digest((number, state))))
 
 
+def make_stable(node, number, voters, state="state"):
+    """Deliver a quorum of Checkpoints.  n2 may wait for its own, so that must have arrived by the end."""
+    for voter in voters:
+        node.deliver(voter, checkpoint(voter, number, state))
+    got = node.observe()["stable"].number
+    expect(
+        got == number,
+        f"n2 has executed sequence number {number}, and has handled matching Checkpoints for it from "
+        f"{', '.join(voters)}, in that order; its stable checkpoint is {got}, expected {number}",
+        rule=stable_by_quorum,
+    )
+
+
 @checks(
     "11.8",
-    "a checkpoint becomes stable exactly when a quorum has sent matching Checkpoints",
+    "a checkpoint that the replica has reached is stable exactly when a quorum has sent matching Checkpoints",
     points=3,
     look_at="which Checkpoints you record, keep and count together, and how many you require",
 )
 def stable_by_quorum(program):
     for count in (4, 7, 5, 6):
-        node, enough = replica(program, "TidyReplica", count=count), program.call("quorum", count)
-        voters = [name for name in names(count) if name != "n2"]
+        node, enough = replica(program, "Skipping", count=count), program.call("quorum", count)
+        voters = ["n2", *(name for name in names(count) if name != "n2")]
         for voter in voters[: enough - 1]:
             node.deliver(voter, checkpoint(voter, CHECKPOINT))
             node.deliver(voter, checkpoint(voter, CHECKPOINT))
@@ -64,10 +77,11 @@ def stable_by_quorum(program):
             f"{got}, expected a Stable with that sequence number and their signatures",
             rule=STABLE_FIELDS if got.number else None,
         )
-    node, senders, low = replica(program, "TidyReplica"), {}, 0
+    node, senders, low = replica(program, "Skipping"), {}, 0
     for voter, number, state in (
         ("n1", 10, "false"), ("n3", 20, "b"), ("n3", 10, "a"), ("n4", 20, "b"), ("n4", 10, "a"), ("n2", 10, "a"),
-        ("n3", 90, "d"), ("n1", 30, "c"), ("n1", 20, "b"), ("n4", 90, "d"), ("n1", 90, "d"), ("n3", 30, "c"),
+        ("n3", 90, "d"), ("n1", 30, "c"), ("n2", 20, "b"), ("n2", 90, "d"), ("n2", 100, "e"), ("n1", 90, "d"),
+        ("n3", 30, "c"),
     ):  # fmt: skip
         node.deliver(voter, checkpoint(voter, number, state))
         senders.setdefault((number, state), []).append(voter)
@@ -83,6 +97,7 @@ def stable_by_quorum(program):
         expect(got.number == low,
                f"the senders of each (sequence number, digest) are {senders}; the stable checkpoint is "
                f"{got.number}, expected {low}")  # fmt: skip
+    make_stable(replica(program, "Skipping"), CHECKPOINT, ("n1", "n3", "n4", "n2"))
 
 
 @checks(
@@ -92,29 +107,27 @@ def stable_by_quorum(program):
     look_at="which entries you keep, and which part of each key is the sequence number",
 )
 def forgets_the_past(program):
-    node = replica(program, "TidyReplica")
+    node = replica(program, "Skipping")
     for number in (CHECKPOINT - 1, CHECKPOINT, CHECKPOINT + 1):
         order(node, X, number)
         for voter in ("n3", "n4"):
             node.deliver(voter, prepare(voter, X, number=number))
         commit(node, "n3", X, number)
     node.deliver("n4", checkpoint("n4", CHECKPOINT + 1))
-    for voter in ("n1", "n3", "n4"):
-        node.deliver(voter, checkpoint(voter, CHECKPOINT))
+    make_stable(node, CHECKPOINT, ("n1", "n3", "n2"))
     seen = node.observe()
     for name, numbers in (("orders", dict(seen["orders"])), ("prepared", dict(seen["prepared"])), ("votes", {key[2] for key, _ in seen["votes"]}),
                           ("marks", {key[0] for key, _ in seen["marks"]})):  # fmt: skip
         expect(set(numbers) == {CHECKPOINT + 1},
                f"checkpoint {CHECKPOINT} is stable; self.{name} has sequence numbers {sorted(numbers)}, "
                f"expected [{CHECKPOINT + 1}]")  # fmt: skip
-    busy = replica(program, "TidyReplica")
+    busy = replica(program, "Skipping")
     for number in range(1, CHECKPOINT + 3):
         order(busy, X, number)
         for voter in ("n3", "n4"):
             busy.deliver(voter, prepare(voter, X, number=number))
             commit(busy, voter, X, number)
-    for voter in ("n1", "n3", "n4"):
-        busy.deliver(voter, checkpoint(voter, CHECKPOINT))
+    make_stable(busy, CHECKPOINT, ("n1", "n3", "n4"), digest((X,)))
     got = sorted(dict(busy.observe()["prepared"]))
     expect(
         got == [CHECKPOINT + 1, CHECKPOINT + 2],
@@ -124,7 +137,7 @@ def forgets_the_past(program):
         look_at="the sequence number up to which you prune",
     )
     node.deliver("n1", checkpoint("n1", CHECKPOINT))
-    for voter in ("n1", "n3", "n4"):
+    for voter in names():
         node.deliver(voter, checkpoint(voter, CHECKPOINT - 1, "old"))
     got, marks = node.observe()["stable"], sorted({key[0] for key, _ in node.observe()["marks"]})
     expect(
@@ -144,14 +157,13 @@ def forgets_the_past(program):
         f"n2 had executed x when checkpoint {CHECKPOINT} became stable; its log is {got}, expected ['x']",
         rule=Requirement("garbage collection does not change the log"),
     )
-    node = replica(program, "TidyReplica")
+    node = replica(program, "Skipping")
     for number in (1, CHECKPOINT, CHECKPOINT + 1):
         for view in (0, 1, 2 * CHECKPOINT):
             node.deliver("n3", prepare("n3", X, view, number))
             commit(node, "n3", X, number, view)
     wanted = {key for key, _ in node.observe()["votes"] if key[2] > CHECKPOINT}
-    for voter in ("n1", "n3", "n4"):
-        node.deliver(voter, checkpoint(voter, CHECKPOINT))
+    make_stable(node, CHECKPOINT, ("n2", "n3", "n4"))
     got = {key for key, _ in node.observe()["votes"]}
     expect(got == wanted,
            f"n2 had votes from three views, without any pre-prepare, when checkpoint {CHECKPOINT} became "
@@ -167,7 +179,7 @@ def collectable(node):
 
 def prunes_in_any_order(program, count):
     """Fill the window in several views, skip some checkpoints, and compare the state after each Checkpoint."""
-    node, draw, enough = replica(program, "TidyReplica", "n4", count), Random(count), program.call("quorum", count)
+    node, draw, enough = replica(program, "Skipping", "n4", count), Random(count), program.call("quorum", count)
     peers, view, low, marks = sorted(set(names(count)) - {"n4"}), 0, 0, {}
     for later, jump in ((None, 2), (1, 1), (None, 4), (2, 3)):
         goal = low + jump * CHECKPOINT
@@ -182,7 +194,9 @@ def prunes_in_any_order(program, count):
         told = [(voter, goal, "state") for voter in peers]
         told += [(peers[0], goal, "false"), (peers[1], goal + CHECKPOINT, "state"), (peers[1], goal - CHECKPOINT, "state")]
         wanted = collectable(node)
-        for voter, number, state in draw.sample(told, len(told)):
+        told = draw.sample(told, len(told))
+        told.insert(draw.randrange(enough), ("n4", goal, "state"))  # before the others form a quorum
+        for voter, number, state in told:
             node.deliver(voter, checkpoint(voter, number, state))
             if number > low:
                 marks.setdefault((number, state), set()).add(voter)
@@ -214,14 +228,13 @@ def prunes_in_any_order(program, count):
     look_at="which entries you keep",
 )
 def skips_checkpoints(program):
-    node, low = replica(program, "TidyReplica"), 2 * CHECKPOINT
+    node, low = replica(program, "Skipping"), 2 * CHECKPOINT
     for number in range(1, low + 2):
         order(node, X, number)
     node.deliver("n3", prepare("n3", X, number=low + 2, view=1))
     for state in ("state", "another state"):
         node.deliver("n1", checkpoint("n1", CHECKPOINT, state))
-    for voter in ("n1", "n3", "n4"):
-        node.deliver(voter, checkpoint(voter, low))
+    make_stable(node, low, ("n1", "n2", "n4"))
     seen = node.observe()
     told = f"checkpoint {low} became stable, although checkpoint {CHECKPOINT} never did"
     expect(sorted(dict(seen["orders"])) == [low + 1],
@@ -287,7 +300,7 @@ def how_far(run):
     apart = [number for number in took["n2"] if took["n3"].get(number, took["n2"][number]) != took["n2"][number]]
     told = [one for one in orders if one[1] in apart[:1]] or orders[:2]
     text = ", and ".join(f"{id} accepted {name.get(what, 'a request')} at sequence number {number}" + (
-        "" if not apart else " and executed it" if (number, what) in done[id] else " but received no Commit for it")
+        "" if not apart else " and received a Commit for it" if (number, what) in done[id] else " but received no Commit for it")
         for id, number, what in told)  # fmt: skip
     return (2 if apart else 1), len(told), text
 

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from given import PrePrepare
+from typing import Any
 
-from labkit.nodes.trace import Event
+from given import Commit, Prepare, PrePrepare, Reply
+
+from labkit.nodes.trace import Event, Trace
 
 
 def confirmations(event: Event) -> str | None:
@@ -22,3 +24,18 @@ def requests(event: Event) -> str | None:
         case "fact", (("log entry", _), request):
             return f"executes {request.text}"
     return None
+
+
+def without_votes(run: Any) -> Any:
+    """Return the trace without its Prepares and Commits, except for the arrivals that cause an execution."""
+    if run.violation:
+        return run
+    replies = [event for event in run.trace.of_kind("send") if isinstance(event.data, Reply)]
+    executions = {(event.time_us, event.node) for event in replies}
+
+    def is_shown(event: Event) -> bool:
+        if not isinstance(event.data, Prepare | Commit):
+            return True
+        return event.kind == "deliver" and (event.time_us, event.node) in executions
+
+    return Trace(run.trace.nodes, list(filter(is_shown, run.trace)))

@@ -5,8 +5,7 @@ authenticated, so a replica knows who sent each message.  Requests, Prepares, Ch
 are also signed, because replicas forward them as evidence.  Unlike in the paper, PrePrepares, Commits and
 NewViews carry no signature.
 
-Not included: crash recovery (a crashed replica counts as faulty and stays down), state transfer to a
-replica that has fallen behind, and real cryptography.
+Not included: crash recovery (a crashed replica counts as faulty and stays down) and real cryptography.
 """
 
 from __future__ import annotations
@@ -21,6 +20,7 @@ WINDOW = 40
 CHECKPOINT = 10
 PATIENCE_MS = 200
 RETRY_MS = 150
+CATCH_UP_MS = 50
 
 
 def faulty(replicas: int) -> int:
@@ -158,6 +158,21 @@ BEGINNING = Stable(0, digest(()), ())
 
 
 @message
+class FetchState:
+    """The sender has fallen behind `checkpoint`, and asks for a state transfer."""
+
+    checkpoint: Stable
+
+
+@message
+class StateTransfer:
+    """The log of executed requests as it was at `checkpoint`."""
+
+    checkpoint: Stable
+    log: tuple[Request, ...]
+
+
+@message
 class ViewChange:
     """The sender has stopped working in earlier views and wants to move to `view`.
 
@@ -261,8 +276,8 @@ class Replica(Node):
                 self.on_view_change(source, message)
             case NewView():
                 self.on_new_view(source, message)
-            case Reply():
-                pass  # a traitor may take a replica for a client
+            case Reply() | FetchState() | StateTransfer():
+                pass  # a traitor may take a replica for a client, and only TidyReplica transfers state
             case _:
                 super().on_message(source, message)
 
@@ -414,13 +429,97 @@ class Replica(Node):
 
 
 class TidyReplica(Replica):
-    """A replica with garbage collection.  `marks` maps (sequence number, digest) to signatures by sender."""
+    """A replica with garbage collection and state transfer (section 4.3).
+
+    - `marks` maps (sequence number, digest) to the signatures of those Checkpoints, by sender.
+    - `early` holds the (sender, message) pairs that wait for the window or the view to advance.
+    """
 
     on_checkpoint = unwritten("11.8")
 
     def on_start(self) -> None:
         super().on_start()
         self.marks: dict[tuple[int, str], dict[NodeId, Seal]] = {}
+        self.early: list[tuple[NodeId, Any]] = []
+        self.is_catching_up = False
+
+    def on_message(self, source: NodeId, message: Any) -> None:
+        match message:
+            case FetchState():
+                self.on_fetch_state(source, message.checkpoint)
+            case StateTransfer():
+                self.on_state_transfer(message)
+            case _ if self.is_early(message):
+                self.early.append((source, message))
+            case _:
+                super().on_message(source, message)
+        while ready := next((pair for pair in self.early if not self.is_early(pair[1])), None):
+            self.early.remove(ready)
+            super().on_message(*ready)
+        if not self.is_catching_up and self.latest_checkpoint().number > self.executed:
+            self.is_catching_up = True
+            self.set_timer("catch up", CATCH_UP_MS)  # the missing messages may still be in flight
+
+    def on_timer(self, name: str) -> None:
+        match name:
+            case "catch up":
+                self.fetch_state()
+            case _:
+                super().on_timer(name)
+
+    def is_early(self, message: Any) -> bool:
+        """Return whether a message is above the high watermark, or is a pre-prepare that overtook its NewView."""
+        if isinstance(message, PrePrepare):
+            next_view = self.view + 1 if self.is_active else self.view
+            if message.view >= next_view:
+                return message.number > self.stable.number
+        return isinstance(message, PrePrepare | Prepare | Commit) and message.number > self.stable.number + WINDOW
+
+    def latest_checkpoint(self) -> Stable:
+        """Return the latest checkpoint that a quorum has signed, whether or not this replica has reached it."""
+        claims = [Stable(*key, tuple(seals.values())) for key, seals in self.marks.items()]
+        return max([self.stable, *filter(self.is_proved, claims)], key=lambda stable: stable.number)
+
+    def fetch_state(self) -> None:
+        """Ask for a state transfer, for as long as this replica is behind the latest checkpoint."""
+        checkpoint = self.latest_checkpoint()
+        self.is_catching_up = checkpoint.number > self.executed
+        if self.is_catching_up:
+            self.broadcast(FetchState(checkpoint))
+            self.set_timer("catch up", RETRY_MS)
+
+    def on_fetch_state(self, source: NodeId, checkpoint: Stable) -> None:
+        """Send the prefix of the log that has the checkpoint's digest, if there is one."""
+        for length in range(min(checkpoint.number, len(self.book)), -1, -1):
+            if digest(self.book[:length]) == checkpoint.digest:
+                self.send(source, StateTransfer(checkpoint, self.book[:length]))
+                return
+
+    def on_state_transfer(self, transfer: StateTransfer) -> None:
+        """Adopt a newer log if a quorum has signed its digest, and execute the committed requests after it."""
+        checkpoint = transfer.checkpoint
+        is_newer = checkpoint.number > self.executed and checkpoint.number >= self.stable.number
+        if not is_newer or not self.is_proved(checkpoint) or digest(transfer.log) != checkpoint.digest:
+            return
+        committed = self.done  # after a view change, this can be ahead of the checkpoint
+        self.book = transfer.log
+        self.executed = self.done = checkpoint.number
+        self.on_progress()
+        while self.done < committed:
+            self.execute()
+        number = self.done + 1
+        if self.is_prepared(number):  # a duplicate of its own Commit resumes execution
+            self.on_vote(self.id, Commit(self.view, number, digest(self.orders[number])))
+
+
+class Skipping(TidyReplica):
+    """For the checks of exercise 11.8: its own Checkpoint stands for executing all requests up to that number."""
+
+    def on_message(self, source: NodeId, message: Any) -> None:
+        if isinstance(message, Checkpoint) and source == self.id:
+            self.executed = max(self.executed, message.number)
+            self.done = max(self.done, message.number)
+        Replica.on_message(self, source, message)
 
 
 class Trusting(Replica):

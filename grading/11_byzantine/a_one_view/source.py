@@ -406,16 +406,17 @@ check("11.4")
 # One copy talks to client `c1` and to `n2` and `n3`, while the other talks to client `c2` and to `n4`.
 # Each copy follows the protocol, but together they equivocate.
 # This testing technique is called **Twins** (Bano et al. 2021).
+# The diagram leaves out the prepares and commits; `spacetime(run)` draws them too.
 
 # %% run
-from diagram_notes import requests
+from diagram_notes import requests, without_votes
 
 nodes = {"n1": "Twins", "n2": "Replica", "n3": "Replica", "n4": "Replica"}
 work = {"c1": [("write", None, "x")], "c2": [("write", None, "y")]}
 run = simulate(Twins, nodes, client=Asker, workload=work, delay_ms=(4, 8),
                until_ms=60)
-spacetime(run, title="Two copies of the primary share one identity",
-          notes=requests)
+spacetime(without_votes(run), notes=requests,
+          title="Two copies of the primary share one identity")
 
 # %% claim solved
 assert [note for note in sorted(filter(None, map(requests, run.trace))) if note.endswith("y")] == ["gets y"]

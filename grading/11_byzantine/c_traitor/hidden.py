@@ -13,14 +13,18 @@ from labkit import checks, dice, expect
 def any_checkpoints(program):
     draw = dice()
     for _ in range(10):
-        node, said, low = replica(program, "TidyReplica"), {}, 0
+        node, said, agreed, low = replica(program, "Skipping"), {}, set(), 0
         for _ in range(40):
-            voter = draw.choice([name for name in names() if name != "n2"])
+            voter = draw.choice(names())
             number, state = CHECKPOINT * draw.randint(1, 5), draw.choice(("a", "a", "b"))
+            state = "a" if voter == "n2" else state
             state = said.setdefault((voter, number), state)
             node.deliver(voter, checkpoint(voter, number, state))
-            agreed = [n for n in range(CHECKPOINT, 6 * CHECKPOINT, CHECKPOINT) for s in "ab" if sum(said.get((name, n)) == s for name in names()) >= 3]
-            low = max([low, *agreed])
-            got = node.observe()["stable"].number
-            expect(got == low,
-                   f"after the Checkpoints {said}, n2's stable checkpoint is {got}, expected {low}")  # fmt: skip
+            if sum(said.get((name, number)) == state for name in names()) >= 3:
+                agreed.add(number)
+                if said.get(("n2", number)) == state:  # a quorum that includes n2 must count, and any other may
+                    low = max(low, number)
+            allowed = sorted({low, *(n for n in agreed if n > low)})
+            low = node.observe()["stable"].number
+            expect(low in allowed,
+                   f"after the Checkpoints {said}, n2's stable checkpoint is {low}, expected {' or '.join(map(str, allowed))}")  # fmt: skip

@@ -27,3 +27,31 @@ def attack(self, source, message):
             self.told[free[0]] = message
             self.send(free[0], PrePrepare(0, 1, message))
             self.send(free[0], Commit(0, 1, digest(message)))
+
+
+@answer("11.8", variant="waits until it has executed")
+def on_checkpoint(self, source, checkpoint):
+    if checkpoint.number > self.stable.number:
+        self.marks.setdefault((checkpoint.number, checkpoint.digest), {})[source] = checkpoint.seal
+    ready = [key for key, seals in self.marks.items() if len(seals) >= self.enough and key[0] <= self.executed]
+    if ready:
+        low, state = max(ready)
+        self.stable = Stable(low, state, tuple(self.marks[low, state].values()))
+        self.orders = {n: r for n, r in self.orders.items() if n > low}
+        self.prepared = {n: c for n, c in self.prepared.items() if n > low}
+        self.votes = {k: v for k, v in self.votes.items() if k[2] > low}
+        self.marks = {k: v for k, v in self.marks.items() if k[0] > low}
+
+
+@answer("11.8", variant="stable at once, but keeps what is not done")
+def on_checkpoint(self, source, checkpoint):
+    if checkpoint.number > self.stable.number:
+        seals = self.marks.setdefault((checkpoint.number, checkpoint.digest), {})
+        seals[source] = checkpoint.seal
+        if len(seals) >= self.enough:
+            self.stable = Stable(checkpoint.number, checkpoint.digest, tuple(seals.values()))
+    low = min(self.stable.number, self.done)
+    self.orders = {n: r for n, r in self.orders.items() if n > low}
+    self.prepared = {n: c for n, c in self.prepared.items() if n > low}
+    self.votes = {k: v for k, v in self.votes.items() if k[2] > low}
+    self.marks = {k: v for k, v in self.marks.items() if k[0] > self.stable.number}

@@ -29,8 +29,10 @@ use_answers("11.1", "11.2", "11.3", "11.4", "11.5", "11.6", "11.7")
 # PBFT advances them with **checkpoints**.
 # After every 10 sequence numbers, each replica broadcasts a signed digest of its state.
 # Once a checkpoint is **stable**, a replica discards all protocol messages up to it and moves the low watermark there.
-# A replica that has missed those messages can then catch up only by copying the state from others.
-# This is called *state transfer*, and our replicas do not implement it.
+#
+# Checkpoints from other replicas can overtake the last commits that a replica needs.
+# If it collected garbage at that moment, it would discard requests that it has not executed yet, so it waits for its own checkpoint too.
+# A replica that has really missed messages catches up by **state transfer**: it copies the state from another replica, and compares it with the digest that a quorum has signed.
 
 # %% run
 show_source(Checkpoint, Stable)
@@ -38,6 +40,7 @@ show_source(Checkpoint, Stable)
 # %% [markdown]
 # ### Exercise 11.8: garbage collection
 # `TidyReplica` is a `Replica` that also handles checkpoints.
+# Its given code does the state transfer, and holds back messages that arrive before the watermarks have advanced.
 
 # %% exercise=11.8
 @exercise("11.8", into=TidyReplica)             # about 12 lines
@@ -48,13 +51,18 @@ def on_checkpoint(self, source: NodeId, checkpoint: Checkpoint) -> None:
       it.
     - Record any other in `self.marks`, which maps (sequence number, digest) to
       a dict from sender to signature.
-    - Once `self.enough` replicas agree on both, set `self.stable` to a Stable
-      with that sequence number, that digest and a tuple of their signatures.
+    - Once at least `self.enough` replicas agree on both, and this replica is
+      one of them, set `self.stable` to a Stable with that sequence number,
+      that digest and a tuple of their signatures.
     - Then remove every entry at or below that sequence number from
       `self.orders`, `self.prepared`, `self.votes` and `self.marks`. Keep all
       later entries.
 
     The keys of `self.votes` are (message type, view, sequence number, digest).
+    This replica's own Checkpoint arrives here too, with `source == self.id`,
+    as soon as it has executed that sequence number.
+
+    For optional variations, see "Also accepted" below this cell.
     """
     # STUB: record; prune on a quorum
     # BEGIN SOLUTION
@@ -62,7 +70,7 @@ def on_checkpoint(self, source: NodeId, checkpoint: Checkpoint) -> None:
         return
     marks = self.marks.setdefault((checkpoint.number, checkpoint.digest), {})
     marks[source] = checkpoint.seal
-    if len(marks) >= self.enough:
+    if len(marks) >= self.enough and self.id in marks:
         low = checkpoint.number
         signatures = tuple(marks[sender] for sender in sorted(marks))
         self.stable = Stable(low, checkpoint.digest, signatures)
@@ -72,11 +80,19 @@ def on_checkpoint(self, source: NodeId, checkpoint: Checkpoint) -> None:
         self.marks = {k: v for k, v in self.marks.items() if k[0] > low}
     # END SOLUTION
 
+# %% [markdown]
+# <details><summary>Also accepted in exercise 11.8</summary>
+#
+# - Instead of looking for this replica's own Checkpoint, you may test whether `self.executed` has reached the sequence number.
+# - You may accept a quorum without this replica, as the paper does. It then needs a state transfer whenever the Checkpoints overtake a Commit.
+#
+# </details>
+
 # %% check=11.8
 check("11.8")
 
 # %% hints=11.8
-# - This is vote counting again. Which fields must match, and what happens when a quorum agrees?
+# - This is vote counting again. Which fields must match, whose vote must be among them, and what happens when a quorum agrees?
 # - Use `marks = self.marks.setdefault((checkpoint.number, checkpoint.digest), {})`, and then `marks[source] = checkpoint.seal`.
 # - Prune with `self.orders = {n: r for n, r in self.orders.items() if n > low}`, and likewise for `self.prepared`. The sequence number is `key[2]` in `self.votes` and `key[0]` in `self.marks`.
 
@@ -241,6 +257,7 @@ assert round(rows[0]["messages"], -1) == 30 and round(rows[-1]["messages"], -1) 
 # |---|---|
 # | checkpoint | A replica's signed digest of its state at a given sequence number. |
 # | stable checkpoint | A checkpoint with matching signatures from a quorum. |
+# | state transfer | A replica that has fallen behind copies the state at a stable checkpoint. |
 # | low and high watermarks | The bounds on the sequence numbers that a replica accepts. |
 
 # %% [markdown]

@@ -1,6 +1,7 @@
 """Lab 11, part traitor: wrong answers, each what a learner would type, named after its misconception."""
 
 from grading.answers import answer
+from grading.authoring.answers import edit
 
 
 @answer("11.8", misconception="said by one", rejected_by="the past is stable when a quorum says the same of it")
@@ -422,3 +423,39 @@ def on_checkpoint(self, source, checkpoint):
         self.prepared = {k: v for k, v in self.prepared.items() if k > n}
         self.votes = {k: v for k, v in self.votes.items() if k[2] > n}
         self.marks = {k: v for k, v in self.marks.items() if k[0] > n}
+
+
+edit(
+    "11.8",
+    misconception="its own Checkpoint always comes last",
+    rejected_by="stable_by_quorum",
+    replace=[("self.id in marks", "source == self.id")],
+)
+
+edit(
+    "11.8",
+    misconception="its own Checkpoint never comes after a quorum",
+    rejected_by="stable_by_quorum",
+    replace=[(">= self.enough", "== self.enough")],
+)
+
+edit(
+    "11.8",
+    misconception="its own Checkpoint replaces the quorum",
+    rejected_by="stable_by_quorum",
+    replace=[("and self.id in", "or self.id in")],
+)
+
+edit(
+    "11.8",
+    misconception="a replica never executes past a checkpoint that is not stable",
+    rejected_by="stable_by_quorum",
+    replace=[("self.id in marks", "self.executed == checkpoint.number")],
+)
+
+edit(
+    "11.8",
+    misconception="drops Checkpoints that it has not reached",
+    rejected_by="stable_by_quorum",
+    replace=[("<= self.stable.number:", "<= self.stable.number or checkpoint.number > self.executed:")],
+)
