@@ -438,7 +438,7 @@ def outage(from_ms: float, to_ms: float, slow_clock: NodeId = "") -> Any:
 
 
 def loss_chart(rows: Iterable[Mapping[str, Any]], title: str) -> Any:
-    """Draw a heat map of rows with the fields policy, fate and count."""
+    """Draw a heat map of rows with the fields policy, fate and count. The fate "kept" is not shaded."""
     from labkit.figures.charts import instead
     from labkit.figures.vega import enable, finished, tooltip
 
@@ -451,8 +451,9 @@ def loss_chart(rows: Iterable[Mapping[str, Any]], title: str) -> Any:
         y=alt.Y("policy:N", title=None, sort=policies, axis=alt.Axis(labelLimit=260)),
         tooltip=tooltip(rows),
     )
-    cells = base.mark_rect(opacity=0.6)  # so that a number is legible on each
-    cells = cells.encode(color=alt.Color("count:Q", scale=alt.Scale(scheme="oranges"), legend=None))
+    anomalies = base.transform_filter("datum.fate != 'kept' && datum.count > 0")
+    cells = anomalies.mark_rect(opacity=0.6)  # so that a number is legible on each
+    cells = cells.encode(color=alt.Color("count:Q", scale=alt.Scale(scheme="oranges", domainMin=0), legend=None))
     numbers = base.mark_text(fontSize=13).encode(text="count:Q")
     return finished(alt.layer(cells, numbers), rows, title, width=alt.Step(120), height=alt.Step(30))
 
@@ -769,6 +770,13 @@ class Typed:
 
 
 @message
+class Resent:
+    """All of the sender's unacknowledged edits, in order."""
+
+    edits: tuple[Typed, ...]
+
+
+@message
 class Seen:
     """An acknowledgement: the sender has applied `count` of the receiver's edits."""
 
@@ -797,15 +805,22 @@ class Editor(Node):
                     self.on_ask(message)
                 self.send(source, Answer(message.number, self.text if message.f == "read" else None))
             case Typed():
-                self.forget(message.seen)
-                knows_what_is_forgotten = message.seen >= self.sent - len(self.pending)
-                if message.number == self.seen and knows_what_is_forgotten:
-                    self.receive(message.edit)  # otherwise a duplicate, or out of order
-                self.send(source, Seen(self.seen))
+                self.on_edits(source, (message,))
+            case Resent():
+                self.on_edits(source, message.edits)
             case Seen():
                 self.forget(message.count)
             case _:
                 super().on_message(source, message)
+
+    def on_edits(self, source: NodeId, edits: tuple[Typed, ...]) -> None:
+        """Apply the remote edits that are next in order, and send one acknowledgement."""
+        for typed in edits:
+            self.forget(typed.seen)
+            knows_what_is_forgotten = typed.seen >= self.sent - len(self.pending)
+            if typed.number == self.seen and knows_what_is_forgotten:
+                self.receive(typed.edit)  # otherwise a duplicate, or out of order
+        self.send(source, Seen(self.seen))
 
     def on_ask(self, ask: Ask) -> None:
         """Handle the user's ``insert`` or ``delete``."""
@@ -837,10 +852,14 @@ class Editor(Node):
         del self.pending[: max(0, seen - first)]
 
     def on_timer(self, name: str) -> None:
-        """Retransmit the unacknowledged edits in their current, transformed form."""
+        """Retransmit the unacknowledged edits in their current, transformed form.
+
+        They share one message, because the peer drops edits that arrive out of order.
+        """
         first = self.sent - len(self.pending)
-        for place, edit in enumerate(self.pending):
-            self.broadcast(Typed(first + place, self.seen, edit))
+        edits = tuple(Typed(number, self.seen, edit) for number, edit in enumerate(self.pending, first))
+        if edits:
+            self.broadcast(Resent(edits))
         self.set_timer("again", GOSSIP_MS)
 
     def __display__(self, show: Any) -> None:

@@ -23,7 +23,7 @@ from given import *
 # This is **multi-primary** (or multi-leader) replication.
 # A write takes one round trip to a nearby replica, and succeeds even during a partition.
 #
-# Ana writes "milk" and Ben writes "bread" to the same key at the same time.
+# Ana writes "milk" and Ben writes "bread" to the same key at the same time, and every message takes 5 to 9 ms.
 # It does not even take a partition to cause a conflict: the ordinary message delay is enough.
 # In our first store, each replica keeps the value that arrived last.
 
@@ -38,7 +38,8 @@ from diagram_notes import carts
 
 ana_and_ben = {"c1": [("put", "cart", "milk")],
                "c2": [("put", "cart", "bread")]}
-run = simulate(NaiveStore, client=Writer, workload=ana_and_ben, until_ms=35)
+run = simulate(NaiveStore, client=Writer, workload=ana_and_ben,
+               delay_ms=(5, 9), until_ms=35)
 spacetime(run, title="Concurrent writes by Ana (c1) and Ben (c2)", notes=carts)
 
 # %% claim
@@ -437,6 +438,7 @@ check("6.C")
 # Does the client really have to send a context?
 # The store below ignores it, and uses everything that the *replica* has seen instead.
 # Two clients write at n1 and one writes at n2, and none of them has read the cart.
+# Carl's tea is written last, after the other two writes have reached every replica.
 
 # %% predict
 predict("6.3", "How many of milk, tea and bread survive in that store?",
@@ -454,7 +456,7 @@ work = {**both_at_n1, "c2": [("put", "cart", "bread")]}
 # %% chart
 survivors = {}
 for store in (ReplicaContextStore, Store):
-    run = simulate(store, client=Writer, workload=work)
+    run = simulate(store, client=Writer, workload=work, delay_ms=(5, 5))
     survivors[store] = held(run, "cart")["n3"]
     print(f"{store.__name__} keeps {survivors[store]}")
 if survivors[ReplicaContextStore]:
@@ -490,7 +492,7 @@ for policy, (store, slow) in policies.items():
     lost = unread(run.history, "cart") - kept
     rows += [{"policy": policy, "fate": "lost", "count": len(lost)},
              {"policy": policy, "fate": "kept", "count": len(kept)}]
-loss_chart(rows, "Six concurrent writes: how many does each policy keep?")
+loss_chart(rows, "Six concurrent writes: how many does each policy lose?")
 
 # %% [markdown]
 # Last writer wins leaves nothing to resolve, because it discards five of the six writes, with or without clock skew.

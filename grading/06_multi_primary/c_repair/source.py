@@ -148,8 +148,8 @@ assert texts == {"c1": "cha", "c2": "cha"}
 # The editor below always puts the remote character to the right of its own.
 
 # %% predict
-predict("6.9", "Ana inserts x and Ben inserts y, both at position 0. What do "
-        "they see?", key="remote_right",
+predict("6.9", "Ana inserts x while Ben inserts y, both at position 0. What "
+        "do they see?", key="remote_right",
         options={"same": "the same text", "diverged": "xy and yx",
                  "lost": "one character is lost"})
 
@@ -166,8 +166,8 @@ class RemoteRightEditor(Editor):
 
 tie = {"c1": [("insert", 0, "x"), *[("read",)] * 9],
        "c2": [("insert", 0, "y"), *[("read",)] * 9]}
-texts = last_texts(
-    simulate(RemoteRightEditor, nodes=2, client=Caller, workload=tie))
+texts = last_texts(simulate(RemoteRightEditor, nodes=2, client=Caller,
+                            workload=tie, delay_ms=(5, 5)))
 
 # %% chart
 outcome = "same" if texts["c1"] == texts["c2"] else "diverged"
@@ -426,18 +426,20 @@ chart = chart.mark_line(point=True).encode(
     y=altair.Y("sent", title="hashes and items sent",
                scale=altair.Scale(type="log")),
     color=altair.Color(**look), strokeDash=altair.StrokeDash(**look))
-charts.finished(chart, frame.to_dict("records"), "Anti-entropy traffic")
+charts.finished(chart, frame.to_dict("records"), "Traffic in 300 ms")
 
 # %% [markdown]
 # The cost of full copies grows in proportion to the number of keys, while the cost with a Merkle tree barely changes.
 # It grows slightly, because a bucket that differs is sent whole, and larger stores have fuller buckets.
+# Full copies are sent every 40 ms even if nothing differs, so a longer run would widen the gap.
+# For a single repair of the smallest store, one full copy in each direction would be cheaper than the tree.
 # A store with a million keys would use a deeper tree.
 
 # %% claim solved
 sent = frame.pivot(index="keys", columns="method", values="sent")
 full, merkle = sent["full copy"], sent["Merkle tree"]
 assert 25 < full[1000] / full[30] < 34 and 1 < merkle[1000] / merkle[30] < 1.5
-assert (merkle < full).all()
+assert (merkle < full).all() and 2 * 31 < merkle[30] - 2 * 300 / GOSSIP_MS
 
 # %% [markdown]
 # ## 6. On real processes
