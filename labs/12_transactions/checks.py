@@ -446,7 +446,7 @@ def taken_in_once(program):
     node.deliver("s1", full(0, plan=2))
     text = served(node, 0)
     expect(text == "abcd",
-           "s2 installed shard 0, a client appended d, and then a duplicate of the shard arrived; the "
+           "s2 received shard 0, a client appended d, and then a duplicate of the shard arrived; the "
            f"value is {text!r}, expected 'abcd'")  # fmt: skip
     node.deliver("r1", Plan(3, owned("s1")))
     node.deliver("s1", Confirmed(3, 0))
@@ -470,7 +470,7 @@ def taken_in_once(program):
         node.deliver(source, full(0, plan=number))
         text = served(node, 0)
         expect(text == "abcd",
-               "s2 has installed shard 0 from configuration 10's handoff, and a client has appended 'd'; "
+               "s2 has received shard 0 from configuration 10's handoff, and a client has appended 'd'; "
                f"after a late copy from configuration {number}, the value is {text!r}, expected 'abcd'")  # fmt: skip
     node.deliver("r1", Plan(11, owned("s1")))
     node.deliver("s3", full(0, plan=10))

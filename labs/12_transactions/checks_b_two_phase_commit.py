@@ -217,7 +217,7 @@ def no_ghosts(program):
                else "on_decision: a decision for a transaction that is not prepared here")  # fmt: skip
         other = f"k1/c2.{len(after)}"
         got = vote(node, other, ("ana", 1))
-        story = f"k1/c1.1 aborted before its Prepare arrived, so ana is not locked; {other} writes ana"
+        story = f"k1/c1.1 aborted before its Prepare arrived, so ana should not be locked; {other} writes ana"
         expect_vote(got, True, story, JUSTIFIED_NO)
         node.deliver("k1", Decision(other, 4))
         is_released = "ana" not in locked(node) and other not in dict(node.observe()["prepared"])

@@ -227,8 +227,11 @@ class Coordinator(Node):
         return self.clock
 
     def tell(self, transaction: str) -> None:
-        """Send the decision in `decided` to the transaction's client, its participants and anyone who asked."""
-        for member in self.audience.get(transaction, ()):
+        """Send the decision in `decided` to the transaction's client, its participants and anyone who asked.
+
+        It is sent once.  If it is lost, a retried Submit or an Ask adds the recipient again.
+        """
+        for member in self.audience.pop(transaction, ()):
             self.send(member, Decision(transaction, self.decided[transaction]))
 
     # -- the rest of the protocol ------------------------------------------------------------

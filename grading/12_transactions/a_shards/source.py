@@ -326,20 +326,20 @@ check("12.3")
 # [The notes on shard handoff](../notes/12_transactions.md) list all the rules, and show why there are never two owners.
 #
 # ## 4. Moving a shard during writes
-# A client appends four letters to one key.
-# Meanwhile, the controller moves the key's shard to `s2`, and moves it back 18 ms later.
+# A client appends two letters to one key.
+# Meanwhile, the controller moves the key's shard to `s2`, and later moves it back.
 
 # %% run
 from diagram_notes import ownership
 
-work = {"c1": [("append", name, letter) for letter in "abcd"], "r1": []}
+work = {"c1": [("append", name, letter) for letter in "ab"], "r1": []}
 
 def there_and_back(run):
     run.at(12, run.invoke, "r1", "plan", None, ("s2", *rest))
-    run.at(30, run.invoke, "r1", "plan", None, ("s1", *rest))
+    run.at(88, run.invoke, "r1", "plan", None, ("s1", *rest))
 
 run = simulate(ShardServer, servers, client=Registrar, workload=work,
-               script=there_and_back, until_ms=160, delay_ms=(4, 12), seed=7)
+               script=there_and_back, until_ms=110, delay_ms=(5, 5))
 spacetime(run, title="Shard 0 moves to s2 and back", notes=ownership(run))
 
 # %% claim solved
@@ -358,15 +358,16 @@ print(*run.history, sep="\n")
 # %% [markdown]
 # Each letter is appended exactly once.
 # In the diagram, find the two intervals in which *no* server serves the shard: each starts when the old owner receives the configuration, and ends when the new owner receives the shard.
-# A request that arrives in such a gap gets no reply, and the client retries.
+# The second append arrives in the first gap and gets no reply, so the client retries, and `s2` serves it.
 # This brief unavailability is the price of never having two owners.
 
 # %% claim solved
-assert [op.result for op in run.history if op.f == "append"] == ["a", "ab", "abc", "abcd"]
+assert [op.result for op in run.history if op.f == "append"] == ["a", "ab"]
 sends = run.trace.of_kind("send")
 assert {(e.node, e.peer) for e in sends if isinstance(e.data, Shard)} == {("s1", "s2"), ("s2", "s1")}
 requests = [e.data for e in sends if isinstance(e.data, Request) and e.peer == "s1"]
 assert len(requests) > len(set(requests))
+assert [e.node for e in sends if isinstance(e.data, Reply)] == ["s1", "s2"]
 
 # %% [markdown]
 # ### Model checking

@@ -55,7 +55,7 @@ def any_transactions(program):
                            f"{name} had aborted, but s1 voted yes on a duplicate of its Prepare")  # fmt: skip
                 else:
                     expect(got == wanted,
-                           f"the keys {sorted(taken)} are locked, and {name} writes "
+                           f"the keys {sorted(taken)} should be locked, and {name} writes "
                            f"{[key for key, _ in known[name]]}; s1 voted {spelled(got)}, expected "
                            f"{spelled(wanted)}")  # fmt: skip
                     prepared |= {name: known[name]} if wanted else {}

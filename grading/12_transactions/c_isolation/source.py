@@ -465,7 +465,7 @@ print(*run.history, sep="\n")
 
 # %% [markdown]
 # This time Ana's transaction (client `c1`) aborts, so she stays on call.
-# With other timing, such as `seed=0`, both abort, because each is prepared first on one of the two shards.
+# With other timing, Ben's aborts instead. With `seed=0`, both abort, because each is prepared first on one of the two shards.
 # That is also safe, but the clients should retry after a random backoff, so that they do not collide again.
 
 # %% claim solved
