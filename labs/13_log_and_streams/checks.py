@@ -18,7 +18,19 @@ from given import (
     Record,
 )
 
-from labkit import Link, Requirement, System, all_orders, by_hand, checks, dice, expect, questions, scenarios
+from labkit import (
+    Link,
+    Requirement,
+    System,
+    all_orders,
+    by_hand,
+    checks,
+    dice,
+    expect,
+    expect_equal,
+    questions,
+    scenarios,
+)
 from labkit.judging.verdict import monitored, trial
 from labkit.nodes.plain import counted
 from labkit.nodes.program import Unwritten
@@ -500,6 +512,8 @@ def copies_the_leader(program):
             before, wanted = wanted, wanted + answer.records if answer.parting is None else wanted[: answer.parting]
             node.deliver("b1", answer)
             got = node.observe()["log"]
+            if terms(got) == terms(wanted):  # the epochs alone would not show the difference
+                expect_equal(got, wanted, f"{what}: b2 received {brief(answer)}, and its records are wrong")
             expect(got == wanted,
                    f"{what}: b2's records had epochs {terms(before)} when it received {brief(answer)}; "
                 f"they now have epochs {terms(got)}, expected {terms(wanted)}",
@@ -658,6 +672,8 @@ class Copy:
 
     def _look(self, what, rule=None):
         got = self.node.observe()["log"]
+        if terms(got) == terms(self.mine):
+            expect_equal(got, self.mine, f"{what}; its records are wrong", rule=rule)
         expect(got == self.mine,
                f"{what}; its records now have epochs {terms(got)}, expected {terms(self.mine)}",
                rule=rule)  # fmt: skip

@@ -88,6 +88,8 @@ def short(commands):
 def says(node, wanted, story, rule=None):
     """Expect these records in the log."""
     got = log(node)
+    if short(got) == short(wanted):  # the values alone would not show the difference
+        expect_equal(got, wanted, f"{story}; the commands in b1's log are wrong", rule=rule)
     expect(got == wanted,
            f"{story}; b1's log contains {short(got)}, expected {short(wanted)} "
            "(each record is shown as 'producer epoch.sequence')",
@@ -793,17 +795,17 @@ class Reader:
         if offset == self.positions.get(town) and not was_open:
             lines = tuple(value for value in values if value.startswith("parcel"))
             self.open[town] = Transaction(self.generation, town, offset + len(values), lines)
-            story = f"with no open transaction, accounts1 read {', '.join(values)} from its position {offset} in {town}"
+            story = f"with no transaction awaiting a response, accounts1 read {', '.join(values)} from the committed position {offset} in {town}"
             expect_transaction(got, self.open[town], story)
         else:
             place = (
-                f"is at position {self.positions[town]} there"
+                f"should be at position {self.positions[town]} there"
                 if town in self.positions
                 else "does not own that partition"
             )
             expect(
                 set(got) <= {was_open},
-                f"accounts1 received a batch for {town} at offset {offset}. It {place} and has "
+                f"accounts1 received a batch for {town} at offset {offset}. It {place}, and should have "
                 f"{told([was_open] if was_open else [])} open; it sent {told(got)}, expected no new "
                 "transaction",
             )

@@ -535,11 +535,15 @@ async def crash_both(cluster: Any) -> None:
 
 
 def outcome(run: Any) -> dict[str, float]:
-    """Return a run's maximum latency, and how many records were sent and lost."""
+    """Return a run's maximum latency, and how many records were sent and lost.
+
+    A request without a response counts with the time that it has waited so far.
+    """
     is_written = not (run.violation and run.violation.is_unwritten)
     done = [operation for operation in run.history if operation.outcome == "ok" and is_written]
     there = {record.command[3] for record in run.observe("b2").get("log", ())}
     waits = [(operation.returned_us - operation.invoked_us) / 1000 for operation in done]
+    waits += [run.now_ms - op.invoked_us / 1000 for op in run.history if op.returned_us is None and is_written]
     lost = sum(operation.value not in there for operation in done)
     return {"longest wait in ms": max(waits, default=0), "sent": len(done), "lost": lost}
 

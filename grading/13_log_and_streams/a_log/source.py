@@ -26,7 +26,7 @@ from given import *
 # In the run below, parcel 2 is acknowledged once both brokers have it.
 # Then b2 crashes, and shortly afterwards so does b1.
 # When b2 restarts, it becomes the leader.
-# The diagram is easier to read if you hide the `Alive` messages, which are heartbeats to the controller.
+# The diagram follows parcel 2; `spacetime(run)` also draws parcel 1, the heartbeats and the other fetches.
 
 # %% predict
 predict("13.3", "Both brokers had parcel 2, but a consumer does not find it. "
@@ -35,7 +35,7 @@ predict("13.3", "Both brokers had parcel 2, but a consumer does not find it. "
                  "b2": "at b2, when it restarted"})
 
 # %% run
-from diagram_notes import records
+from diagram_notes import records, second_record
 
 def two_crashes(run):
     run.at(76, run.crash, "b2").at(90, run.crash, "b1")
@@ -47,11 +47,11 @@ parcels = [("produce", None, f"parcel {number}") for number in range(1, 11)]
 run = simulate(OldBroker, old_brokers, client=Producer, script=two_crashes,
                workload={"c1": parcels[:2], "billing": []}, until_ms=220,
                delay_ms=(5, 5))
-spacetime(run, title="A follower restarts and becomes the leader",
-          notes=records)
+spacetime(second_record(run.trace), notes=records,
+          title="A follower restarts and becomes the leader")
 
 # %% claim
-assert [*filter(None, map(records, run.trace))][-4:] == [
+assert [*filter(None, map(records, second_record(run.trace)))] == [
     "gets parcel 2", "commits offset 1", "restarts and truncates its log", "reads only parcel 1"]
 
 # %% run
@@ -541,10 +541,35 @@ assert tour.passed, tour
 # A producer's `acks` setting says what it waits for: nothing ("0"), the leader's append ("1"), or the commit ("all").
 # The brokers' `min_isr` setting, `min.insync.replicas` in Kafka, is the smallest ISR with which records can be committed.
 # It is 2 for `Broker`, and 1 for `LenientBroker`.
-# In each of the following runs, the leader crashes and stays down for 600 ms.
+# Three producers each send 40 records, first without any faults.
+
+# %% chart
+from measurements import median_latency_ms
+
+def produce(role, acks, **options):
+    load = {f"c{c}": [("produce", acks, f"{c}.{n}") for n in range(40)]
+            for c in (1, 2, 3)}
+    return simulate(role, three(role), client=Producer, workload=load,
+                    until_ms=3_500, delay_ms=(2, 12), **options)
+
+medians = {}
+for acks in ("0", "1", "all"):
+    run = produce(Broker, acks)
+    medians[acks] = median_latency_ms(run)
+    print(f"acks={acks:3} ", run.violation.what if run.violation
+          else f"median latency {medians[acks]:2.0f} ms")
+
+# %% [markdown]
+# `acks=1` costs one round trip to the leader.
+# `acks=all` takes more than twice as long, because every follower in the ISR must also fetch the record and report it in its next fetch.
+#
+# In each of the following runs, the leader crashes once and stays down for 600 ms.
+
+# %% claim solved
+assert medians["0"] == 0 and 12 < medians["1"] < 16 and 2 * medians["1"] < medians["all"] < 50
 
 # %% predict
-predict("13.1", "What share of all records is lost with acks=1?",
+predict("13.1", "What share of the 120 records is lost with acks=1?",
         key="leader_acks_loss",
         options={"none": "none",
                  "few": "under 5%",
@@ -561,28 +586,26 @@ def leader_crashes(run):
 # %% chart
 rows = []
 for acks in ("0", "1", "all"):
-    load = {f"c{c}": [("produce", acks, f"{c}.{n}") for n in range(40)]
-            for c in (1, 2, 3)}
     for role in (LenientBroker, Broker, StrictBroker):
         for seed in range(5):
-            run = simulate(role, three(role), client=Producer, workload=load,
-                           seed=seed, script=leader_crashes, until_ms=3_500,
-                           delay_ms=(2, 12))
+            run = produce(role, acks, seed=seed, script=leader_crashes)
             row = {"acks": acks, "min_isr": role.min_isr, **outcome(run)}
             row["maximum latency (ms)"] = row.pop("longest wait in ms")
             rows.append(row)
 sweep(rows, "min_isr", "maximum latency (ms)", by="acks",
-      title="Producer latency")
+      title="The slowest request during a failover")
 
 # %% [markdown]
 # The next cell counts the records that were lost in those runs.
 
 # %% run
+from statistics import mean
+
 lost = {}
 for acks in ("0", "1", "all"):
-    lost[acks], sent = (sum(row[name] for row in rows if row["acks"] == acks)
+    lost[acks], sent = (mean(row[name] for row in rows if row["acks"] == acks)
                         for name in ("lost", "sent"))
-    print(f"acks={acks:3}  {lost[acks]:3} of {sent} records were lost")
+    print(f"acks={acks:3}  {lost[acks]:4.1f} records lost per failover")
 wait_ms = min(row["maximum latency (ms)"] for row in rows
               if (row["acks"], row["min_isr"]) == ("all", 3))
 print(f"acks=all, min_isr=3: some producer always waits {int(wait_ms)}+ ms")
@@ -594,13 +617,15 @@ display(reveal(
 # %% [markdown]
 # Only `acks=all` loses nothing.
 # With `acks=1`, the few records that the leader had not yet replicated are lost.
-# With `acks=0`, about half are lost, because the producers keep sending while there is no leader.
+# With `acks=0`, so is every record that is sent while there is no leader.
+# These losses occur once per failover, so a longer run would lose a smaller share.
+#
 # With `min_isr=3`, a producer that uses `acks=all` must wait until the crashed broker is back.
 # With a smaller value, it waits only for the election and for the ISR to shrink.
 
 # %% claim solved
 assert (LenientBroker.min_isr, Broker.min_isr) == (1, 2) and CONTROLLER == "ctrl" and "Outcome:    under 5%" in output
-assert lost["all"] == 0 and 0 < lost["1"] < 30 and 0.45 < lost["0"] / sent < 0.55 and wait_ms > 600
+assert lost["all"] == 0 and 0 < lost["1"] < 2 and 54 < lost["0"] < 66 and sent == 120 and wait_ms > 600
 assert all(row["maximum latency (ms)"] < 600 for row in rows if row["min_isr"] < 3)
 
 # %% [markdown]
@@ -626,6 +651,7 @@ disks(logs(run, "b1", "b2", "b3"), title=title)
 
 # %% [markdown]
 # Ten parcels were acknowledged, but all three logs contain only seven.
+# (How many writes a power failure takes depends on the seed.)
 # b1 was the only member of the ISR, so the controller had to wait for it, and the followers then copied its shortened log.
 # This is the **last replica standing** problem: when the ISR shrinks to one broker, durability depends on a single machine.
 # Had b2 and b3 stayed in the ISR, b2 would have taken over with all ten parcels.

@@ -26,32 +26,35 @@ use_answers("13.1", "13.2", "13.3", "13.4")
 # The network loses one message in ten.
 
 # %% predict
-predict("13.5", "How many records does the log hold at the end?",
-        key="extra_records",
-        options={"few": "at most 11",
-                 "some": "12 to 15",
-                 "many": "more than 15"})
+predict("13.5", "On average, how many records does the log hold at the end?",
+        key="mean_records",
+        options={"few": "at most 10",
+                 "some": "more than 10, and up to 13",
+                 "many": "more than 13"})
 
 # %% run
-def produce_ten(role):
+def produce_ten(role, seed=4):
     """Send ten parcels over a lossy network; return the values in the log."""
     nodes = dict.fromkeys(("b1", "b2", "b3"), role.__name__)
     nodes["ctrl"] = "Controller"
     parcels = [("produce", None, f"parcel {number}")
                for number in range(1, 11)]
     run = simulate(role, nodes, client=Producer, workload={"lima": parcels},
-                   seed=4, loss=0.1, delay_ms=(1, 8))
+                   seed=seed, loss=0.1, delay_ms=(1, 8))
     if run.violation:
         print(run.violation.what)
     return [record.command[3] for record in run.observe("b1").get("log", ())]
 
 values = produce_ten(Broker)
 print(*values, sep="\n")
-reveal("extra_records",
-       "many" if len(values) > 15 else "some" if len(values) > 11 else "few")
+
+# %% chart
+mean = sum(len(produce_ten(Broker, seed)) for seed in range(10)) / 10
+reveal("mean_records", "many" if mean > 13 else "some" if mean > 10 else "few",
+       f"Over ten runs, the log holds {mean} records on average.")
 
 # %% [markdown]
-# Parcel 8 is in the log twice, and parcel 5 three times.
+# In the run that is printed, parcel 8 is in the log twice, and parcel 5 three times.
 # The producer did nothing wrong: without a response, it cannot tell whether its request or the acknowledgement was lost.
 # If it never retries, it gets **at-most-once** delivery and may lose a record.
 # If it retries, it gets **at-least-once** delivery and may duplicate one.
@@ -62,7 +65,7 @@ reveal("extra_records",
 # This epoch is unrelated to the leader epoch of part a.
 
 # %% claim solved
-assert (len(values), values.count("parcel 8"), values.count("parcel 5")) == (13, 2, 3)
+assert (len(values), values.count("parcel 8"), values.count("parcel 5")) == (13, 2, 3) and 10 < mean <= 13
 
 # %% run
 import demos

@@ -453,13 +453,15 @@ assert set(errors[SafeTally]) == {0} and max(errors[TwoSaves]) < 0 < min(errors[
 # We compare three kinds of morning (`DELAYS`): all reports arrive within 3 minutes; one report in ten is delayed by 10 to 60 minutes; and every report is delayed by up to 20 minutes.
 # The upper chart shows the percentage of parcels that are missing from a window's first result.
 # The lower chart shows how long after the end of the window that result is published.
+# Each line is the median of three mornings, and its band shows their range.
 
 # %% predict
 predict("13.W", "One report in ten is very late. If the bound grows from 5 "
-                "to 20 minutes, what happens to the percentage missing?",
-        key="larger_bound",
-        options={"gone": "it falls by more than half",
-                 "half": "it falls by half or less", "worse": "it grows"})
+                "to 10 minutes, what happens to the percentage missing?",
+        key="doubled_bound",
+        options={"gone": "it falls to zero",
+                 "halved": "it at least halves, but stays above zero",
+                 "stays": "more than half of it remains"})
 
 # %% chart
 from itertools import product
@@ -485,15 +487,15 @@ display(charts.sweep(rows, BOUND, MISSING, by="reports", title="Missing data")
 
 # %% run
 late = {"reports": "10% very late"}
-at_5, at_20 = (demos.median_of(rows, MISSING, late | {BOUND: b})
-               for b in (5, 20))
-change = "worse" if at_20 > at_5 else "half" if at_20 >= at_5 / 2 else "gone"
+at_5, at_10 = (demos.median_of(rows, MISSING, late | {BOUND: b})
+               for b in (5, 10))
+change = "stays" if at_10 > at_5 / 2 else "halved" if at_10 else "gone"
 display(reveal(
-    "larger_bound", change, f"It goes from {at_5:.1f}% to {at_20:.1f}%."))
+    "doubled_bound", change, f"It goes from {at_5:.1f}% to {at_10:.1f}%."))
 
 # %% [markdown]
 # When all reports are moderately delayed, a bound of 20 minutes makes the first result complete.
-# When a few reports are very late, the same bound helps much less.
+# When a few reports are very late, a small increase helps only a little, and even 20 minutes leaves parcels missing.
 # Every extra minute also delays every result, even on mornings when all reports are prompt.
 #
 # No single bound suits every user.
@@ -501,7 +503,8 @@ display(reveal(
 # Early results followed by corrections let one stream serve both.
 
 # %% claim solved
-assert at_5 / 2 <= at_20 < at_5 and demos.median_of(rows, MISSING, {BOUND: 20, "reports": "all delayed"}) == 0
+assert change == "stays" and demos.median_of(rows, MISSING, late | {BOUND: 20}) > 0
+assert demos.median_of(rows, MISSING, {BOUND: 20, "reports": "all delayed"}) == 0
 for label in LABELS.values():
     delays = [demos.median_of(rows, DELAY, {BOUND: bound, "reports": label}) for bound in (0, 20, 40)]
     assert delays[0] + 15 < delays[1] < delays[2] - 15
