@@ -90,6 +90,7 @@ assert [send.data.leader_commit for send in sends[-2:]] == [1, 1]
 # ## The service
 # Write one node class, `Raft`. Every server runs it. A cluster has 1, 3, 4, 5 or 7 servers, and
 # `self.peers` lists the other servers (never the clients).
+# Only the first check of each of milestones 2 to 4 uses a cluster of one, after the larger clusters have passed.
 #
 # **Clients.** A client sends `ClientRequest(command)` to any server. The leader answers
 # `ClientReply(command.sequence, result)` once the command is committed and applied. Any other server answers
@@ -202,7 +203,7 @@ assert [send.data.leader_commit for send in sends[-2:]] == [1, 1]
 # |---|---|
 # | `given.py`, `given_test_clients.py` | the given code |
 # | `checks/` | the public checks, which you may read |
-# | `support/`, `recorded/` | the experiments, charts and recorded runs of this page, which you need not read |
+# | `support/`, `recorded/` | the experiments, charts and recorded runs of this page, and the reports' scenarios, which you need not read |
 
 # %% project=raft.py
 from labkit import Node, message
@@ -253,6 +254,10 @@ class Raft(Node):
 # | `labkit check 25.2 --seed 17` | repeats the runs of one seed |
 # | `labkit check 25.2 --replay` | replays the latest failure on your current code; add `--all-steps` for every step of the run, or `--node n1` for one node's |
 #
+# When a check fails, it also runs short **scenarios**, in which scripted peers test one rule on one or two of your servers.
+# If one fails, the report starts with it: the inputs, what your server did, what it had to do, and the rule's number in the notes. Fix that first.
+# The check's own failure follows, and may have a different cause. Scenarios never change a verdict or your points.
+#
 # *Testing and debugging*, after the milestones, shows how to read a failure, state invariants and write tests for `pytest`. For more on the terminal, see `docs/projects.md` in the repository.
 #
 # ### Limits
@@ -278,7 +283,7 @@ class Raft(Node):
 # | size of a server's attributes, with a threshold of 10 | 40,000 bytes | 25.5 Bounded state |
 # | time for a follower to catch up from a snapshot | 5 s | 25.5 Catching up |
 # | your cap on the entries in one message, if you have one | at least 8 | Optional designs |
-# | events (deliveries and timers) in one run | 30,000 | all |
+# | events (deliveries and timers) in one run | 30,000, and more in the longest runs | all |
 # | CPU time of one call of a handler | 2 s | all |
 # | size of your program's files, in total | 200,000 bytes | all |
 # | modules of your own that the program imports | 20 | all |

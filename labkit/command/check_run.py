@@ -18,6 +18,7 @@ from labkit.command.file_targets import Target
 from labkit.command.seed_sweep import SeedSweep
 from labkit.judging.evidence import Cause
 from labkit.notebook.checking import failures
+from labkit.notebook.checking.explainer import with_broken_rules
 from labkit.notebook.checking.runner import Executor, in_process, in_workers
 from labkit.notebook.course.lab import CourseError
 from labkit.notebook.display.report import Report, skipped_milestones
@@ -32,6 +33,8 @@ def run_targets(targets: Sequence[Target], options: argparse.Namespace) -> int:
     results: list[TargetResult] = []
     for index, target in enumerate(targets):
         result = _run_target(target, options)
+        if result.report.has_failed and not _lab_has_failed(results, target):
+            result = _explained(result)
         results.append(result)
         _record_progress(target, result.report)
         update_after_check(target.lab, _current_exercise(results))  # updates the course's home page
@@ -66,6 +69,17 @@ def _run_target(target: Target, options: argparse.Namespace) -> TargetResult:
     # Of these two, only `in_workers` stops at the first failed check.
     executor: Executor = in_workers if options.exitfirst else in_process
     return TargetResult(target, target.report(options.budget, executor, seed), seed)
+
+
+def _lab_has_failed(results: Sequence[TargetResult], target: Target) -> bool:
+    """Whether the target's lab has failed before. A project's later failures are only listed."""
+    return any(result.report.has_failed and result.target.lab == target.lab for result in results)
+
+
+def _explained(result: TargetResult) -> TargetResult:
+    target = result.target
+    program = target.notebook.program_for(target.exercise)
+    return result._replace(report=with_broken_rules(result.report, target.lab, program))
 
 
 def _seeds(first: str | None, count: int) -> list[str]:

@@ -25,6 +25,7 @@ from labkit.notebook.checking import failures
 from labkit.notebook.checking.blame import failing_prerequisites
 from labkit.notebook.checking.debuggable_report import DebuggableReport
 from labkit.notebook.checking.debugging import debug
+from labkit.notebook.checking.explainer import with_broken_rules
 from labkit.notebook.checking.learner_report import for_learner, with_debugger
 from labkit.notebook.checking.project_module import latest_bundle
 from labkit.notebook.checking.ray_executor import on_ray
@@ -89,6 +90,8 @@ def check(
     if strict and not as_expected:
         _fail(report, _failing_exercises_used(program, job, report))
 
+    if not as_expected:
+        report = with_broken_rules(report, lab, job.bundle)
     _define_suggested_functions()
     is_stuck = attempt >= STUCK_AFTER_ATTEMPTS and not as_expected and not has_unrun_cell
     return for_learner(report, program, job, counterexample_path, is_stuck=is_stuck)
