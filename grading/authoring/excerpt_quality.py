@@ -37,8 +37,8 @@ SAMPLE = 20
 """The default number of excerpts to measure."""
 IGNORED_STEP = re.compile(r"last in step (\d+)")
 """Matches a step's number in a report's list of the inputs that a node ignored."""
-PRINTED_STEP = re.compile(r"ms\s+\(step\s+(\d+)\)")
-"""Matches the number of a step that a report prints, as in "250 ms (step 17)"."""
+PRINTED_STEP = re.compile(r"(?m)^ {0,4}(\d+)  \w")
+"""Matches the number of a step that a report prints, in its left column."""
 
 
 class Measured(NamedTuple):

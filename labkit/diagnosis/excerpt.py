@@ -14,7 +14,7 @@ from functools import cached_property
 from itertools import chain
 
 from labkit.diagnosis.failure_site import FailureSite
-from labkit.diagnosis.key_steps import key_steps
+from labkit.diagnosis.key_steps import KEY_STEPS_MAX, key_steps
 from labkit.diagnosis.run_step import RunStep, in_order, step_at_row
 from labkit.diagnosis.step_ranking import EXCERPT_MAX, rank_failure_steps, rank_storm_steps
 from labkit.diagnosis.subjects import Subjects
@@ -58,7 +58,8 @@ class Excerpt:
             ranked = rank_failure_steps(failure, suspicion, self.headline_step)
             # No single step shows a lack of progress.
             symptom = None if self.has_stalled else _symptom_at_server(failure, self.headline_step)
-            first_shown = key_steps(symptom, suspicion, ranked) or [self.headline_step]
+            named = failure.conflicting_steps()[:KEY_STEPS_MAX]
+            first_shown = key_steps(symptom, named, suspicion, ranked) or [self.headline_step]
 
         self.key_steps = _unique(first_shown)
         self.ranked = _including(self.key_steps, ranked)

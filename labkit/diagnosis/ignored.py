@@ -6,7 +6,7 @@
     n1 receives Request('b') from c1: no effect (12 times, last in step 40)
       locks.py, line 18: `request.key not in self.locks` was false
 
-An *input* is a message, a timer or an applied log entry, and a *step* is the handler call for it.
+An *input* is a message or an applied log entry, and a *step* is the handler call for it.
 A step's ``visible_event`` is its input, and its ``trigger`` is the input's type, such as "Request".
 """
 
@@ -131,20 +131,19 @@ def _sent_classes(step: RunStep) -> list[str]:
 
 
 def changes_nothing(step: RunStep) -> bool:
-    """Whether a step handles one input, and at most sends messages, sets timers or counts timeouts."""
+    """Whether a step handles one input, and at most sends messages or sets timers."""
     is_internal_to_supplied_log = step.is_background
     if is_internal_to_supplied_log or step.crashes:
         return False
-    if step.visible_event.kind == "start" or len(step.applied) > 1:
+    if step.visible_event.kind in ("start", "timer") or len(step.applied) > 1:
         return False
     if any(effect.kind not in STATELESS_EFFECTS for effect in step.effects):
         return False
-    return step.keeps_attributes or (step.visible_event.kind == "timer" and step.changes_only_numbers)
+    return step.keeps_attributes
 
 
 def _describe_result(step: RunStep) -> str:
-    if step.keeps_attributes and all(effect.kind == "apply" for effect in step.effects):
+    if all(effect.kind == "apply" for effect in step.effects):
         return NO_EFFECT
-    state = "no state" if step.keeps_attributes else "only numbers"
     messages = ", ".join(_sent_classes(step)) or "nothing"
-    return f"sends {messages}, changes {state}"
+    return f"sends {messages}, changes no state"

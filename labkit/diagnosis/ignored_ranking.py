@@ -1,6 +1,6 @@
 """Choose the *ignored inputs* that best explain a *stall*, a run that stopped making progress.
 
-An ignored input, such as a message or a timer, keeps arriving without changing the server's state, although
+An ignored input, a message or a log entry, keeps arriving without changing the server's state, although
 the server may reply. A correct program has some too, such as heartbeats, so they must be ranked.
 
 Suppose that n1 never releases a lock, and refuses every retry of c1's request for it. That request ranks
@@ -27,18 +27,16 @@ WITHOUT_ANY_EFFECT = 1  # the server does not even send a message or set a timer
 def best_ignored(context: StallContext) -> list[Ignored]:
     """Return the best inputs that were ignored in the second half of the stall, at most one of each kind.
 
-    A kind (``step.trigger``) is, for example, a message class. Each server's timer is a kind of its own.
+    A kind (``step.trigger``) is, for example, a message class.
     """
     candidates = [
         ignored for ignored in ignored_in(context.steps, context.middle_us) if _may_matter(ignored, context)
     ]
     candidates.sort(key=lambda ignored: _score_ignored(ignored, context), reverse=True)
 
-    best: dict[tuple[str | None, str], Ignored] = {}
+    best: dict[str, Ignored] = {}
     for ignored in candidates:
-        step = ignored.last
-        timer_owner = step.node if step.visible_event.kind == "timer" else None
-        best.setdefault((timer_owner, step.trigger), ignored)
+        best.setdefault(ignored.last.trigger, ignored)
     return list(best.values())[:IGNORED_SHOWN]
 
 
@@ -50,8 +48,6 @@ def _may_matter(ignored: Ignored, context: StallContext) -> bool:
 
     is_blocked = step.node in context.blocked_servers
     is_suspect = step.node in context.suspects
-    if step.visible_event.kind == "timer":  # an idle timer is normal, unless there is work to do
-        return is_blocked or (is_suspect and bool(context.stuck_clients))
     if ignored.is_answered:  # the reply may be a refusal, or just the result of a read
         return is_blocked or _is_about_stuck(ignored, context)
     is_new = step.trigger not in context.routine_triggers  # those were often ignored before the stall too

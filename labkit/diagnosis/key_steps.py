@@ -1,7 +1,7 @@
 """Choose the *key steps*, the few handler calls that a failure report shows first.
 
-They are the *symptom*, which is the step in which the failure became visible, and its likeliest causes.
-For a get that misses an appended value, they might be:
+They are the *symptom*, which is the step in which the failure became visible, the steps that the invariant
+names, and the likeliest causes. For a get that misses an appended value, they might be:
 
     1. n2 answers the get with "a;"         the symptom
     2. n2 replaces "a;b;" with "a;"         the sign of a lost append
@@ -22,14 +22,17 @@ from labkit.diagnosis.suspicion import Suspicion
 KEY_STEPS_MAX = 5
 
 
-def key_steps(symptom: RunStep | None, suspicion: Suspicion, others: Sequence[RunStep]) -> list[RunStep]:
+def key_steps(
+    symptom: RunStep | None, named: Sequence[RunStep], suspicion: Suspicion, others: Sequence[RunStep]
+) -> list[RunStep]:
     """Return the key steps, most relevant first.
 
     A run that merely stopped making progress has no `symptom`. `others` fill any places that remain.
     """
     selection = StepSelection(suspicion.queue(), capacity=KEY_STEPS_MAX, accepts=_is_informative)
+    required = dict.fromkeys([symptom, *named] if symptom else named)
+    selection.require(required)
     if symptom:
-        selection.require([symptom])
         # Alternate between the signs of particular bugs and the highest scores.
         selection.add(first_lost_append(suspicion.candidates), quota=1)
         selection.add_suspicious(quota=1)
@@ -38,7 +41,7 @@ def key_steps(symptom: RunStep | None, suspicion: Suspicion, others: Sequence[Ru
         selection.add(last_lossy_restart(suspicion.candidates), quota=1)
     selection.add_suspicious(quota=KEY_STEPS_MAX)
     selection.add(others, quota=KEY_STEPS_MAX)
-    return [step if step is symptom else _at_leader(step) for step in selection.chosen]
+    return [step if step in required else _at_leader(step) for step in selection.chosen]
 
 
 def _is_informative(step: RunStep, chosen: Sequence[RunStep]) -> bool:

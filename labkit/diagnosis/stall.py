@@ -5,9 +5,8 @@ For a server that never releases a lock, ``judging/stall_evidence.py`` gets rows
     left over   n1: locks['b'] = 'c1', since step 9
     ignored     n1 receives Request('b') from c1: no effect (12 times, last in step 40)
                   locks.py, line 18: `request.key not in self.locks` was false
-    no timer    is set at n1
 
-A *leftover* is an entry that has stayed in a server's state for long. An *ignored* input is a message, timer
+A *leftover* is an entry that has stayed in a server's state for long. An *ignored* input is a message
 or log entry that keeps arriving and changes nothing.
 
 To quote a handler's conditions, the run has to be repeated with tracing. So the caller takes three steps:
@@ -21,7 +20,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterator
-from itertools import islice
 
 from labkit.diagnosis.excerpt import Excerpt
 from labkit.diagnosis.ignored import ConditionsByStep
@@ -29,18 +27,14 @@ from labkit.diagnosis.ignored_ranking import best_ignored
 from labkit.diagnosis.leftover_ranking import best_leftovers
 from labkit.diagnosis.run_step import RunStep
 from labkit.diagnosis.stall_context import stall_context
-from labkit.diagnosis.stopped_timers import missing_timer_lines
-from labkit.nodes.counterexample import IGNORED, LEFT_OVER, NO_TIMER
+from labkit.nodes.counterexample import IGNORED, LEFT_OVER
 from labkit.runs.scripted import ScriptedSimulation
-
-TIMERS_SHOWN = 2
 
 
 class Stall:
     """The evidence on a stalled run. It skips the `given_nodes`, which run no code of the student."""
 
     def __init__(self, run: ScriptedSimulation, excerpt: Excerpt, given_nodes: Collection[str] = ()) -> None:
-        self._run = run
         self._context = stall_context(run, excerpt, given_nodes)
         self.ignored = best_ignored(self._context)
         """The ignored inputs to show. The caller traces their handlers, and passes the result to ``rows``."""
@@ -66,5 +60,3 @@ class Stall:
             yield LEFT_OVER, "\n".join(map(str, leftovers))
         if ignored_lines:
             yield IGNORED, "\n".join(ignored_lines)
-        if timers := list(islice(missing_timer_lines(self._run, self._context), TIMERS_SHOWN)):
-            yield NO_TIMER, "\n".join(timers)

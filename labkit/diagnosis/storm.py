@@ -95,6 +95,10 @@ def _kind(step: RunStep) -> _StepKind:
     return step.event.kind, type(step.event.data)
 
 
+def _link(step: RunStep) -> tuple[str | None, str]:
+    return step.event.peer, step.node
+
+
 def _recurring_kinds(step: RunStep) -> frozenset[_StepKind]:
     """Return the kinds that recur among a step's causes. Timers count only if messages alone do not recur."""
     causes = list(islice(step.causal_chain(), CAUSES_MAX))
@@ -109,7 +113,8 @@ def _recurring_kinds(step: RunStep) -> frozenset[_StepKind]:
 def _first_round(chain: Sequence[RunStep]) -> Sequence[RunStep]:
     """Return the first round that the next one repeats. Earlier rounds may have made progress.
 
-    Fields that still differ between the last two rounds, such as a request id, are ignored.
+    Fields that still differ between the last two rounds, such as a request id, are ignored. Each step's
+    sender and receiver must recur too: the request that started a loop of forwards is not part of it.
     """
     size = _round_size(chain)
     second_to_last_round = chain[-2 * size : -size]
@@ -118,7 +123,11 @@ def _first_round(chain: Sequence[RunStep]) -> Sequence[RunStep]:
     for step, repetition in zip(second_to_last_round, last_round, strict=False):
         ignored_fields |= _differing_fields(step, repetition)
 
+    final_links = set(map(_link, chain[len(chain) // 2 :]))
+
     def is_repeated(step: RunStep, repetition: RunStep) -> bool:
+        if _link(step) not in final_links:
+            return False
         return _kind(step) == _kind(repetition) and _differing_fields(step, repetition) <= ignored_fields
 
     for start in range(len(chain) - 2 * size + 1):
@@ -130,11 +139,12 @@ def _first_round(chain: Sequence[RunStep]) -> Sequence[RunStep]:
 
 
 def _round_size(chain: Sequence[RunStep]) -> int:
-    """Return the shortest period with which the kinds of step repeat at the end of `chain`."""
-    kinds = [_kind(step) for step in chain[-CAUSES_MAX:]]
-    for size in range(1, ROUND_MAX):
-        if kinds[size:] == kinds[:-size]:
-            return size
+    """Return the shortest period of the end of `chain`: that of its kinds and links, or else of its kinds."""
+    end = chain[-CAUSES_MAX:]
+    for keys in ([(_kind(step), _link(step)) for step in end], [_kind(step) for step in end]):
+        for size in range(1, ROUND_MAX):
+            if keys[size:] == keys[:-size]:
+                return size
     return ROUND_MAX
 
 

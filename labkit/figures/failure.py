@@ -68,7 +68,8 @@ def _single_node_views(example: Counterexample, show_steps: bool) -> Iterator[st
 def _run_views(example: Counterexample, last: int | None, show_steps: bool) -> Iterator[str]:
     """Yield the views of a run of several nodes, from top to bottom."""
     yield from (_labelled_text(label, text) for label, text in example.evidence)
-    if key_steps := example.key_steps(KEY_STEPS_SHOWN):
+    key_steps = example.key_steps(KEY_STEPS_SHOWN)
+    if key_steps and not _picture_suffices(example):
         yield f'<div class="lk-caption">{escape(example.key_heading.capitalize())}</div>'
         yield _table(_step_rows(key_steps))
 
@@ -83,6 +84,13 @@ def _run_views(example: Counterexample, last: int | None, show_steps: bool) -> I
 
     steps = minimized + _table(_step_rows(example.numbered()))
     yield folded(example.heading().capitalize(), steps, is_open=show_steps)
+
+
+def _picture_suffices(example: Counterexample) -> bool:
+    """Whether this is a schedule with no named steps, or one whose marked conflict links to them."""
+    if example.ranking:
+        return False
+    return not example.named_steps or bool(example.replicas and _has_conflict(example.replicas))
 
 
 def _pictures(example: Counterexample, last: int | None) -> tuple[str, str]:

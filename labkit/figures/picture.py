@@ -121,7 +121,8 @@ class ScenePicture:
 
     def _axis(self) -> list[str]:
         parts = [text_at(WIDTH - 8, self.bottom + 27, self.geometry.axis.caption, "end")]
-        for time, label in self.geometry.axis.ticks(WIDTH - self.geometry.left):
+        step_ticks = [(time, str(step)) for time, step in self.scene.step_numbers.items()]
+        for time, label in step_ticks or self.geometry.axis.ticks(WIDTH - self.geometry.left):
             x = self._x(time)
             parts.append(line(x, TOP - 4, x, self.bottom, FAINT, stroke_opacity=0.3))
             parts.append(text_at(x, self.bottom + 13, label, "middle"))

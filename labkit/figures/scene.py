@@ -110,6 +110,8 @@ class Scene:
     arrows: list[Arrow] = field(default_factory=list)
     spans: list[Span] = field(default_factory=list)  # the faults: "down", "paused" and "cut"
     leaders: list[Span] = field(default_factory=list)  # the spans of kind "leads"
+    # An excerpt's steps are drawn at the times 1, 2, 3 and so on. This maps those times to their numbers.
+    step_numbers: dict[float, int] = field(default_factory=dict)
 
     @property
     def ends(self) -> tuple[float, float]:

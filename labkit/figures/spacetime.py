@@ -70,6 +70,7 @@ class SpaceTime(Figure):
             "types": types,
             "lines": list(message_lines(types).values()),  # the arrow style of each message type
             "stepLabels": step_labels(scene),
+            "stepNumbers": list(scene.step_numbers.values()),
             "notes": notes_of(scene),
             "ends": [round(end, 3) for end in scene.ends],
             # An axis that may compress idle periods.

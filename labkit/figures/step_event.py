@@ -2,9 +2,9 @@
 
 A ``FormattedStep`` has the call as ``step``, and its results as text. For a delivery:
 
-    str(formatted)           "n1 → n2  Ping(1), at 12 ms (step 7)"     the line in a text report
+    str(formatted)           "n1 → n2  Ping(1), at 12 ms"     the line in a text report
     formatted.step.sentence  "n2 receives Ping(1) from n1"
-    formatted.when           ", at 12 ms (step 7)"
+    formatted.when           ", at 12 ms"
 
 Some labs provide a replicated log for the learner's state machine. If the log applies entries in a step,
 ``formatted.application`` describes them. The diagram shows that text instead of the log's message or timer.

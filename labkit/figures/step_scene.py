@@ -35,6 +35,9 @@ def scene_of_steps(example: Counterexample, title: str | None, last: int) -> Sce
     if title is None:
         title = example.what.splitlines()[0]
     scene = Scene(title, "step", _nodes_in(steps))
+    if any(formatted.is_in_excerpt for formatted in steps):
+        scene.step_numbers = {time: number for time, (number, _) in enumerate(shown, start=1)}
+        shown = list(enumerate(steps, start=1))
 
     for index, (number, formatted) in enumerate(shown):
         step = formatted.step

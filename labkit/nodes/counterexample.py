@@ -13,8 +13,7 @@ The steps are one of three things:
 - An *excerpt*: the most relevant steps of a *timed* run, a simulation with a clock, and a summary of it.
 - A *unit test*: the calls that a check made to a single node.
 
-A step's *listed number* is the one in the left column. In an excerpt, ``step.number`` is its *position* in
-the whole run: the step that is listed as 2 may be at position 1,375.
+A step's number is its position in the run, as in the debugger. An excerpt's numbers therefore have gaps.
 """
 
 from __future__ import annotations
@@ -43,20 +42,19 @@ from labkit.nodes.run_summary import (
 )
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.step_listing import STATE_LINES_MAX
-from labkit.nodes.step_selection import select_steps
+from labkit.nodes.step_selection import key_numbers, select_steps
 from labkit.state.tables import Comparison
 from labkit.state.text import brief
 
 __all__ = [
     "AT_THE_END", "FAULTS", "FINAL_STATE", "IGNORED", "LAST_PROGRESS", "LEFT_OVER", "MINIMIZED",
-    "NODE_HARNESS", "NO_TIMER", "STATE_LINES_MAX", "STATE_THEN", "Counterexample", "FormattedStep",
+    "NODE_HARNESS", "STATE_LINES_MAX", "STATE_THEN", "Counterexample", "FormattedStep",
     "ScheduleStep", "Step", "Told", "brief",
 ]  # fmt: skip
 
 # The labels of the rows in `Counterexample.evidence`, which `labkit.diagnosis` writes.
 LEFT_OVER = "left over"
 IGNORED = "ignored"
-NO_TIMER = "no timer"
 
 NODE_HARNESS = "by hand"
 """The ``kind`` in the setup of a counterexample that comes from a single-node unit test."""
@@ -122,19 +120,37 @@ class Counterexample:
     # -- selecting steps --
 
     def numbered(self, last: int | None = None) -> list[tuple[int, FormattedStep]]:
-        """Return (listed number, step) pairs, in order."""
+        """Return (number, step) pairs, in order."""
         return select_steps(self.steps, self.ranking, limit=last).steps
 
-    def key_steps(self, count: int) -> list[tuple[int, FormattedStep]]:
-        """Like ``numbered``, for up to `count` *key steps*: an excerpt's symptom and its likeliest causes.
+    @property
+    def named_steps(self) -> dict[int, str]:
+        """What the invariant says of the steps that it names, by number: ``{4: "n3 voted for n1"}``."""
+        origins = self.replicas.origins if self.replicas else ()
+        return {
+            number: "; ".join(texts)
+            for number, _ in self.numbered()
+            if (texts := [origin.text for origin in origins if origin.step == number])
+        }
 
-        A report opens with these. ``ranking`` decides which other steps it adds, if there is room.
+    def key_steps(self, count: int) -> list[tuple[int, FormattedStep]]:
+        """Like ``numbered``, for `count` *key steps*: the symptom, the named steps and the likeliest causes.
+
+        The report of a timed run opens with these, even if the run was shrunk to a schedule. The symptom and
+        the named steps are included whatever the `count`, and each named step has a note that says why.
         """
-        key_positions = self._run_summary.key_steps[:count]
-        return [(number, step) for number, step in self.numbered() if step.number in key_positions]
+        named = self.named_steps
+        is_shrunk_timed_run = self.setup.get("kind") == "schedule" and "pace" in self.setup
+        ranked = key_numbers(self.steps, list(named)) if is_shrunk_timed_run else self._run_summary.key_steps
+        chosen = {*ranked[:count], *(number for number in ranked if number in named)}
+        return [
+            (number, _with_claim(step, named[number]) if number in named else step)
+            for number, step in self.numbered()
+            if number in chosen
+        ]
 
     def position_of(self, step: int | str) -> int | None:
-        """Return the listed number of the step at position `step` of the run, or None if it has none."""
+        """Return the place in ``steps``, from 1, of the step with this number, or None if it is absent."""
         for number, formatted in enumerate(self.steps, start=1):
             position_in_run = formatted.number or number
             if position_in_run == step:
@@ -178,7 +194,7 @@ class Counterexample:
 
         Some labs provide a replicated log, the *given log*. Its own effects are hidden, and counted here.
         """
-        heading = f"key steps of a run of {self.events:,}"
+        heading = f"key steps of a run of {self.events if self.is_excerpt else len(self.steps):,}"
         if hidden := sum(step.results.background for step in self.steps if step.results):
             return f"{heading} (the excerpt omits the given log's state, and {hidden:,} of its effects)"
         return heading
@@ -247,6 +263,10 @@ def _labelled_row(label: str, text: str) -> str:
     """Put `text`, which may have several lines, in a column beside its label."""
     indented = text.replace("\n", "\n  " + " " * _LABEL_WIDTH)
     return f"  {label:<{_LABEL_WIDTH}}{indented}"
+
+
+def _with_claim(step: FormattedStep, claim: str) -> FormattedStep:
+    return replace(step, note="; ".join(filter(None, [f"▶ {claim}", step.note])))
 
 
 def _with_leaders(step: FormattedStep, raw: Any) -> FormattedStep:

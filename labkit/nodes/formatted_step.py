@@ -148,11 +148,10 @@ class FormattedStep:
 
     @property
     def when(self) -> str:
-        """The step's time and position in the run, formatted as a suffix, or "" if the time is unknown."""
+        """The step's time, formatted as a suffix, or "" if the time is unknown."""
         if self.at_ms is None:
             return ""
-        position = f" (step {self.number})" if self.is_in_excerpt else ""
-        return f", at {self.at_ms:.12g} ms{position}"
+        return f", at {self.at_ms:.12g} ms"
 
     @property
     def application(self) -> str:

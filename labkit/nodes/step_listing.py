@@ -59,7 +59,7 @@ def listing(steps: Numbered, state_lines_per_step: int, focus: FormattedStep | N
         if formatted is focus:
             state_lines = max(state_lines, STATE_LINES_MAX)
         results = _result_texts(formatted, steps[position + 1 :], state_lines)
-        head = f"  {number:>3}  {head_texts[position]}"
+        head = f"{number:>5}  {head_texts[position]}"
         if _fits_beside(head, results, width):
             lines += _results_beside(head, results, width)
         else:
@@ -76,7 +76,7 @@ def brief_listing(steps: Numbered) -> list[str]:
         effects = [_without_long_message(effect) for effect in shortened(formatted.effects, limit=1)]
         results = [formatted.missing_effects_note, *effects, formatted.state_text(limit=1), formatted.note]
         summary = "; ".join(text for text in results if text)
-        lines += _results_below(f"  {number:>3}  {head}", [summary])
+        lines += _results_below(f"{number:>5}  {head}", [summary])
         lines += [f"{MARGIN}printed: {line}" for line in formatted.printed]
     return lines
 
@@ -98,6 +98,8 @@ def _result_texts(formatted: FormattedStep, later_steps: Numbered, state_lines: 
 def _effect_texts(formatted: FormattedStep, later_steps: Numbered, state_lines: int) -> list[str]:
     """Return a line for each effect that fits."""
     effects = shortened(formatted.effects, _effects_limit(formatted, state_lines))
+    if [effect.kind for effect in formatted.effects if effect not in effects] == ["set_timer"]:
+        effects = list(formatted.effects)  # hiding just one timer saves little room, and it may be the bug
     texts = [formatted.missing_effects_note]  # says that there are no effects, or unknown ones; often ""
     for group in _grouped_with_gaps(effects):
         texts.append("; ".join(_with_reference(effect, later_steps) for effect in group))

@@ -1,7 +1,7 @@
 """Choose which steps (handler calls) of a counterexample to show, if a report has room for only some.
 
-Each step keeps its *listed number*, which counts the counterexample's steps from 1. If those are an excerpt
-of a long run, a step also has a *position* in that run, which is stored as ``step.number``.
+A step has the same number in every view and in the debugger: its position in the run, counted from 1. The
+numbers in an excerpt of a long run therefore have gaps.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from labkit.nodes.formatted_step import FormattedStep
 
 
 class ShownSteps(NamedTuple):
-    """The (listed number, step) pairs to show, in order, and a description such as "the last 5"."""
+    """The (number, step) pairs to show, in order, and a description such as "the last 5"."""
 
     steps: list[tuple[int, FormattedStep]]
     description: str
@@ -25,7 +25,7 @@ def select_steps(steps: Sequence[FormattedStep], ranking: Sequence[int], limit: 
 
     `ranking` holds positions, with the most relevant step first. A `limit` of None or 0 means no limit.
     """
-    numbered = list(enumerate(steps, start=1))
+    numbered = [(step.number or place, step) for place, step in enumerate(steps, start=1)]
     if ranking:
         positions = ranking[:limit] if limit else ranking
         relevant = [(number, step) for number, step in numbered if step.number in positions]
@@ -42,12 +42,24 @@ def select_steps(steps: Sequence[FormattedStep], ranking: Sequence[int], limit: 
     return ShownSteps(final, f"the last {len(final)}, without {omitted}")
 
 
+def key_numbers(steps: Sequence[FormattedStep], named: Sequence[int]) -> list[int]:
+    """Order the numbers of a shrunk run's steps for the top of a report.
+
+    The last step and the `named` ones come first, and then the latest changes to the last node's state.
+    """
+    ticks = _tick_numbers(steps)
+    latest_first = [number for number in range(len(steps), 0, -1) if number not in ticks]
+    changing = [number for number in latest_first if steps[number - 1].changes]
+    at_last_node = [number for number in changing if steps[number - 1].step.node == steps[-1].step.node]
+    return list(dict.fromkeys([*latest_first[:1], *named, *at_last_node, *changing, *latest_first]))
+
+
 def _tick_numbers(steps: Sequence[FormattedStep]) -> set[int]:
-    """Return the listed numbers of the *ticks*: periodic timeouts that only count and set timers."""
+    """Return the numbers of the *ticks*: periodic timeouts that only count and set timers."""
     firings = Counter(formatted.step for formatted in steps if formatted.step.kind == "timer")
     ticks = set()
     for number, formatted in enumerate(steps[:-1], start=1):  # the final step is always shown
         is_periodic = formatted.step.kind == "timer" and firings[formatted.step] > 1
         if is_periodic and formatted.only_counts:
-            ticks.add(number)
+            ticks.add(formatted.number or number)
     return ticks

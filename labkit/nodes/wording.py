@@ -199,7 +199,7 @@ def left_out(kind: Kind | None, count: int, *, follows_message: bool = False) ->
         return f"sends {counted(count, 'other message')}"
     if kind == "apply":
         return "(1 entry not shown)" if count == 1 else f"({count:,} entries and effects not shown)"
-    nouns: dict[Kind | None, str] = {"send": "message", "save": "save", "set_timer": "timer", "fact": "fact"}
+    nouns: dict[Kind | None, str] = {"send": "message", "save": "save", "set_timer": "timer"}
     noun = nouns.get(kind, "effect")
     return f"({counted(count, noun)} not shown)"
 

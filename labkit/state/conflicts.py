@@ -30,7 +30,8 @@ class Mark(NamedTuple):
     A report can highlight the value, and link to a step:
 
     - ``Mark("n1", "log", key=3)`` highlights that entry, and links to the step that set it.
-    - ``Mark("n1", row=40, claim="n1 committed entry 3")`` only links to the step at row 40.
+    - ``Mark("n1", row=40, claim="n1 committed entry 3")`` only links to the step at row 40. The report of
+      a timed run shows that step at its top, with the claim.
     - ``Mark("n1", fact="leader")`` is like ``Mark("n1", "role")``, if ``role`` declares that fact.
 
     `row` is the index in the trace at which the value is read, by default the end of the run. With a `claim`,

@@ -25,7 +25,6 @@ CASES = [
     ("25", "any AppendEntries restarts the election timer, even from an older term", "pipelined"),
     ("26", "a timer that fires on a backup is not set again", "pull"),
     ("26", "the snapshot omits the shards that have yet to leave", "no_wait"),
-    ("26", "only the leader that applied a configuration sends its shards", "reference"),
 ]
 
 

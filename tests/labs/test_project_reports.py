@@ -24,6 +24,7 @@ from labkit.loading.bundle import Bundle, Section
 from labkit.nodes.counterexample import FAULTS, STATE_THEN, Counterexample
 from labkit.notebook.checking.runner import in_process, in_workers, run_job
 from labkit.notebook.checking.suite import Job
+from labkit.notebook.display.report import Report
 from tests.testkit.project_folders import program_of
 
 pytestmark = pytest.mark.slow
@@ -98,6 +99,30 @@ def test_a_failed_election_is_shown_with_its_one_way_partition():
     assert "and all but pre-votes from it" in faults
     assert "sets timer 'election'" in " ".join(example.text().split())
     assert "AppendEntries" not in example.text()
+
+
+@pytest.mark.parametrize(
+    ("id", "misconception", "claims"),
+    [
+        ("24", "the incarnation is not persisted", ["pinged with incarnation 1"] * 2),
+        (
+            "24",
+            "a rejoining server keeps the sessions that the state transfer lacks",
+            ["answered the append", "get with None"],
+        ),
+        ("25", "there are no sessions", ["applied .* append"] * 2),
+        ("26", "sessions do not move with their shard", ["answered with"]),
+        ("26", "a session that ends with a read need not move", ["appended", "appended .* again"]),
+    ],
+)
+def test_the_first_lines_show_the_steps_that_the_headline_names(id, misconception, claims):
+    lab, name = open_project(id), (misconception, "reference")
+    bug = next(one for one in read_bugs(lab) if (one.misconception, one.design) == name)
+    verdict = bug.runner(lab).run(bug.rejected_by, shrink=True).verdict
+    text = str(Report(verdict.check.exercise, (verdict,)))
+    named = [line for line in text.splitlines()[:30] if "▶" in line]
+    assert all(re.search(claim, line) for claim, line in zip(claims, named, strict=True)), text
+    assert not re.search("facts? not shown", text)
 
 
 REFUSES_A_MATCHED_INDEX = [

@@ -26,6 +26,7 @@ KEEPS_A_LOCK = "no_wait", "a participant without writes needs no decision"
 IGNORES_A_PREPARE = "reference", "a repeated Prepare gets no vote"
 INSTALLS_TWICE = "pull", "a duplicate of a shard is installed again"
 DELETES_A_SHARD = "pull", "a pending deletion is not cancelled when the shard comes back"
+NEVER_RESENDS = "reference", "only the leader that applied a configuration sends its shards"
 STOPS_A_TIMER = "pull", "a timer that fires on a backup is not set again"
 
 
@@ -71,10 +72,14 @@ def test_an_ignored_entry_is_shown_with_the_line_of_its_guard():
     assert found[2] in failure.source.splitlines()[int(found[1]) - 1]
 
 
-def test_a_periodic_timer_that_stopped_is_named():
-    assert re.search(
-        r"no timer +g\d\w did not set '\w+' again when it fired", failure_of(STOPS_A_TIMER).first_lines
-    )
+def test_a_shard_that_is_never_sent_again_is_left_over_and_its_lost_message_is_shown():
+    text = failure_of(NEVER_RESENDS).first_lines
+    assert re.search(r"left over +g\d\w: outgoing contains \d", text)
+    assert "LOST: its InstallShard" in text
+
+
+def test_the_observations_say_nothing_about_timers():
+    assert "timer" not in str(failure_of(STOPS_A_TIMER).verdict.counterexample.evidence)
 
 
 def test_evidence_is_saved_and_drawn_but_does_not_change_the_id():

@@ -120,7 +120,8 @@ class Painter {
       this.ink.globalAlpha = 0.3;
       this.line(x, 22, x, this.height - 32, this.theme.faint);
       this.ink.globalAlpha = 1;
-      this.write(milliseconds(at), x, this.height - 18, "center");
+      const label = this.scene.isSteps ? String(this.scene.stepNumber(at)) : milliseconds(at);
+      this.write(label, x, this.height - 18, "center");
     }
     const spacing = this.axis.knots.length > 2 ? ", not to scale" : "";
     this.write(this.scene.isSteps ? "step" : `time (ms)${spacing}`, this.right, this.height - 4, "right");

@@ -12,6 +12,7 @@ class Scene {
     this.types = data.types;
     this.lines = data.lines;
     this.stepLabels = data.stepLabels;
+    this.stepNumbers = data.stepNumbers ?? [];
     this.notes = data.notes ?? [];
     this.leaders = data.leaders.map(([node, start, end]) => ({ node, start, end }));
     this.ends = data.ends;
@@ -31,8 +32,13 @@ class Scene {
     return this.unit === "step";
   }
 
+  /** The number of the step that is drawn at `at`. An excerpt's numbers have gaps. */
+  stepNumber(at) {
+    return this.stepNumbers.length ? this.stepNumbers[at - 1] ?? "" : at;
+  }
+
   when(at) {
-    return this.isSteps ? `step ${at}` : `${milliseconds(at)} ms`;
+    return this.isSteps ? `step ${this.stepNumber(at)}` : `${milliseconds(at)} ms`;
   }
 
   /** Classify each event by happens-before: 1 before `chosen`, 2 after it, 3 itself, 0 concurrent. */

@@ -22,7 +22,8 @@ class Log {
       line.classList.toggle("lk-apart", Boolean(side) && !side[moment.index]);
       line.classList.toggle("lk-hit", hit.has(moment.index));
       if (moment.index === chosen) line.setAttribute("aria-current", "true");
-      element("span", { class: "lk-when" }, line, this.scene.isSteps ? moment.at : milliseconds(moment.at));
+      const when = this.scene.isSteps ? this.scene.stepNumber(moment.at) : milliseconds(moment.at);
+      element("span", { class: "lk-when" }, line, when);
       element("span", { class: "lk-dot", style: nodeStyle(this.scene.colours[moment.node] ?? "transparent") }, line);
       element("span", { class: "lk-said" }, line, moment.text);
       line.addEventListener("click", (event) => this.choose(moment.index, event.shiftKey));

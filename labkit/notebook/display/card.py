@@ -20,13 +20,17 @@ from labkit.nodes.plain import counted
 from labkit.notebook.display.outline import MARKS, Outline
 from labkit.notebook.display.verdict_fields import (
     BROKEN_RULE,
+    CHECK_HEADING,
     LOOK_AT,
     NOT_TESTED,
     PROBLEM,
     REFERENCE,
     WHAT_MAX,
+    ReportField,
+    also_broken,
     command,
     evidence_of,
+    scenario_fields,
 )
 from labkit.state.text import cut_message
 
@@ -71,20 +75,34 @@ def _with_failures(report: Outline, button: str) -> Iterator[str]:
     """Yield a report that explains its first failure, and folds the other checks away."""
     yield from map(_warning, report.first_warnings)
     yield f'<div class="lk-result">{_mark(report.mark)} <b>{escape(report.result)}</b></div>'
-    yield from _explanation(report)
+    yield from _scenario(report)
+    yield from _fields(report.explanation, is_whole=report.whole)
     yield from _commands(report, button)
     yield from map(_warning, report.other_warnings)
     if counterexample := report.example:
         step_limit = report.last
-        yield failure_html(counterexample, step_limit, show_steps=report.whole or report.steps_have_output)
+        views = failure_html(counterexample, step_limit, show_steps=report.whole or report.steps_have_output)
+        yield folded("The steps of that run", views) if report.broken_rules else views
     yield _handler_output(report)
     yield from _other_checks(report)
 
 
-def _explanation(report: Outline) -> Iterator[str]:
+def _scenario(report: Outline) -> Iterator[str]:
+    """Yield the first rule that the lab's explainer found broken, with its steps, and name the others."""
+    if not report.broken_rules:
+        return
+    first, *others = report.broken_rules
+    steps = escape("\n".join(first.steps))
+    yield from _fields(scenario_fields(first))
+    yield f'<pre class="lk-aligned" tabindex="0">{steps}</pre>'
+    yield from _fields(map(also_broken, others))
+    yield f'<div class="lk-views lk-result">{CHECK_HEADING}</div>'
+
+
+def _fields(fields: Iterable[ReportField], *, is_whole: bool = False) -> Iterator[str]:
     """Yield the labelled fields, such as "Broken rule" and "What happened"."""
-    for label, text in report.explanation:
-        value = _check_title(text) if label == BROKEN_RULE else _message(text, is_whole=report.whole)
+    for label, text in fields:
+        value = _check_title(text) if label == BROKEN_RULE else _message(text, is_whole=is_whole)
         html = f"<b>{label.capitalize()} </b><div>{value}</div>"
         yield f'<div class="lk-field {FIELD_CLASSES.get(label, "")}">{html}</div>'
 
@@ -132,13 +150,18 @@ def _further_heading(report: Outline) -> str:
 
 def _listed_failure(verdict: Verdict) -> str:
     """Format a failure that the report lists, but does not explain."""
-    title = f"{_mark(MARKS[verdict.status])} <b>{escape(broken_rule(verdict))}</b>"
+    title = "" if verdict.status == "failed" else f"<b>{escape(broken_rule(verdict))}</b><br>"
     replay = f"<code>{escape(command('replay', verdict))}</code>" if verdict.counterexample else ""
-    return f"<li>{title}<div>{_message(verdict.what)}</div>{replay}</li>"
+    return f"<li><div>{_mark(MARKS[verdict.status])} {title}{_message(verdict.what)}</div>{replay}</li>"
 
 
 def _list_of_passes(report: Outline) -> str:
+    broken = {broken_rule(verdict) for verdict in report.failures if verdict.status == "failed"}
+
     def item(verdict: Verdict) -> str:
+        if verdict.check.title in broken:
+            note = _note("This check's own cases passed, but another check found the rule broken.")
+            return f"<li>{escape(verdict.check.title)}{note}</li>"
         notes = "".join(map(_note, evidence_of(verdict)))
         return f"<li>{_mark('✓')} {escape(verdict.check.title)}{notes}</li>"
 

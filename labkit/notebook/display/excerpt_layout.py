@@ -1,8 +1,8 @@
 """Format the report of a timed run for a terminal, so that its first lines are enough to act on.
 
 A *timed run* is a simulation in virtual time. If it fails a check, it is too long to list, so its
-counterexample is an *excerpt*: a selection of its steps (handler calls). The *key steps* are the few most
-relevant ones. They come first, and the others follow further down::
+counterexample is a shrunk schedule, or an *excerpt*: a selection of its steps (handler calls). The *key
+steps* are the few most relevant ones. They come first, and the others follow further down::
 
     (the result and its explanation)
       key steps of a run of 2,400                                                    first_steps
@@ -46,7 +46,11 @@ KEY_SIZES = (
 
 
 def first_steps(example: Counterexample, top: Sequence[str]) -> tuple[Numbered, list[str]]:
-    """Return the key steps that fit below the `top` of a report, and their lines. Only excerpts have any."""
+    """Return the key steps that fit below the `top` of a report, and their lines. Untimed runs have none."""
+    if not example.ranking:  # a short schedule is easier to follow in one piece
+        steps, lines = _key_listing(example, ListingSize(len(example.steps), STATE_LINES_MAX))
+        if height(top) + len(lines) <= FIRST_LINES:
+            return steps, lines
     for size in KEY_SIZES[:-1]:
         steps, lines = _key_listing(example, size)
         if height(top) + len(lines) <= FIRST_LINES:
@@ -58,13 +62,17 @@ def _key_listing(example: Counterexample, size: ListingSize) -> tuple[Numbered, 
     steps = example.key_steps(size.steps)
     if not steps:
         return steps, []
-    return steps, [f"  {example.key_heading}", *listing(steps, size.state_lines, focus=None)]
+    heading = example.heading() if len(steps) == len(example.steps) else example.key_heading
+    return steps, [f"  {heading}", *listing(steps, size.state_lines, focus=None)]
 
 
 def other_steps(example: Counterexample, key_steps: Numbered, room: int) -> list[str]:
     """List as many of the remaining steps as fit in `room` lines, with the most relevant ones preferred."""
+    above = dict(key_steps)
+    if len(above) == len(example.steps):
+        return []
     for count in range(len(example.steps), 0, -1):
-        others = [numbered for numbered in example.numbered(count) if numbered not in key_steps]
+        others = [(number, step) for number, step in example.numbered(count) if number not in above]
         detailed = listing(others, state_lines_per_step=STATE_LINES_MAX, focus=None)
         compact = listing(others, state_lines_per_step=1, focus=None)
         summarized = brief_listing(others)

@@ -4,27 +4,33 @@ A *whole* report shows every step (handler call) of its counterexample. Any othe
 
     ✗ Exercise 9.8: 3 of 5 checks passed                _explanation
       broken rule     at most one leader per term
-      no timer        ...                               example.evidence: why a run made no progress
-      key steps of a run of 2,400 ...                   first_steps, only for a long run
+      left over       ...                               example.evidence: why a run made no progress
+      key steps of a run of 2,400 ...                   first_steps, only for a timed run
       debug           debug("9.8", ...)                 _context
       faults          n1 crashes ...                    example.summary: facts about the whole run
       (tables that compare the servers' state)          _replicas
       counterexample: 20 steps ...                      the steps, in the lines that remain
-      ✗ committed entries survive                       _closing_notes
+      ✗ n3 lacks the committed entry 2                  _closing_notes
 """
 
 from __future__ import annotations
 
 import textwrap
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 
-from labkit.judging.explanation import broken_rule
 from labkit.nodes.counterexample import FAULTS, FINAL_STATE, MINIMIZED, STATE_LINES_MAX, Counterexample
 from labkit.nodes.counterexample_summary import SHOWN as DEFAULT_STEP_COUNT
 from labkit.notebook.display.excerpt_layout import first_steps, height, other_steps
 from labkit.notebook.display.outline import MARKS, Outline
-from labkit.notebook.display.verdict_fields import WHAT_MAX, evidence_of
-from labkit.state.text import cut_message
+from labkit.notebook.display.verdict_fields import (
+    CHECK_HEADING,
+    WHAT_MAX,
+    also_broken,
+    evidence_of,
+    listed_as,
+    scenario_fields,
+)
+from labkit.state.text import cut, cut_message
 
 TEXT_COLUMNS = 96
 LABEL_COLUMNS = 16
@@ -32,6 +38,8 @@ LINES_MAX = 60
 """A longer report omits the details of steps, and then whole steps."""
 CONTEXT_FACTS = (MINIMIZED, FAULTS)
 """The entries of a counterexample's summary that precede its steps. The others follow them."""
+LISTED_MAX = 240
+"""The length at which the line for a further failure is cut."""
 STEPS_MIN = 3
 WHOLE_DETAILS_MAX = 100
 """The number of lines for the results of one step, in a report that shows every step."""
@@ -50,6 +58,10 @@ def as_text(report: Outline) -> str:
     room = LINES_MAX - height([*explanation, *key_lines, *context, *notes])
     if report.whole:
         steps = [example.steps_text(last=None, details=WHOLE_DETAILS_MAX)]
+        if not example.ranking:  # a schedule is listed only once
+            key_lines = []
+    elif report.broken_rules:
+        steps = []
     elif key_steps:
         steps = other_steps(example, key_steps, room)
     else:
@@ -86,6 +98,7 @@ def _listing_sizes(example: Counterexample) -> Iterator[tuple[int, int]]:
 def _explanation(report: Outline) -> Iterator[str]:
     yield from (f"! {warning}" for warning in report.first_warnings)
     yield f"{report.mark} {report.result}"
+    yield from _scenario(report)
     for label, text in report.explanation:
         yield _wrapped(_label_column(label), text if report.whole else cut_message(text, WHAT_MAX))
     if report.example:
@@ -93,16 +106,29 @@ def _explanation(report: Outline) -> Iterator[str]:
             yield _unwrapped(label, text)
 
 
+def _scenario(report: Outline) -> Iterator[str]:
+    """Yield the first rule that the lab's explainer found broken, with its steps, and name the others."""
+    if not report.broken_rules:
+        return
+    first, *others = report.broken_rules
+    for label, text in scenario_fields(first):
+        yield _wrapped(_label_column(label), cut_message(text, WHAT_MAX))
+    yield from (f"    {line}" for line in first.steps)
+    yield from (_wrapped(_label_column(label), text) for label, text in map(also_broken, others))
+    yield f"\n  {CHECK_HEADING}"
+
+
 def _context(report: Outline) -> Iterator[str]:
     yield from (_wrapped(_label_column(label), text) for label, text in report.commands)
-    if example := report.example:
+    if (example := report.example) and not report.broken_rules:
         yield from (_fact(label, text) for label, text in example.summary if label in CONTEXT_FACTS)
         steps_need_room = not report.whole and len(example.ranking) > DEFAULT_STEP_COUNT
         yield from _replicas(example, brief=steps_need_room)
+        yield from _origins(example, skipped={} if report.whole else dict(example.key_steps(1)))
 
 
 def _closing_notes(report: Outline) -> Iterator[str]:
-    if report.example:
+    if report.example and not report.broken_rules:
         yield from (
             _fact(label, text) for label, text in report.example.summary if label not in CONTEXT_FACTS
         )
@@ -122,7 +148,7 @@ def _further_failures(report: Outline) -> Iterator[str]:
     """
     for verdict in report.further:
         option = f"  (-k {verdict.check.name})" if verdict.check.name in report.collapsed else ""
-        yield f"  {MARKS[verdict.status]} {broken_rule(verdict)}{option}"
+        yield f"  {MARKS[verdict.status]} {cut(listed_as(verdict), LISTED_MAX)}{option}"
         is_inconclusive = verdict.status != "failed"
         if is_inconclusive:
             yield _wrapped("    ", cut_message(verdict.what, WHAT_MAX))
@@ -149,15 +175,18 @@ def _unwrapped(label: str, text: str) -> str:
 
 
 def _replicas(example: Counterexample, *, brief: bool) -> Iterator[str]:
-    """Yield the first few tables of the servers' state, then the *origins* of the offending values.
-
-    An origin is the step that set a value: "n2 set role = leader". `brief` leaves more lines for the steps.
-    """
+    """Yield the first few tables of the servers' state. `brief` leaves more lines for the steps."""
     if example.replicas is None:
         return
     if essentials := example.replicas.essentials():
         yield from (f"  {line}" for line in essentials.text(brief=brief).splitlines())
-    yield from (_wrapped(f"    {origin.when}: ", origin.text) for origin in example.replicas.origins)
+
+
+def _origins(example: Counterexample, skipped: Container[object]) -> Iterator[str]:
+    """Yield the steps that set the offending values ("n2 set role = leader"), except the `skipped` ones."""
+    for origin in example.replicas.origins if example.replicas else ():
+        if origin.step not in skipped:
+            yield _wrapped(f"    {origin.when}: ", origin.text)
 
 
 def _label_column(label: str) -> str:

@@ -7,7 +7,7 @@ how to debug it. Further failures usually have the same cause, so they are only 
       broken rule     at most one leader per term          ``explanation``, of the ``first`` failure
       what happened   n1 and n2 both lead term 3
       debug           debug("9.8", ...)                    ``commands``
-      ✗ committed entries survive                          ``further``
+      ✗ n3 lacks the committed entry 2                     ``further``
 
 The names on the right are properties of ``Outline``. A ``Verdict`` is the result of one check, and
 ``verdict.what`` is its message. A *counterexample* lists the steps (handler calls) that lead to a failure.
@@ -21,7 +21,9 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import NamedTuple
 
+from labkit.judging.broken_rule import BrokenRule
 from labkit.judging.evidence import Cause, EvidenceOutcome
+from labkit.judging.explanation import broken_rule, problem
 from labkit.judging.goals import MISSED
 from labkit.judging.verdict import Verdict, main_cause
 from labkit.loading.cell_loading import Omission
@@ -33,6 +35,7 @@ from labkit.nodes.printing import SAMPLE_STEPS_MAX
 from labkit.notebook.display.verdict_fields import (
     ReportField,
     explanation_of,
+    listed_as,
 )
 from labkit.notebook.display.verdict_fields import command as command
 from labkit.runs.search import COMPLETE, INCOMPLETE
@@ -83,6 +86,8 @@ class Outline:
     """Whether to show every step of the counterexample."""
     collapsed: frozenset[str] = frozenset()
     """The names of the checks whose failures are only listed, never explained."""
+    broken_rules: tuple[BrokenRule, ...] = ()
+    """The findings of the lab's explainer. They precede the first failure, which is then shortened."""
 
     # -- the verdicts ----------------------------------------------------------------------------
 
@@ -148,6 +153,8 @@ class Outline:
         # into one verdict. It has a ``main_cause``, and its title names the problem.
         if self.first and main_cause(self.first):
             return self.first.check.title
+        if self.passed and EvidenceOutcome.NO_LONGER_FAILS in self.verdicts[0].outcomes:
+            return "the replayed run passed; run the check again for its other runs"
         if self.passed:
             subject = "the check" if total == 1 else f"all {total} checks"
             return " · ".join([f"{subject} passed", *self._coverage_notes()])
@@ -204,11 +211,15 @@ class Outline:
 
     # -- the closing notes -----------------------------------------------------------------------
 
-    @property
+    @cached_property
     def further(self) -> list[Verdict]:
-        """The other failures, which are only listed. Repeats of one exception go to ``footnotes``."""
-        others = (verdict for verdict in self.failures if verdict is not self.first)
-        return [verdict for verdict in others if not self._repeats_exception(verdict)]
+        """The other failures, which are only listed. Repeats are counted in ``footnotes``."""
+        shown = [self.first] if self.first else []
+        for verdict in self.failures:
+            is_repeat = self._repeats_exception(verdict) or any(_is_alike(verdict, one) for one in shown)
+            if not is_repeat:
+                shown.append(verdict)
+        return [verdict for verdict in shown if verdict is not self.first]
 
     def _repeats_exception(self, verdict: Verdict) -> bool:
         """Whether another check raised the same type of exception, on the same line, as the first failure."""
@@ -222,6 +233,8 @@ class Outline:
         """Yield a line for each group of checks that the report counts instead of listing."""
         if stopped := sum(map(self._repeats_exception, self.failures)):
             yield f"{counted(stopped, 'more check')} stopped at the same exception"
+        if repeats := len(self.failures) - bool(self.first) - len(self.further) - stopped:
+            yield f"{counted(repeats, 'more check')} failed in a similar way"
         if not self.is_unwritten:
             blocked = Counter(verdict.what for verdict in self.verdicts if verdict.status in NOT_STARTED)
             for reason, count in blocked.items():
@@ -262,6 +275,14 @@ class Outline:
 def _is_failure(verdict: Verdict) -> bool:
     """Whether the check failed or was inconclusive."""
     return verdict.status not in ("passed", *NOT_STARTED)
+
+
+def _is_alike(one: Verdict, other: Verdict) -> bool:
+    """Whether two checks failed with the same message, or found the same rule broken."""
+    if not one.status == other.status == "failed":
+        return False
+    is_same_rule = not problem(one) and broken_rule(one) == broken_rule(other)
+    return is_same_rule or listed_as(one) == listed_as(other)
 
 
 def name_of(exercise: str) -> str:

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from labkit.judging.broken_rule import BrokenRule
 from labkit.judging.explanation import broken_rule, look_at, problem, reference
 from labkit.judging.verdict import Verdict, main_cause
 from labkit.nodes.plain import counted
@@ -22,6 +23,9 @@ WHAT_HAPPENED = "what happened"
 CLUSTER = "cluster"
 LOOK_AT = "look at"
 REFERENCE = "reference"
+ALSO_BROKEN = "also broken"
+CHECK_HEADING = "The check itself failed in another run, which may have a different cause:"
+"""Separates a scenario's broken rule from the failure of the check."""
 WHAT_MAX = 600
 """The length at which a failure message is cut. It can be very long if it compares two node states."""
 
@@ -64,6 +68,23 @@ def listed_as(verdict: Verdict) -> str:
     if verdict.status != "failed" or main_cause(verdict):
         return broken_rule(verdict)
     return verdict.what.partition("\n")[0].removesuffix(":") or broken_rule(verdict)
+
+
+def scenario_fields(rule: BrokenRule) -> list[ReportField]:
+    """Return the fields that precede the steps of a failed scenario, without the empty ones."""
+    fields = [
+        ReportField(BROKEN_RULE, rule.title),
+        ReportField(WHAT_HAPPENED, rule.what),
+        ReportField("expected", rule.expected),
+        ReportField(REFERENCE, rule.source),
+        ReportField("scenario", rule.setting),
+    ]
+    return [field for field in fields if field.text]
+
+
+def also_broken(rule: BrokenRule) -> ReportField:
+    """Return the field for a failed scenario whose steps are not shown."""
+    return ReportField(ALSO_BROKEN, f"{rule.title} ({rule.source}): {rule.what}")
 
 
 def _label_of_title(verdict: Verdict) -> str:

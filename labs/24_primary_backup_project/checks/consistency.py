@@ -9,7 +9,7 @@ import re
 from collections import Counter
 from collections.abc import Sequence
 
-from given import StoreModel
+from given import Reply, StoreModel
 
 from labkit import Operation, Violation
 from labkit.consistency.linearizability.attempts import find_order
@@ -17,6 +17,7 @@ from labkit.consistency.linearizability.check import BUDGET
 from labkit.consistency.linearizability.judgement import described, shortened, timeline
 from labkit.judging.verdict import Undecided
 from labkit.runs.runtime import Runtime
+from labkit.state.conflicts import Mark
 
 RULE = "property 1.1: the store is linearizable, and exactly-once"
 UNIQUE_VALUE = re.compile(r"\d+;")
@@ -31,11 +32,13 @@ def judge_history(run: Runtime) -> Violation | None:
         if found.legal is None:
             raise Undecided(f"the search for an order of the operations on key {key!r} ran out of budget")
         if found.stuck is not None:
-            return _violation(found.stuck, found.states, operations)
+            return _violation(run, found.stuck, found.states, operations)
     return None
 
 
-def _violation(wrong: Operation, states: Sequence[str | None], operations: list[Operation]) -> Violation:
+def _violation(
+    run: Runtime, wrong: Operation, states: Sequence[str | None], operations: list[Operation]
+) -> Violation:
     """Describe the first operation that cannot be ordered. Before it, the key has one of `states`."""
     earlier = [op for op in operations if op.f != "get" and op.returned and op.returned < wrong.invoked]
     cause, writes = _cause(wrong, earlier, operations)
@@ -49,7 +52,21 @@ def _violation(wrong: Operation, states: Sequence[str | None], operations: list[
         f"{cause}\n\n{timeline([*related, wrong], wrong)}"
     )
     remarks = () if writes else (f". {cause.removesuffix('.')}",)  # without a write, the cause is a guess
-    return Violation(RULE, what, about=(wrong, *related), safety=True, remarks=remarks)
+    answers = [mark for operation in (*writes, wrong) for mark in _answers_to(run, operation)]
+    return Violation(RULE, what, about=(wrong, *related, *answers), safety=True, remarks=remarks)
+
+
+def _answers_to(run: Runtime, operation: Operation) -> list[Mark]:
+    """Name the step that first answered an operation, and the first that answered it with another result."""
+    client = operation.client
+    sequence = sum(op.client == client and op.invoked <= operation.invoked for op in run.history)
+    call = f"{client}'s get" if operation.f == "get" else f"the {operation.f} of {shortened(operation.value)}"
+    marks: dict[object, Mark] = {}
+    for row, (_, kind, node, peer, data, _) in enumerate(run.trace.rows):
+        if kind == "send" and peer == client and isinstance(data, Reply) and data.sequence == sequence:
+            claim = f"{node} answered {call} with {shortened(data.result)}"
+            marks.setdefault(data.result, Mark(node, row=row, claim=claim))
+    return list(marks.values())[:2]
 
 
 def _cause(

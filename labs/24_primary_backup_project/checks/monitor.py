@@ -9,6 +9,7 @@ from given import INITIAL_VIEW, VIEW_SERVICE, Ping, Reply, Server, View, ViewRep
 
 from labkit import NodeId, Simulation, expect
 from labkit.nodes.message import is_message
+from labkit.state.conflicts import Mark
 
 STORAGE_BYTES_MAX = 200
 
@@ -49,21 +50,22 @@ class Monitor:
         self._sequences = Counter[NodeId]()
         self._sent_in: dict[tuple[NodeId, NodeId, Any], int] = {}
         self._highest: dict[NodeId, int] = {}
+        self._first_pings: dict[NodeId, Mark] = {}  # of each server's latest incarnation
         self._stored: dict[NodeId, dict[str, int]] = {id: {} for id in self.servers}
         self._position = 0
 
     def update(self) -> Monitor:
         """Read the events that are new since the last call."""
         rows, told = self.run.trace.rows, self.told
-        new, self._position = rows[self._position :], len(rows)
-        for time_us, kind, node, peer, data, id in new:
+        start, self._position = self._position, len(rows)
+        for row, (time_us, kind, node, peer, data, id) in enumerate(rows[start:], start):
             if node not in told:
                 self._on_other_node(time_us, kind, node, data, id)
             elif kind == "send":
                 if peer in told:
                     self._sent_in[node, peer, data] = told[node]
                 elif peer == VIEW_SERVICE and isinstance(data, Ping):
-                    self._on_ping(node, data)
+                    self._on_ping(node, data, row)
                 elif self.is_awaited(peer, data):
                     self.replies += 1
             elif kind == "deliver":
@@ -120,21 +122,23 @@ class Monitor:
             self.view = data.get("view", self.view)
             self.is_acknowledged = data["is_acknowledged"]
 
-    def _on_ping(self, node: NodeId, ping: Ping) -> None:
+    def _on_ping(self, node: NodeId, ping: Ping, row: int) -> None:
         self.acknowledgements[node] = ping.acknowledged
         server, before = self.running.get(node), self._highest.get(node)
         if server is not None and server.incarnation == ping.incarnation:
             return
+        step = Mark(node, row=row, claim=f"{node} pinged with incarnation {ping.incarnation}")
         expect(
             server is None and (before is None or ping.incarnation > before),
             f"property 3.3 (incarnations): {node} pinged with incarnation {before} and then, "
             + (f"without a restart, with {ping.incarnation}; expected the same number" if server else "")
             + ("" if server else f"after a restart, with {ping.incarnation}; expected a higher number"),
             "what a server saves before its first ping, and reads back in on_start",
-            about=[node],
+            about=[node, self._first_pings.get(node, step), step],
             safety=True,
         )
         self.running[node], self._highest[node] = Server(node, ping.incarnation), ping.incarnation
+        self._first_pings[node] = step
 
     def _on_save(self, node: NodeId, fields: dict[str, Any]) -> None:
         stored = self._stored[node]

@@ -71,6 +71,12 @@ class ElectionMonitor:
         self.heard: dict[NodeId, tuple[int, int]] = dict.fromkeys(self.servers, (0, -1))
         """The term and the row of the last request that each server received from a current leader."""
         self._led_since: dict[int, int] = {}
+        self._voted_at: dict[tuple[NodeId, int], int] = {}
+        self._term_since: dict[NodeId, int] = {}
+        """The row at which each server first sent its highest term."""
+        self._told_at: dict[NodeId, int] = {}
+        self._last_request: dict[tuple[NodeId, NodeId, bool], int] = {}
+        """By (receiver, sender, whether it asks for a vote), the row at which the last request arrived."""
         self._asked: dict[tuple[NodeId, NodeId, int], int] = {}
         """By (voter, candidate, term), the row at which the first RequestVote arrived."""
         self._received_term = dict.fromkeys(self.servers, 0)
@@ -110,6 +116,11 @@ class ElectionMonitor:
         self.violation = Violation(rule, what, self.row, about=about, safety=True, remarks=remarks)
         raise Violated
 
+    def step(self, row: int, action: str) -> Mark:
+        """Name the step at a row of the trace, so that a report shows it first, with its node's `action`."""
+        node = self.rows[row][2]
+        return Mark(node, row=row, claim=f"{node} {action}")
+
     def on_event(self, kind: str, node: NodeId, data: Any) -> None:
         if kind == "crash":
             self._restarted.add(node)
@@ -121,11 +132,14 @@ class ElectionMonitor:
     def on_deliver(self, source: NodeId, node: NodeId, message: Any) -> None:
         kind, term = type(message), message.term
         self._received_term[node] = max(self._received_term[node], term)
+        if kind is RequestVote or kind in FROM_LEADER:
+            self._last_request[node, source, kind is RequestVote] = self.row
         if kind is RequestVote:  # a server with a live leader may ignore its term
             self._asked.setdefault((node, source, term), self.row)
             return
         if term > self.term[node] and term > self._told.get(node, (0,))[0]:
             self._told[node] = term, f"{kind.__name__} from {source}", None
+            self._told_at[node] = self.row
         if kind is RequestVoteReply and message.vote_granted:
             self.ballots[node, term].add(source)
             if len(self.ballots[node, term] | {node}) == self.majority and (node, term) in self.candidates:
@@ -155,8 +169,22 @@ class ElectionMonitor:
         elif (message.success if kind is AppendEntriesReply else message.match_index) and (
             self.leaders.get(term) != peer
         ):
+            self._fail_wrong_term(node, peer, term, is_vote=False)
+
+    def _fail_wrong_term(self, node: NodeId, peer: NodeId, term: int, *, is_vote: bool) -> NoReturn:
+        """A server said yes in a term in which `peer` has sent it no such request."""
+        if is_vote:
+            what = f"{node} voted for {peer} in term {term}, but had no RequestVote of that term from it"
+        else:
             what = f"{node} accepted a request from {peer} in term {term}, but {peer} does not lead that term"
-            self.fail("a request from an older term is rejected", what, node, peer)
+        row = self._last_request.get((node, peer, is_vote))
+        if row is None:
+            self.fail("a reply goes to the sender of the request", what, node, peer)
+        asked_in = self.rows[row][4].term
+        is_newer = asked_in > term
+        rule = "a server adopts a higher term" if is_newer else "a request from an older term is rejected"
+        request = self.step(row, f"received a request of term {asked_in}")
+        self.fail(rule, f"{what}; {peer}'s last request had term {asked_in}", node, peer, request)
 
     def on_majority(self, node: NodeId, term: int) -> None:
         """Called when enough votes have reached a candidate, which need not act on them."""
@@ -169,8 +197,7 @@ class ElectionMonitor:
 
     def on_grant(self, node: NodeId, candidate: NodeId, term: int) -> None:
         if (node, candidate, term) not in self._asked:
-            what = f"{node} voted for {candidate} in term {term}, but had no RequestVote of that term from it"
-            self.fail("a request from an older term is rejected", what, node, candidate)
+            self._fail_wrong_term(node, candidate, term, is_vote=True)
         if (node, term) not in self.votes and node not in self._restarted:
             asked = self._asked[node, candidate, term]  # the reply may leave later than the vote is cast
             self._timer_reset[node] = asked, f"voted for {candidate} in term {term}"
@@ -180,8 +207,8 @@ class ElectionMonitor:
         if term in self.leaders:
             what = f"{self.leaders[term]} and {node} both acted as the leader of term {term}"
             first = self.leaders[term]
-            since = ((first, self._led_since[term]), (node, self.row))
-            marks = (Mark(id, row=row, claim=f"{id} acted as the leader of term {term}") for id, row in since)
+            since = self._led_since[term], self.row
+            marks = (self.step(row, f"acted as the leader of term {term}") for row in since)
             self.fail("Election Safety: at most one leader per term", what, node, first, *marks)
         voters = sorted(self.ballots[node, term] | ({node} if (node, term) in self.candidates else set()))
         if len(voters) < self.majority:
@@ -194,12 +221,14 @@ class ElectionMonitor:
 
     def _vote(self, node: NodeId, candidate: NodeId, term: int) -> None:
         earlier = self.votes.setdefault((node, term), candidate)
+        voted_at = self._voted_at.setdefault((node, term), self.row)
         if earlier != candidate:
             what = (
                 f"{node} voted for {earlier} and then for {candidate} "
                 f"in term {term}{self.after_restart(node)}"
             )
-            self.fail("one vote per term", what, node, earlier, candidate)
+            votes = self.step(voted_at, f"voted for {earlier}"), self.step(self.row, f"voted for {candidate}")
+            self.fail("one vote per term", what, node, earlier, candidate, *votes)
 
     def has_restarted(self, node: NodeId) -> bool:
         return node in self._restarted
@@ -215,8 +244,11 @@ class ElectionMonitor:
         term, name = message.term, type(message).__name__
         if term < self.term[node]:
             what = f"{node} sent {name} in term {term} after it had sent term {self.term[node]}"
-            self.fail("a server's term never decreases", what + self.after_restart(node), node)
-        self.term[node] = term
+            row = self._term_since.get(node)  # None if its first term is negative
+            earlier = [] if row is None else [self.step(row, f"sent term {self.term[node]}")]
+            self.fail("a server's term never decreases", what + self.after_restart(node), node, *earlier)
+        if term > self.term[node]:
+            self.term[node], self._term_since[node] = term, self.row
         if node not in self._told:
             return
         higher, origin, excused = self._told[node]
@@ -226,7 +258,8 @@ class ElectionMonitor:
             self._told[node] = higher, origin, self._handler
         elif excused != self._handler:
             what = f"{node} sent {name} in term {term}, although it had seen term {higher} in {origin}"
-            self.fail("a server adopts a higher term", what, node)
+            seen = self.step(self._told_at[node], f"saw term {higher}")
+            self.fail("a server adopts a higher term", what, node, seen)
 
     def _check_timeout(self, node: NodeId, term: int) -> None:
         now_us, cause = self.rows[self._handler][:2]
@@ -239,4 +272,4 @@ class ElectionMonitor:
                 f"{node} started an election for term {term} only {waited_ms:.0f} ms after it {reason}; "
                 f"the shortest election timeout is {TIMEOUT_MS[0]} ms"
             )
-            self.fail("a server waits a full election timeout", what, node)
+            self.fail("a server waits a full election timeout", what, node, self.step(row, reason))

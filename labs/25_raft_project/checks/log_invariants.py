@@ -12,7 +12,14 @@ from typing import Any
 
 from given import AppendEntries, Command, InstallSnapshot, RequestVote
 
-from checks.election_invariants import EMPTY, FROM_LEADER, TO_LEADER, ElectionMonitor, Position, advertised_end
+from checks.election_invariants import (
+    EMPTY,
+    FROM_LEADER,
+    TO_LEADER,
+    ElectionMonitor,
+    Position,
+    advertised_end,
+)
 from labkit import NodeId
 from labkit.runs.runtime import Runtime
 from labkit.state.conflicts import Mark
@@ -43,6 +50,10 @@ class LogMonitor(ElectionMonitor):
         """The last entry that any server has treated as committed."""
         self._committed_by: tuple[NodeId, int] = "", 0
         """The first server that did so, and the row at which it did."""
+        self._sent_at: dict[tuple[int, int], int] = {}
+        """The row at which the entry at each (term, index) was first sent."""
+        self._acknowledged_at: dict[NodeId, tuple[int, int]] = {}
+        """The row and the index of the acknowledgement or commit that last extended each server's `holds`."""
         self._winners: dict[int, NodeId] = {}
         self._eligible: set[tuple[NodeId, NodeId, int]] = set()
         """Each (voter, candidate, term) whose RequestVote arrived while the voter's log allowed a vote."""
@@ -78,7 +89,7 @@ class LogMonitor(ElectionMonitor):
                 "and no leader has overwritten "
                 f"them, but its RequestVote says that its log ends at {end}{self.after_restart(node)}"
             )
-            self.fail("acknowledged entries are kept", what, node)
+            self.fail("acknowledged entries are kept", what, node, self._acknowledgement(node))
 
     def on_grant(self, node: NodeId, candidate: NodeId, term: int) -> None:
         super().on_grant(node, candidate, term)
@@ -91,8 +102,14 @@ class LogMonitor(ElectionMonitor):
                 f"or lost entries{self.after_restart(node)}"
             )
             vote = Mark(node, "log", own.place, self.row, f"{node} voted for {candidate}")
-            marks = vote, Mark(candidate, "log", own.place)
+            marks = vote, Mark(candidate, "log", own.place), self._acknowledgement(node)
             self.fail("votes go only to candidates whose logs are up-to-date", what, node, candidate, *marks)
+
+    def _acknowledgement(self, node: NodeId) -> Mark:
+        if node not in self._acknowledged_at:
+            return Mark(node)
+        row, index = self._acknowledged_at[node]
+        return Mark(node, row=row, claim=f"{node} held the entries up to index {index}")
 
     def _may_vote(self, node: NodeId, candidate: NodeId, term: int) -> bool:
         own = self.holds[node]
@@ -114,9 +131,10 @@ class LogMonitor(ElectionMonitor):
         super().on_send(node, peer, message)
         kind, term = type(message), message.term
         if kind is AppendEntries:
-            self._check_entry(node, term, message.prev_log_index, message.prev_log_term)
+            self._check_entry(node, term, message.prev_log_index, message.prev_log_term, "prev_log_term")
             for index, entry in enumerate(message.entries, message.prev_log_index + 1):
-                self._check_entry(node, term, index, entry.term)
+                self._check_entry(node, term, index, entry.term, "an entry of term")
+                sent_at = self._sent_at.setdefault((entry.term, index), self.row)
                 known = self.commands.setdefault((entry.term, index), entry.command)
                 if known is not entry.command and known != entry.command:
                     what = (
@@ -124,10 +142,12 @@ class LogMonitor(ElectionMonitor):
                         f"entry at {Position(entry.term, index)}, "
                         f"but that entry was {describe(known)} before"
                     )
-                    self.fail("Log Matching", what, node)
+                    self.fail("Log Matching", what, node, self.step(sent_at, f"sent {describe(known)}"))
             self.claim_committed(node, message.leader_commit, "announced leader_commit")
         elif kind is InstallSnapshot:
-            self._check_entry(node, term, message.last_included_index, message.last_included_term)
+            self._check_entry(
+                node, term, message.last_included_index, message.last_included_term, "last_included_term"
+            )
             self.claim_committed(node, message.last_included_index, "sent a snapshot up to index")
         elif kind in TO_LEADER and getattr(message, "success", True) and message.match_index > 0:
             self._check_acknowledgement(node, term, message.match_index)
@@ -167,7 +187,11 @@ class LogMonitor(ElectionMonitor):
         self._committed_by = node, self.row
         leader, copies = self.leaders[term], sum(m >= index for m in self.acknowledged[term].values())
         if copies < self.majority and self.term[leader] == term >= self.heard[leader][0]:
-            self.holds[leader] = max(self.holds[leader], self.committed)  # it has counted its own copy
+            self._hold(leader, max(self.holds[leader], self.committed))  # it has counted its own copy
+
+    def _hold(self, node: NodeId, end: Position) -> None:
+        if end != self.holds[node]:
+            self.holds[node], self._acknowledged_at[node] = end, (self.row, end.place)
 
     def _committable(self, term: int) -> int:
         """The highest index that the leader of `term` may commit. An old entry must be on all servers."""
@@ -180,6 +204,9 @@ class LogMonitor(ElectionMonitor):
         start = f"{node} {action} {index}, but that entry is not committed"
         if self.leaders.get(term) != node:
             return f"{start}: no leader has had it acknowledged by a majority"
+        last = max([self.inherited[term].place, *(at for created, at in self.commands if created == term)])
+        if index > last:
+            return f"{start}: it is beyond the log that {node}'s messages show, which ends at index {last}"
         holders = sorted([node, *(id for id, match in self.acknowledged[term].items() if match >= index)])
         if len(holders) < self.majority:
             return (
@@ -192,15 +219,16 @@ class LogMonitor(ElectionMonitor):
             "been acknowledged by a majority (figure 8)"
         )
 
-    def _check_entry(self, node: NodeId, term: int, index: int, entry_term: int) -> None:
+    def _check_entry(self, node: NodeId, term: int, index: int, entry_term: int, field: str) -> None:
         expected = self.term_at(term, index)
         if entry_term != expected and index != 0:
             what = (
                 f"{node}, the leader of term {term}, "
-                f"sent term {entry_term} for index {index}, but that must be "
+                f"sent {field} {entry_term} for index {index}, but that must be "
                 f"term {expected}: it was elected with a log that ended at {self.inherited[term]}"
             )
-            self.fail("Leader Append-Only and Log Matching", what + self.after_restart(node), node)
+            elected = self.step(self._led_since[term], f"began to lead term {term}")
+            self.fail("Leader Append-Only and Log Matching", what + self.after_restart(node), node, elected)
 
     def _check_acknowledgement(self, node: NodeId, term: int, match_index: int) -> None:
         for index in range(
@@ -218,7 +246,7 @@ class LogMonitor(ElectionMonitor):
                 )
         self._verified[node, term] = max(self._verified[node, term], match_index)
         if term >= self.heard[node][0] and match_index > self.holds[node].place:
-            self.holds[node] = Position(self.term_at(term, match_index), match_index)
+            self._hold(node, Position(self.term_at(term, match_index), match_index))
 
     def _allow_truncation(self, node: NodeId, term: int) -> None:
         """A follower may drop whatever is not in its leader's log, even before it acknowledges anything."""

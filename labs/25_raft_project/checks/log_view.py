@@ -51,9 +51,11 @@ class LogTracker(MachineMonitor):
         if kind == "crash":
             self.commits[node] = 0
 
-    def _check_entry(self, node: NodeId, term: int, index: int, entry_term: int) -> None:
-        super()._check_entry(node, term, index, entry_term)
-        if index and not self.contains(self.ends[node], Position(entry_term, index)):  # the leader has sent it
+    def _check_entry(self, node: NodeId, term: int, index: int, entry_term: int, field: str) -> None:
+        super()._check_entry(node, term, index, entry_term, field)
+        if index and not self.contains(
+            self.ends[node], Position(entry_term, index)
+        ):  # the leader has sent it
             self.ends[node] = Position(entry_term, index)
 
     def _check_timeout(self, node: NodeId, term: int) -> None:

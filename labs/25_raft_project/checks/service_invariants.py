@@ -11,6 +11,7 @@ from checks.log_invariants import LogMonitor, describe
 from labkit import NodeId
 from labkit.nodes.trace import HANDLERS
 from labkit.runs.runtime import Runtime
+from labkit.state.conflicts import Mark
 
 
 class MachineMonitor(LogMonitor):
@@ -22,6 +23,8 @@ class MachineMonitor(LogMonitor):
         self.first_report: dict[int, tuple[NodeId, Applied]] = {}
         self.restored: set[NodeId] = set()
         """The servers that have restored a snapshot."""
+        self._reported_at: dict[Applied, int] = {}
+        """The row at which each report was first made."""
         self._invoked: dict[NodeId, list[Command]] = defaultdict(list)
         self._results: dict[Command, list[Result]] = defaultdict(list)
         self._interrupted: dict[int, tuple[NodeId, Applied]] = {}
@@ -50,13 +53,30 @@ class MachineMonitor(LogMonitor):
                 f"{node} applied {describe(command)} at index {index}, "
                 f"where {other} applied {describe(first.command)}"
             )
-            self.fail("State Machine Safety", what + self.after_restart(node), node, other)
+            self.fail(
+                "State Machine Safety",
+                what + self.after_restart(node),
+                node,
+                other,
+                *self._both(first, report),
+            )
         if is_first:
             self._check_first_report(node, index, command)
         if command is not None and report.executed and report.result not in self._results[command]:
             self._results[command].append(report.result)
 
+    def _application(self, report: Applied) -> Mark:
+        """Name the first step that made this report."""
+        verb = "applied" if report.executed else "skipped"
+        action = f"{verb} {describe(report.command)} at index {report.index}"
+        return self.step(self._reported_at[report], action)
+
+    def _both(self, first: Applied, second: Applied) -> tuple[Mark, Mark]:
+        return self._application(first), self._application(second)
+
     def _on_report(self, node: NodeId, report: Applied | MachineState) -> None:
+        if isinstance(report, Applied):
+            self._reported_at.setdefault(report, self.row)
         if self._is_lost_in_crash():
             if isinstance(report, Applied):
                 self._interrupted[report.index] = node, report
@@ -124,9 +144,9 @@ class MachineMonitor(LogMonitor):
             return
         actual = f"it returned {results[0]!r}" if results else "no server has executed it"
         what = f"{command.client} was told that {describe(command)} returned {result!r}, but {actual}"
-        self.fail(
-            "a reply carries the result of the client's own command", what, command.client, command.value
-        )
+        executions = [report for report in self._reported_at if report.command == command and report.executed]
+        about = command.client, command.value, *map(self._application, executions[:1])
+        self.fail("a reply carries the result of the client's own command", what, *about)
 
 
 class SessionMonitor(MachineMonitor):
@@ -150,13 +170,21 @@ class SessionMonitor(MachineMonitor):
         elif first.executed != report.executed and command.f != "get":
             did, others_did = ("executed", "skipped") if report.executed else ("skipped", "executed")
             what = f"{node} {did} {describe(command)} at index {index}, but {other} {others_did} it"
-            self.fail("all servers skip the same commands", what + self.after_restart(node), node, other)
+            self.fail(
+                "all servers skip the same commands",
+                what + self.after_restart(node),
+                node,
+                other,
+                *self._both(first, report),
+            )
         elif first.executed and report.executed and first.result != report.result:
             what = (
                 f"{describe(command)} at index {index} returned {report.result!r} on {node}, but "
                 f"{first.result!r} on {other}"
             )
-            self.fail("all state machines have the same contents", what, node, other)
+            self.fail(
+                "all state machines have the same contents", what, node, other, *self._both(first, report)
+            )
 
     def _check_write(self, node: NodeId, report: Applied, command: Command) -> None:
         sequence, index = self._last_write[command.client]
@@ -171,5 +199,6 @@ class SessionMonitor(MachineMonitor):
                 "it" if command.sequence == sequence else f"the later command {command.client}#{sequence}"
             )
             what = f"{node} executed {start}, but {earlier} had already been executed at index {index}"
-            self.fail("exactly-once semantics", what + self.after_restart(node), node, command.value)
+            steps = self._both(self.first_report[index][1], report) if index else ()
+            self.fail("exactly-once semantics", what + self.after_restart(node), node, command.value, *steps)
         self._last_write[command.client] = command.sequence, report.index

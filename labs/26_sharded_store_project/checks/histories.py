@@ -9,6 +9,7 @@ from typing import Any
 
 from given import Command, Step, Transaction, command_for, evaluate
 
+from checks.append_steps import steps_of_append, wrong_appends
 from checks.limits import ADMIN_OPERATIONS, kind_of
 from labkit import History, Model, Operation, Violation, check_isolation, linearizable
 from labkit.consistency.linearizability.attempts import find_order
@@ -117,7 +118,20 @@ def _judge_whole_store(run: Any) -> Violation | None:
 
 
 def judge_store(run: Any) -> Violation | None:
-    """Judge a run's history. The isolation checker comes first, because it names the anomaly."""
+    """Judge a run's history. If an append was lost or repeated, the violation names its steps."""
+    violation = _judge_history(run)
+    if violation is None:
+        return None
+    involved = as_transactions(one for one in violation.about if isinstance(one, Operation))
+    keys = {step[1] for one in involved for step in one.value}
+    for key, word in wrong_appends(as_list_appends(run.history)):
+        if key in keys or not keys:
+            return replace(violation, about=(*violation.about, *steps_of_append(run.trace.rows, key, word)))
+    return violation
+
+
+def _judge_history(run: Any) -> Violation | None:
+    """The isolation checker comes first, because it names the anomaly."""
     if not any(kind_of(operation.f) == "txn" for operation in run.history):
         return _judge_keys(run)
     judgement = check_isolation(as_list_appends(run.history), "strict serializable")

@@ -35,6 +35,7 @@ from checks.limits import text_of
 from labkit import NodeId, Violation
 from labkit.nodes.plain import words
 from labkit.runs.runtime import Runtime
+from labkit.state.conflicts import Mark
 
 AGREEMENT = "replicas agree"
 AGREEMENT_ADVICE = (
@@ -81,10 +82,12 @@ class Monitor:
 
         self._clients = frozenset(run.system.client_ids)
         self._outstanding: dict[tuple[NodeId, bool], Any] = {}  # by client, and whether for the controller
-        self._first_answers: dict[Any, tuple[NodeId, Any]] = {}
-        self._reporters: dict[tuple[GroupId, int], NodeId] = {}
-        self._snapshots: dict[tuple[GroupId, int], tuple[NodeId, Any]] = {}
-        self._writes: dict[int, tuple[int, NodeId]] = {}
+        # The last item of each of these values is a row of the trace.
+        self._first_answers: dict[Any, tuple[NodeId, Any, int]] = {}
+        self._reporters: dict[tuple[GroupId, int], tuple[NodeId, int]] = {}
+        self._snapshots: dict[tuple[GroupId, int], tuple[NodeId, Any, int]] = {}
+        self._writes: dict[int, tuple[int, NodeId, int]] = {}
+        self._turn_began: dict[int, int] = {}  # by shard, the row of the first write in its current turn
         self._claims: deque[Claim] = deque()
         self._turns = [0] * SHARDS  # the earliest configuration in which each shard's last write fits
 
@@ -113,6 +116,11 @@ class Monitor:
         self.violation = Violation(rule, what, self.row if row is None else row, about=about, safety=True)
         raise Violated
 
+    def step(self, row: int, action: str) -> Mark:
+        """Name the step at a row of the trace, so that a report shows it first, with its node's `action`."""
+        node = self.rows[row][2]
+        return Mark(node, row=row, claim=f"{node} {action}")
+
     # -- messages ----------------------------------------------------------------------------------
 
     def command_of(self, server: NodeId, client: NodeId, answer: ClientReply | Aborted) -> Any:
@@ -137,13 +145,16 @@ class Monitor:
 
     def _on_answer(self, server: NodeId, command: Any, answer: ClientReply | Aborted) -> None:
         self.answers.append((server, command, answer))
-        other, first = self._first_answers.setdefault(command, (server, answer))
+        other, first, row = self._first_answers.setdefault(command, (server, answer, self.row))
         if first != answer and not (type(first) is type(answer) and _only_reads(command)):
             what = (
                 f"{other} answered {_brief(command)} with {_brief(first)}, "
                 f"and later {server} with {_brief(answer)}"
             )
-            self.fail("exactly once: a retry gets the original result", what, server, command.client)
+            original = self.step(row, f"answered with {_brief(first)}")
+            self.fail(
+                "exactly once: a retry gets the original result", what, server, command.client, original
+            )
         if not isinstance(answer, ClientReply):
             return
         if isinstance(command, Command):
@@ -181,10 +192,11 @@ class Monitor:
                 what = f"{server} {action} shard {shard}, whose owners from configuration 1 on are: {owners}"
                 if any(config.shards[shard] == group for config in self.configs):
                     what += f". The owner in configuration {first} had already written to it"
-                    self.fail("one owner at a time", what, server, row=row)
+                    write = self.step(self._turn_began[shard], f"wrote to shard {shard}")
+                    self.fail("one owner at a time", what, server, write, row=row)
                 self.fail("a group uses only the shards that it was assigned", what, server, row=row)
-            if is_write:
-                self._turns[shard] = turn
+            if is_write and turn != first:
+                self._turns[shard], self._turn_began[shard] = turn, row
             self._claims.popleft()
 
     def _on_change(self, server: NodeId, change: StoreChange) -> None:
@@ -197,14 +209,15 @@ class Monitor:
             self._claim(Claim(self.row, server, shard, "created" if change.kind == "create" else "installed"))
         else:
             self._claim(Claim(self.row, server, shard, f"wrote {change.key!r} in", True))
-            version, writer = self._writes.get(shard, (0, ""))
+            version, writer, row = self._writes.get(shard, (0, "", self.row))
             if change.version <= version:
                 what = (
                     f"{server} wrote {change.key!r} to a copy of shard {shard} that has {change.version - 1} "
                     f"of the {version} writes so far; the last of them was by {writer}"
                 )
-                self.fail("one owner at a time: no copy that is written lacks a write", what, server, writer)
-            self._writes[shard] = change.version, server
+                about = server, writer, self.step(row, f"made write {version} to shard {shard}")
+                self.fail("one owner at a time: no copy that is written lacks a write", what, *about)
+            self._writes[shard] = change.version, server, self.row
 
     # -- replicas ----------------------------------------------------------------------------------
 
@@ -212,31 +225,35 @@ class Monitor:
         group, index = group_of(server), report.index
         first = self.reports[group].get(index)
         if first is None:
-            self.reports[group][index], self._reporters[group, index] = report, server
+            self.reports[group][index], self._reporters[group, index] = report, (server, self.row)
             for change in report.changes:
                 self._on_change(server, change)
         elif first != report:
-            other = _other(self._reporters[group, index], server)
+            reporter, row = self._reporters[group, index]
+            other = _other(reporter, server)
             theirs = "" if first.entry == report.entry else f"applied {_brief(first.entry)} and "
             what = (
                 f"at index {index}, {server} applied {_brief(report.entry)} and {_effect(report)}, "
                 f"but {other} {theirs}{_effect(first)}"
             )
-            self.fail(AGREEMENT, f"{what}. {AGREEMENT_ADVICE}", server)
+            self.fail(
+                AGREEMENT, f"{what}. {AGREEMENT_ADVICE}", server, self.step(row, f"applied index {index}")
+            )
 
     def _on_save(self, server: NodeId, fields: dict[str, Any]) -> None:
         self.storage[server].update(fields)
         snapshot = fields.get("vr_snapshot")
         if type(snapshot) is LogSnapshot:
             key = group_of(server), snapshot.index
-            other, first = self._snapshots.setdefault(key, (server, snapshot.state))
+            other, first, row = self._snapshots.setdefault(key, (server, snapshot.state, self.row))
             if first != snapshot.state:
                 mine, theirs = _difference(snapshot.state, first)
                 what = (
                     f"after index {snapshot.index}, the snapshot of {server} has {mine} where that of "
                     f"{_other(other, server)} has {theirs}"
                 )
-                self.fail(AGREEMENT, f"{what}. {AGREEMENT_ADVICE}", server)
+                saved = self.step(row, f"saved its snapshot of index {snapshot.index}")
+                self.fail(AGREEMENT, f"{what}. {AGREEMENT_ADVICE}", server, saved)
 
 
 def mentions(value: Any, marker: str) -> bool:

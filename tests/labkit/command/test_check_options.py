@@ -268,8 +268,8 @@ def test_a_project_shows_its_first_failure_in_full_and_later_ones_in_one_line(te
     assert terminal.run("labkit check counter.py") == 1
     assert terminal.out.count("what happened") == terminal.out.count("Repeat this failure") == 1
     assert "the count is not 0" in terminal.out
-    assert "  ✗ crashes and restarts are harmless  (-k starts_again)\n" in terminal.out
-    assert "93.2: the check failed\n  ✗ the counter is not negative  (-k sign)\n" in terminal.out
+    assert "  ✗ this seed is unlucky  (-k starts_again)\n" in terminal.out
+    assert "93.2: the check failed\n  ✗ the count is negative  (-k sign)\n" in terminal.out
     assert terminal.run(terminal.suggested("To see a later failure in full")) == 1
     assert "this seed is unlucky" in terminal.out
     assert terminal.run("labkit check counter.py 93.2 -k sign") == 1

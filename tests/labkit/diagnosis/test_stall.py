@@ -72,7 +72,7 @@ def test_the_lock_is_left_over_and_its_step_is_a_key_step_but_ordinary_data_is_n
     example = stalled()
     (step,) = (step for _, step in example.key_steps(2) if "locks['b'] = c1" in step.details)
     assert dict(example.evidence)["left over"] == f"n1: locks['b'] = 'c1', since step {step.number}"
-    assert dict(example.evidence)["no timer"] == "is set at n1"
+    assert list(dict(example.evidence)) == ["left over", "ignored"]
 
 
 @pytest.mark.parametrize("debugging", ["pass", "print(request)"])

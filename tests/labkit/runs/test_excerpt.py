@@ -8,8 +8,11 @@ from functools import cache
 
 import pytest
 
+from grading.authoring.excerpt_quality import PRINTED_STEP
 from labkit import Node, System, checks, expect, message, scenarios
+from labkit.figures.failure import failure_html
 from labkit.figures.reading import scene_of
+from labkit.figures.spacetime import spacetime
 from labkit.judging.reproduce import reproduce
 from labkit.judging.verdict import run_check
 from labkit.nodes.counterexample import Counterexample
@@ -68,14 +71,24 @@ def test_a_short_report_keeps_the_most_relevant_steps_and_not_the_last_ones():
     assert {step.number for _, step in example.numbered(4)} == set(example.ranking[:4])
     assert example.ranking[:4] != [step.number for step in example.steps[::-1]][:4]
     assert "showing the 12 most relevant" in example.text(12)
-    assert [moment.at for moment in scene_of(example, last=12).moments] == [
-        n for n, _ in example.numbered(12)
-    ]
+    scene = scene_of(example, last=12)
+    assert [scene.step_numbers[moment.at] for moment in scene.moments] == [n for n, _ in example.numbered(12)]
+
+
+@pytest.mark.slow
+def test_every_view_numbers_a_step_by_its_position_in_the_run():
+    example = failure().counterexample
+    positions = [step.number for step in example.steps]
+    assert list(map(int, PRINTED_STEP.findall(example.text()))) == positions
+    diagram = spacetime(example)
+    assert diagram.data()["stepNumbers"] == positions
+    svg, html = diagram.svg(), failure_html(example, 12)
+    assert all(f">{number}</text>" in svg and f">{number}</th>" in html for number in positions)
 
 
 def test_a_text_report_shows_as_many_steps_as_fit():
     text = str(Report("1.1", (failure(),)))
-    assert text.count(" ms (step ") > 12
+    assert len(PRINTED_STEP.findall(text)) > 12
     assert len(text.splitlines()) <= LINES_MAX
 
 
