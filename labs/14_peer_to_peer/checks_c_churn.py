@@ -83,7 +83,12 @@ class Churn:
         """Run the network, and return the fraction of gets in the second half that found their value."""
         network = self._network
         expected_joins = len(network.nodes) * (duration_s + 5) / self._lifetime_s
-        del self._unused[int(1.5 * expected_joins) + 30 :]
+        needed = int(1.5 * expected_joins) + 30
+        if needed > len(self._unused):  # otherwise, the churn would stop before the end of a long run
+            taken = {*network.nodes, *self._unused}
+            names = (f"n{number}" for number in self._draw.sample(range(RING_SIZE), RING_SIZE))
+            self._unused += [name for name in names if name not in taken]
+        del self._unused[needed:]
         self._names = (*network.nodes, *self._unused)
         try:
             for node in network.nodes:

@@ -219,12 +219,12 @@ def flood(role: type[KademliaNode]) -> tuple[int, int]:
     return len(survives), sum(survives)
 
 
-def flood_survivors(role: type[KademliaNode]) -> list[bool]:
+def flood_survivors(role: type[KademliaNode], seed: int = 14) -> list[bool]:
     """Let 1,000 new identities contact one node of 500. Return which old contacts remain, closest first.
 
     The new identities arrive ten at a time, and then every pinged node responds.
     """
-    draw = Random(14)
+    draw = Random(seed)
     network = StaticNetwork(draw, 500)
     unused = sorted(set(range(RING_SIZE)) - set(network.identifiers))
     newcomers = [f"n{identifier}" for identifier in draw.sample(unused, 1000)]

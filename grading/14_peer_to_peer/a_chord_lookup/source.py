@@ -36,7 +36,7 @@ walk = demos.random_walk()
 walk
 
 # %% [markdown]
-# The query needs well over a hundred hops, because nothing steers it towards its goal.
+# This query needs well over a hundred hops, because nothing steers it towards its goal. The count varies widely, and its mean is on the order of the number of nodes.
 # Flooding it to all 12 neighbours would be faster, but would involve most of the network in every lookup.
 
 # %% claim

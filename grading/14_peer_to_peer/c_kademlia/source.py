@@ -41,9 +41,10 @@ show_source(xor_distance, by_distance, KademliaNode.bucket_for,
 # `EvictingNode` treats a bucket like a cache: a new contact evicts the least recently seen one.
 # Identifiers cost nothing, so one machine can pose as many nodes, which is called a **Sybil attack**.
 # In the next simulation, 1,000 fake nodes each send one request to a node in a network of 500.
+# We repeat the attack in five networks.
 
 # %% predict
-predict("14.7", "Which of the node's honest contacts are left afterwards?",
+predict("14.7", "Which of the victims' honest contacts are left afterwards?",
         key="flood_survivors",
         options={"none": "none", "near": "only close ones",
                  "far": "only distant ones", "both": "some of each"})
@@ -51,16 +52,18 @@ predict("14.7", "Which of the node's honest contacts are left afterwards?",
 # %% run
 import demos
 
-survives = demos.flood_survivors(EvictingNode)  # closest contact first
-before, after = len(survives), sum(survives)
-near, far = any(survives[:before // 2]), any(survives[before // 2:])
+# Which of each victim's contacts survive, closest contact first?
+victims = [demos.flood_survivors(EvictingNode, seed) for seed in range(5)]
+before, after = sum(map(len, victims)), sum(map(sum, victims))
+near = any(any(left[:len(left) // 2]) for left in victims)
+far = any(any(left[len(left) // 2:]) for left in victims)
 reveal("flood_survivors",
        "both" if near and far else "near" if near else "far" if far else "none",
-       f"{after} of its {before} honest contacts are left.")
+       f"{after} of their {before} honest contacts are left.")
 
 # %% [markdown]
-# Only a few very close contacts survive, because few random identifiers fall into their buckets.
-# Nearly every lookup by this node now starts at the attacker, who can answer it with more fake nodes.
+# At most a few very close contacts survive, because few random identifiers fall into their buckets.
+# Nearly every lookup by a victim now starts at the attacker, who can answer it with more fake nodes.
 # Cutting a node off from honest peers in this way is an **eclipse attack**.
 #
 # Kademlia prefers old contacts instead: it never evicts a contact that still responds.
@@ -69,7 +72,8 @@ reveal("flood_survivors",
 
 # %% claim
 assert 0 < after < before / 4
-assert all(survives[:after])
+assert near and not far
+assert not any(any(left[len(left) // 4:]) for left in victims)
 assert K == 8
 
 # %% [markdown]
@@ -134,12 +138,13 @@ check("14.7")
 # - Both functions start with `bucket = self.bucket_for(contact)` and `if contact in bucket: bucket.remove(contact)`. The first then appends if `len(bucket) < self.k`, and otherwise calls `self.ping(bucket[0], contact)`. The second appends if there is room and `newcomer not in bucket`.
 
 # %% [markdown]
-# Here is the same flood against your node.
+# Here are the same floods against your nodes.
 
 # %% run
 with demos.your_code():
-    had, kept = demos.flood(KademliaNode)
-    print(f"{kept} of its {had} honest contacts are left.")
+    yours = [demos.flood_survivors(KademliaNode, seed) for seed in range(5)]
+    had, kept = sum(map(len, yours)), sum(map(sum, yours))
+    print(f"{kept} of their {had} honest contacts are left.")
 
 # %% [markdown]
 # Every honest contact is still there.
@@ -313,11 +318,11 @@ check("14.K")
 # ## 4. Break it
 # How much churn can your nodes take?
 # Each run below simulates 30 nodes for two minutes, and measures gets during the second minute.
-# Each point is a single run, so small differences are noise.
+# Each point is a single run, so the steep parts of the curves vary widely with the seed.
 
 # %% predict
 predict("14.K", "Nodes stay for 30 s on average. Of k = 1, 3 and 8, which "
-                "is the smallest that lets 90% of gets succeed?",
+                "is the smallest that lets 90% of those gets succeed?",
         key="smallest_k",
         options={"1": "1", "3": "3", "8": "8", "more": "none of them"})
 
@@ -326,7 +331,7 @@ with demos.your_code():
     rows = [demos.churn(KademliaNode, k, lifetime_s)
             for k in (1, 3, 8) for lifetime_s in (15, 30, 60, 120, 240)]
     display(sweep(rows, "mean lifetime (s)", "successful gets (%)", by="k",
-                  title="Availability under churn"))
+                  title="Successful gets in the second minute of churn"))
     at_30 = {row["k"]: row for row in rows if row["mean lifetime (s)"] == 30}
     for k, row in at_30.items():
         print(f"k = {k}, lifetime 30 s: {row['events']:,} events "
@@ -340,7 +345,9 @@ with demos.your_code():
 # It also gives each bucket spare contacts: with k = 1, a single failure empties a bucket, so lookups can miss even a value that still exists.
 # The price is traffic: every join and every republish involves at least k nodes.
 #
-# Finally, we switch off both of your mechanisms, and run the network for ten minutes.
+# The chart is a snapshot, not a steady state.
+# We now run for ten minutes with a mean lifetime of 60 s, and measure the last five.
+# The third run switches off both of your mechanisms.
 
 # %% claim solved
 assert good == [8]
@@ -356,17 +363,24 @@ class StoreOnceNode(KademliaNode):
 
 with demos.your_code():
     rates = {}
-    for role in (KademliaNode, StoreOnceNode):
-        row = demos.churn(role, k=8, lifetime_s=120, duration_s=600)
-        rates[role.__name__] = rate = row["successful gets (%)"]
-        print(f"{role.__name__}: {rate:.0f}% of gets succeed")
+    for role, k in ((KademliaNode, 8), (KademliaNode, 3), (StoreOnceNode, 8)):
+        row = demos.churn(role, k=k, lifetime_s=60, duration_s=600)
+        rates[role, k] = rate = row["successful gets (%)"]
+        print(f"{role.__name__}, k = {k}: {rate:.0f}% of gets succeed")
 
 # %% [markdown]
+# With k = 8 the network stays healthy, but with k = 3 it decays, because two kinds of damage accumulate.
+# A lost value never returns.
+# And when all contacts between two groups of nodes have left, the overlay splits for good, so a get can miss a value that still exists.
+# Longer lifetimes only slow this decay down.
+#
 # Without repair, eight replicas only postpone the loss: after a few lifetimes, all the original nodes have left.
 
 # %% claim solved
-assert rates["KademliaNode"] >= 95
-assert rates["StoreOnceNode"] < 50
+assert rates[KademliaNode, 8] >= 95
+assert rates[StoreOnceNode, 8] < 50
+(early,) = (row for row in rows if (row["k"], row["mean lifetime (s)"]) == (3, 60))
+assert rates[KademliaNode, 3] < early["successful gets (%)"] - 20
 
 # %% [markdown]
 # ## 5. Summary
@@ -399,7 +413,7 @@ assert rates["StoreOnceNode"] < 50
 # - Marcus, Heilman and Goldberg (2018) eclipsed Ethereum nodes with only two hosts, each with a single IP address, by exploiting Ethereum's use of Kademlia. Geth 1.8 adopted several of their countermeasures.
 #
 # ### Going further
-# - 15 min: in section 4, switch off only one of the two mechanisms. Which matters more at this rate of churn?
+# - 15 min: in section 4, switch off only one of the two mechanisms, and run `demos.churn(role, k=8, lifetime_s=15)`. Which matters more? Why is either one enough with a lifetime of 120 s?
 # - 1 h: add a replacement cache. Remember the newcomers that found their bucket full, and use one when a lookup request times out.
 #
 # ### Reading
