@@ -268,6 +268,7 @@ class SchedulerTest:
         """Return the scheduler's machine for `pod`, if the choice is permitted."""
         snapshot = replace(state(1, machines=machines), pods=(*others, pod))
         self.node.deliver(API, snapshot)
+        trial().taken.clear()  # schedule is a pure function, so the message shows its input and result
         choice: str | None = self.node.observe()["choice"]
         free = {machine.name: (machine.cpu, machine.memory) for machine in machines}
         zones, replicas = {machine.name: machine.zone for machine in machines}, Counter[str]()
@@ -282,7 +283,7 @@ class SchedulerTest:
         chose = f"schedule returned {choice!r} for a {pod.image} pod with cpu={pod.cpu}, memory={pod.memory}"
         expect(
             choice in fits if fits else choice is None,
-            f"{chose}, but the free (cpu, memory) is {free}",
+            f"{chose}, but the free (cpu, memory) is {free} ({describe(snapshot)})",
             look_at="" if choice is None else "how you decide whether the pod fits on a machine",
             rule=respects_capacity,
         )
@@ -291,7 +292,8 @@ class SchedulerTest:
             expect(
                 replicas[zones[choice]] == replicas[zones[best]],
                 f"{chose}. The replica count of {pod.service} is {replicas[zones[choice]]} in its zone, but "
-                f"{replicas[zones[best]]} in the zone of {best}, which has room ({describe(snapshot)})",
+                f"{replicas[zones[best]]} in the zone of {best}, which has room "
+                f"({describe(snapshot)}; zones: {zones})",
                 look_at=f"how you count and compare replicas by zone, and whether you consider {best}",
                 rule=spreads_over_zones,
             )
@@ -368,7 +370,6 @@ def avoids_fragmentation(program: Program) -> None:
     placements = [test.place(pods, PACKING_MACHINES) for pods in workloads]
     placed, total = sum(map(len, placements)), sum(map(len, workloads))
     small = ", ".join(str(pod.machine) for pod in min(placements, key=len)[:7])
-    trial().taken.clear()  # no single step explains a total
     expect(
         placed >= PACKING_SHARE * total,
         f"{placed} of {total} pods were placed, expected at least {PACKING_SHARE:.0%}: "

@@ -150,6 +150,11 @@ class NaiveCoordinator(Coordinator):
             return None
         return tasks[started]
 
+    def on_report(self, attempt: Attempt) -> None:
+        # Workers repeat reports even without faults. A duplicate must not end the worker's next task.
+        if attempt.task not in self.completed:
+            super().on_report(attempt)
+
     def on_worker_failure(self, worker: NodeId) -> None:
         pass
 

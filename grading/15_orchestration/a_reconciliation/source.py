@@ -85,7 +85,8 @@ spacetime(demos.first_pod(), title="Creating, binding and starting one pod")
 # Every change increments the API server's **resource version**.
 # A write carries the version of the snapshot that it was based on, and the API server rejects it if anything has changed since.
 # This is **optimistic concurrency control**.
-# It makes writes idempotent, because a duplicate carries an old version, and it makes a controller's stale reads harmless.
+# It makes writes idempotent, because a duplicate carries an old version, and it rejects every write that is based on a stale read.
+# The second guarantee holds only because our version covers the whole store, unlike Kubernetes' check (see "In production").
 #
 # The loop is given, along with the three kinds of write.
 
@@ -453,7 +454,7 @@ assert accepted["PermissiveApiServer"] > 12
 # ## 7. Summary
 # An orchestrator is a set of small control loops around one store.
 # Each loop compares a desired state with an observed state and takes one step, so crash recovery is the same code as normal operation.
-# Resource versions keep a loop from acting on the past.
+# A version check keeps a loop from acting on stale data, but only if the version covers everything that the loop has read.
 #
 # ### Questions
 # 1. A machine is partitioned from the API server but keeps serving users. How many replicas run once the controller has reacted?
@@ -474,7 +475,8 @@ assert accepted["PermissiveApiServer"] > 12
 # ### In production
 # - Sieve found 46 bugs in ten Kubernetes controllers, with consequences that included data loss and resource leaks (Sun et al. 2022).
 # - The real kubelet waits 10 s, 20 s, 40 s and so on between restarts, up to five minutes. It resets the delay after ten minutes without problems (Kubernetes documentation, "Pod Lifecycle").
-# - Kubernetes compares resource versions per object, not for the whole store, so unrelated writes do not conflict. Its scheduler is a separate control loop, and its components watch a stream of changes instead of polling.
+# - Kubernetes compares resource versions per object, not for the whole store, so unrelated writes do not conflict. The price is that creating a pod is not checked against the list of pods that the controller read, so a stale cache can cause surplus pods (Kubernetes issue 129795; KubeRay issue 715).
+# - Kubernetes' scheduler is a separate control loop, and its components watch a stream of changes instead of polling.
 #
 # ### Going further
 # - 15 min: when there are too many replicas, delete one that is not ready in preference to one that is.

@@ -146,18 +146,21 @@ predict("15.4", "One limit is 2 and the other is 0. Which rollout is faster?",
                  "same": "they are within 25% of each other"})
 
 # %% chart
+from math import inf
+
 from labkit.figures.charts import sweep
 
-rows = []
+took = {}
 for surge in range(4):
     for unavailable in range(0 if surge else 1, 4):
         old, new = (Deployment("shop", image, 6, surge, unavailable)
                     for image in ("shop:v1", "shop:v2"))
         run = demos.roll_out(RolloutController, old, new, until_ms=8_000)
-        rows.append({"max_surge": surge, "max_unavailable": unavailable,
-                     "duration (s)": demos.rollout_seconds(run, new)})
-took = {(row["max_surge"], row["max_unavailable"]): row["duration (s)"]
-        for row in rows}
+        took[surge, unavailable] = demos.rollout_seconds(run, new) or inf
+rows = [{"max_surge": surge, "max_unavailable": unavailable, "duration (s)": s}
+        for (surge, unavailable), s in took.items() if s < inf]
+if unfinished := len(took) - len(rows):
+    print(f"{unfinished} rollouts did not finish, and are not drawn.")
 faster = ("surge" if took[0, 2] > 1.25 * took[2, 0] else
           "unavailable" if took[2, 0] > 1.25 * took[0, 2] else "same")
 display(reveal("faster_limit", faster,
@@ -173,6 +176,7 @@ sweep(rows, "max_surge", "duration (s)", by="max_unavailable",
 # %% claim solved
 assert faster == "same"
 assert min(took.values()) > 0
+assert not unfinished
 assert took[1, 0] > 2 * took[3, 0]
 assert took[0, 1] > 2 * took[0, 3]
 
@@ -226,6 +230,8 @@ check("15.5")
 # The API server times the lease on its own clock, from the moment that a request arrives.
 # The holder must stop acting before that time is up, but it can consult only its own clock.
 # Clocks may show different times, and each may run fast or slow by up to `MAX_DRIFT`, here 10%.
+# We also assume that no clock jumps: setting the holder's clock back would make an expired lease look valid again.
+# `self.now_ms` is a wall clock, which NTP or an operator can set, so real code must time its leases with a monotonic clock.
 # Messages can be delayed by any amount.
 #
 # ### Exercise 15.6: hold a lease
@@ -384,7 +390,7 @@ assert {step.data.term for step in demos.model_check(TermOnly).schedule if isins
 #
 # | mechanism | guarantee | assumption |
 # |---|---|---|
-# | lease | At most one controller considers itself the leader at any instant. | Clock drift is bounded. |
+# | lease | At most one controller considers itself the leader at any instant. | Clock drift is bounded, and no clock jumps. |
 # | fencing token | A former leader's writes are rejected, however late they arrive. | The store checks every write. |
 # | version check | A write applies only to the state that it was computed from. | The version covers everything that was read. |
 #

@@ -243,10 +243,11 @@ rows = [{"client": name, "pause (ms)": pause_ms, "failed requests":
         for name, client in clients.items()
         for pause_ms in (100, 200, 300, 400, 500, 700)]
 sweep(rows, "pause (ms)", "failed requests", by="client",
-      title="The cost of a pause")
+      title="Requests that fail within nine seconds of a pause")
 
 # %% [markdown]
 # Without a budget, there is a cliff: a pause of 100 ms costs nothing, and one of 200 ms starts a storm that never ends.
+# Its line levels off only because we stop counting after nine seconds.
 # A test with only short pauses would never reveal it.
 # With a budget, the damage grows with the length of the pause.
 
