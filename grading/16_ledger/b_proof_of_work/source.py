@@ -78,7 +78,7 @@ assert run.observe("n1")["height"] >= 2
 # %% predict
 predict("16.4", "Five such miners run for a minute. Messages take up to 400 "
                 "ms, and none is lost. How many different tips do they end "
-                "with?",
+                "with, in the median of 21 runs?",
         key="distinct_tips",
         options={"one": "one",
                  "few": "two or three",
@@ -87,12 +87,19 @@ predict("16.4", "Five such miners run for a minute. Messages take up to 400 "
 # %% run
 from diagrams import BlockTreeDiagram
 
-run = simulate(FirstSeenMiner, 5, seed=5, until_ms=60_000, delay_ms=(100, 400))
-tree = BlockTreeDiagram(run, "Miners that never switch branches")
+def count_tips(run):
+    return len({run.observe(id)["tip"] for id in run.system.node_ids})
+
+runs = sorted((simulate(FirstSeenMiner, 5, seed=seed, until_ms=60_000,
+                        delay_ms=(100, 400)) for seed in range(21)),
+              key=count_tips)
+run = runs[len(runs) // 2]
+tree = BlockTreeDiagram(run, "Miners that never switch branches (median run)")
 display(tree)
-tips = len(set(tree.tips.values()))
+tips = count_tips(run)
 reveal("distinct_tips", "many" if tips > 3 else "few" if tips > 1 else "one",
-       f"They have {tips} tips.")
+       f"The median is {tips} tips, and the range is {count_tips(runs[0])} "
+       f"to {count_tips(runs[-1])}.")
 
 # %% [markdown]
 # Every fork splits these miners for good.
@@ -108,7 +115,7 @@ reveal("distinct_tips", "many" if tips > 3 else "few" if tips > 1 else "one",
 # It also drops any block whose transactions do not match its header, so two blocks with the same hash are always identical.
 
 # %% claim
-assert tips > 1
+assert tips in (2, 3)
 assert not tree.stale
 
 # %% run
@@ -175,7 +182,7 @@ tree = BlockTreeDiagram(run, "Miners that follow the most work")
 tree
 
 # %% [markdown]
-# Forks still occur, but the miners abandon one branch and converge.
+# Forks still occur, but the miners abandon one branch and converge. At any moment, they may still disagree about the last few blocks.
 #
 # ## 3. Reorgs and the mempool
 # Switching to another branch is a reorganization, or **reorg**.
@@ -509,17 +516,28 @@ assert len(headers) > RETARGET_PERIOD
 # %% run
 show_source(SelfishMiner)
 
+# %% [markdown]
+# This run shows the mechanism: n1 publishes its secret branches, and n2's blocks become stale.
+# It is far too short to show whether the attack pays.
+
+# %% run
+tree = BlockTreeDiagram(demos_b.selfish_run(0.4, blocks=45, seed=5),
+                        "The selfish n1 overrides blocks of the honest n2")
+tree
+
+# %% claim solved
+assert sum(tree.headers[key].miner == "n2" for key in tree.stale) > len(tree.stale) / 2
+
 # %% predict
 predict("16.W", "A selfish miner has 40% of the hash rate. What share of the "
-                "main chain's blocks does it mine?", key="selfish_share",
+                "main chain's blocks does it mine in the long run?",
+        key="selfish_share",
         options={"less": "less than 38%", "same": "38% to 42%",
                  "more": "more than 42%"})
 
 # %% run
 import pandas as pd
 
-run = demos_b.selfish_run(0.4, blocks=45, seed=4)
-display(BlockTreeDiagram(run, "n1 is selfish, and has 40% of the hash rate"))
 table = pd.DataFrame(demos_b.selfish_mining([0.2, 0.3, 0.4], seed=0))
 display(table.set_index("hash rate (%)"))
 share = table["main chain (%)"].iloc[-1]
