@@ -57,7 +57,9 @@ def expect_better_than_baselines(
 ) -> None:
     readings = weather(120, hail_at, seed=dice().random())
     cloud, edge = (
-        site_metrics(simulate_site(design, readings, outage, (power_failure,)).trace, readings)
+        site_metrics(
+            simulate_site(design, readings, outage, (power_failure,)).trace, readings, delivered_only=True
+        )
         for design in ("cloud-only", "edge-only")
     )
 
@@ -66,7 +68,7 @@ def expect_better_than_baselines(
         run.run(122 * MINUTE_MS)
 
     for trace in traces_of(program, site("hybrid", readings), play, Link(delay_ms=WAN_DELAY_MS)):
-        hybrid = site_metrics(trace, readings)
+        hybrid = site_metrics(trace, readings, delivered_only=True)
         expect(
             hybrid.missed_deadlines <= min(cloud.missed_deadlines, edge.missed_deadlines),
             f"your gateway missed {hybrid.missed_deadlines} deadlines, and edge-only {edge.missed_deadlines}",
@@ -77,7 +79,8 @@ def expect_better_than_baselines(
             f"{edge.roof_open_percent}%",
         )
         expect(
-            hybrid.wan_kb <= cloud.wan_kb, f"you sent {hybrid.wan_kb} kB, and cloud-only {cloud.wan_kb} kB"
+            hybrid.wan_kb <= cloud.wan_kb,
+            f"the link delivered {hybrid.wan_kb} kB with your gateway, and {cloud.wan_kb} kB with cloud-only",
         )
         expect(
             hybrid.coverage_percent >= 95,

@@ -121,7 +121,7 @@ class Metrics(NamedTuple):
 
     - `missed_deadlines` counts the alarms after which the roof was not closed within DEADLINE_MS.
     - `roof_open_percent` is the share of the time during which the roof was open.
-    - `wan_kb` is the size of all messages that crossed the link to the cloud, in either direction.
+    - `wan_kb` is the size of all messages that were sent to or from the cloud, even if they were lost.
     - `coverage_percent` is the share of readings for which the cloud ends up with a reading of the
       same sensor that is at most MAX_GAP_MS older.
     """
@@ -132,13 +132,14 @@ class Metrics(NamedTuple):
     coverage_percent: float
 
 
-def site_metrics(trace: Trace, readings: Sequence[Reading]) -> Metrics:
-    """Compute the metrics of a run from the messages in its trace."""
+def site_metrics(trace: Trace, readings: Sequence[Reading], *, delivered_only: bool = False) -> Metrics:
+    """Compute the metrics of a run from its trace. With `delivered_only`, `wan_kb` omits lost messages."""
     if not readings:
         raise ValueError("there are no readings to evaluate; pass the readings that the run replayed")
     positions = roof_positions(trace, readings)
     missed = sum(reading.alarm and is_open for reading, is_open in zip(readings, positions, strict=True))
-    wan = [event.data for event in trace.of_kind("deliver") if CLOUD in (event.node, event.peer)]
+    counted = trace.of_kind("deliver" if delivered_only else "send")
+    wan = [event.data for event in counted if CLOUD in (event.node, event.peer)]
     stored = readings_in_cloud(trace)
     times_ms = {sensor: sorted(r.time_ms for r in stored if r.sensor == sensor) for sensor in SENSORS}
     return Metrics(

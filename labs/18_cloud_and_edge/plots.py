@@ -15,7 +15,7 @@ from given_c_rounds import AGGREGATOR, ModelUpdate, Report, Train
 from labkit import dataset
 from labkit.figures.theme import INK, NODE_COLOURS
 from labkit.figures.vega import LINES, chart_of, enable, finished, tooltip
-from labkit.nodes.trace import Trace
+from labkit.nodes.trace import Event, Trace
 from labkit.notebook.demonstrations import scripted
 
 Row = Mapping[str, Any]
@@ -126,7 +126,7 @@ def design_chart(results: Mapping[str, Metrics], title: str) -> Any:
     ]
     right = 1.45 * max(1, *(metrics.wan_kb for metrics in results.values()))
     top = 3 + max(6, *(metrics.missed_deadlines for metrics in results.values()))
-    x = alt.X("wan_kb:Q", title="WAN traffic (kB)", scale=alt.Scale(domain=[0, right]))
+    x = alt.X("wan_kb:Q", title="WAN traffic sent (kB)", scale=alt.Scale(domain=[0, right]))
     y = alt.Y("missed_deadlines:Q", title="missed deadlines", scale=alt.Scale(domain=[0, top]))
     base = chart_of(rows).encode(x=x, y=y, tooltip=tooltip(rows))
     colour = alt.Color("design:N", legend=None)
@@ -167,10 +167,35 @@ def normal_round() -> Trace:
         (AGGREGATOR, *names),
         [
             *((0, AGGREGATOR, name, Train(1, INITIAL_MODEL)) for name in names),
-            *((at_ms, name, AGGREGATOR, report) for at_ms, name in zip((8, 14, 27), names, strict=True)),
-            *((19, AGGREGATOR, name, Train(2, report.update.weights)) for name in names),
+            *((at_ms, name, AGGREGATOR, report) for at_ms, name in zip((7, 11, 19), names, strict=True)),
+            *((16, AGGREGATOR, name, Train(2, report.update.weights)) for name in names),
         ],
     )
+
+
+def round_notes(event: Event) -> str | None:
+    """Say what the aggregator of `normal_round` does with the last two reports."""
+    match event.kind, event.peer:
+        case "deliver", "g02":
+            return "starts round 2"
+        case "deliver", "g03":
+            return "stale: for round 1"
+    return None
+
+
+def rounds_chart(rounds: Mapping[tuple[int, float], int | None]) -> Any:
+    """Plot the rounds that training needs, for each (local steps, learning rate). None means never."""
+    alt = enable()
+    rows = [
+        {"algorithm": "FedSGD" if steps == 1 else f"FedAvg, {steps} steps", "rate": rate, "rounds": count}
+        for (steps, rate), count in rounds.items()
+    ]
+    x = alt.X("rate:O", title="learning rate", axis=alt.Axis(labelAngle=0))
+    base = chart_of(rows).encode(x=x, xOffset=alt.XOffset("algorithm:N", sort=None), y="rounds:Q")
+    bars = base.mark_bar().encode(color=alt.Color("algorithm:N", title=None, sort=None))
+    labelled = base.transform_calculate(label="datum.rounds || 'not reached'", top="datum.rounds || 0")
+    counts = labelled.mark_text(dy=-7, color=INK).encode(y=alt.Y("top:Q", title="rounds"), text="label:N")
+    return finished(bars + counts, rows, "Rounds to reach an excess loss of 0.01", width=420)
 
 
 def _loss_lines(rows: Sequence[Row], x: Any, series: str) -> Any:

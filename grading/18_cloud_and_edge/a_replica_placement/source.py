@@ -295,12 +295,12 @@ assert min(REGIONS, key=slowest_ms) == "Richmond"
 # 1. No. The best leader for the slowest client is Richmond in Virginia. The objective is a design decision, and a mean hides the clients that are worst off.
 # 2. A fourth cannot: a majority of four is three, so the leader needs two followers instead of one, and at least one of them was there before. Five replicas also need two followers, so writes get faster only if both new ones are nearer than the nearest old one.
 # 3. Any two replicas, and therefore any one region, can fail. A majority is three, so a leader in London waits for its local peer and for one replica in Paris: 10 ms, as with three replicas. If one replica in Paris fails, the latency stays the same.
-# 4. Every write now needs a round trip from Sydney to Paris, and European clients need a second one to reach the leader. Raft's election ignores latency. The service can transfer leadership back to a preferred region (lab 09), or make the distant replica ineligible to lead.
+# 4. Every write now needs a round trip from Sydney to Paris, and European clients need a second one to reach the leader. Raft's election ignores latency. The service can transfer leadership back to a preferred region (lab 09). Sydney must remain eligible to lead: after a failure, it may be the only survivor that has every committed entry.
 #
 # </details>
 #
 # ### In production
-# - Spanner's regional configurations keep three replicas in different zones of one region. Its multi-region configurations have two read-write regions with two replicas each, and one of them is the default leader region (Google Cloud documentation, "Regional and multi-region configurations" and "Region types").
+# - Spanner's regional configurations keep three replicas in different zones of one region. Its multi-region configurations have two read-write regions with two replicas each, and one of them is the default leader region. A witness replica in a third region also votes on writes, so a majority of the five survives the loss of any one region (Google Cloud documentation, "Regional and multi-region configurations" and "Region types").
 # - The RTTs in this lab are monthly medians on one provider's backbone. Real commit latency also includes disk writes, queueing and retransmissions, which matter most in the tail.
 #
 # ### Going further

@@ -62,7 +62,7 @@ assert baselines["edge-only"].missed_deadlines == baselines["edge-only"].coverag
 # Latency is not the problem: cloud-only meets every deadline while the link is up.
 # It misses the whole shower in minute 70, and the readings of that hour are lost.
 # The last readings before the cut cover the first ten minutes of that hour, which leaves a gap of 50 minutes in 120.
-# WAN traffic counts only the messages that get through.
+# WAN traffic counts every message that is sent, including those that the outage loses.
 # Edge-only misses no deadline, but the grower has no data and cannot change the rules remotely.
 #
 # You will build a **hybrid** of the two.
@@ -337,14 +337,14 @@ check("18.5")
 # %% [markdown]
 # ## 5. Cloud-only, edge-only and hybrid
 # The next check runs your whole gateway through a long outage with a skewed clock, and then compares it with the two baselines from section 1.
-# It must miss no more deadlines than either of them, keep the roof open at least 90% as long as edge-only, send no more bytes than cloud-only, and reach a coverage of 95%.
+# It must miss no more deadlines than either of them, keep the roof open at least 90% as long as edge-only, use no more bytes than cloud-only (the check counts only delivered messages), and reach a coverage of 95%.
 
 # %% check=18.G
 check("18.G")
 
 # %% [markdown]
 # One workload is not enough to compare designs, so we add a second.
-# It has a reliable link, and gusty weather in which temperature and wind often jump by more than their tolerance.
+# It also lasts two hours, but has a reliable link, and gusty weather in which temperature and wind often jump by more than their tolerance.
 
 # %% predict
 predict("18.G", "With a reliable link and gusty weather, which design sends "
@@ -354,7 +354,7 @@ predict("18.G", "With a reliable link and gusty weather, which design sends "
 # %% chart
 hybrid = simulate_site("hybrid", morning, **faults)
 calm = baselines | {"hybrid": site_metrics(hybrid.trace, morning)}
-gusts = weather(60, hail_at=(20,), gusty=True)
+gusts = weather(120, hail_at=(20, 70, 110), gusty=True)
 gusty = {design: site_metrics(simulate_site(design, gusts).trace, gusts)
          for design in calm}
 display(plots.design_chart(calm, "Calm weather, one hour without the link")
@@ -366,12 +366,14 @@ reveal("gusty_weather", "hybrid" if hybrid_kb < cloud_kb else "cloud",
 # %% claim solved
 assert calm["hybrid"].missed_deadlines == 0
 assert calm["hybrid"].coverage_percent == 100
-assert calm["hybrid"].wan_kb < calm["cloud-only"].wan_kb / 3
+assert 0.65 < calm["hybrid"].wan_kb / calm["cloud-only"].wan_kb < 0.85
+assert site_metrics(hybrid.trace, morning, delivered_only=True).wan_kb < calm["hybrid"].wan_kb / 5
 assert cloud_kb < hybrid_kb
 assert gusty["cloud-only"].missed_deadlines == 0
 
 # %% [markdown]
-# In calm weather, a hybrid with a zero-order hold misses no deadline and covers the whole outage with less than a third of cloud-only's traffic.
+# In calm weather, a hybrid with a zero-order hold misses no deadline and covers the whole outage with about three quarters of cloud-only's traffic.
+# Most of its bytes are retransmissions during the outage, which never arrive.
 # In gusty weather on a reliable link, cloud-only wins.
 # The deadband filters out too little to pay for the sequence numbers, acknowledgements and configurations, and cloud-only is also the simpler system to operate.
 #
@@ -468,7 +470,7 @@ assert len(cluster.trace.of_kind("crash")) == 1
 # <details><summary>Answers</summary>
 #
 # 1. The extra batch gets its own Ack, which triggers another extra batch. Every duplicate would add one more copy of all the remaining traffic.
-# 2. After four minutes, either the value is within the tolerance or a report is still on its way. After twenty, heartbeats are missing: the sensor, the gateway or the link has failed, and the cloud cannot tell which. The error bound holds only in retrospect, once all reports have arrived.
+# 2. After four minutes, it knows nothing for certain. The value may be within the tolerance, a report may be in flight, or something may have failed since the last report: no heartbeat is due yet. After twenty, heartbeats are missing: the sensor, the gateway or the link has failed, and the cloud cannot tell which. The error bound holds only in retrospect, once all reports have arrived.
 # 3. The two sides no longer predict from the same reports, so the error bound is lost until they agree again. A zero-order hold recovers with the next report. Downsampling breaks the bound for any predictor, because it discards reports that were needed.
 # 4. Not a majority quorum, because a majority of two is both. Primary-backup needs a view service at the site, since the cloud may be unreachable. Multi-primary replication fits well: each gateway uploads under its own sequence numbers, the higher configuration version wins, and the motor closes the roof if either gateway says so. The motor should also close it when it hears from neither.
 #

@@ -88,7 +88,7 @@ print(f"untrained model: excess loss {excess_loss(INITIAL_MODEL):.3f}")
 #
 # $$w_i \leftarrow w_i - \text{learning rate} \times \text{gradient}_i$$
 #
-# Our runs use a `LEARNING_RATE` of 0.5.
+# The default `LEARNING_RATE` is 0.5.
 #
 # **Federated averaging (FedAvg)** repeats a **communication round** with three phases:
 # 1. The aggregator sends the global model to the participants.
@@ -164,45 +164,50 @@ check("18.6")
 # %% [markdown]
 # Why take several local steps?
 # Computing is cheap, but every round costs a round trip to all participants.
-# The next chart plots the excess loss against the traffic, at 8 bytes for each number that is sent.
+# The next chart counts the rounds that FedSGD and FedAvg need.
+# A fair comparison tunes both, so we try several learning rates.
 
 # %% predict
-predict("18.6", "FedSGD needs 41 rounds to reach an excess loss of 0.01. How "
-                "many does FedAvg need with 10 local steps?", key="ten_steps",
+predict("18.6", "At a learning rate of 0.5, FedSGD needs 41 rounds to reach "
+                "an excess loss of 0.01. How many does FedAvg need with 10 "
+                "local steps?", key="ten_steps",
         options={"tenth": "about 5", "half": "about 20", "same": "about 41"})
 
 # %% chart
 import plots
 
-def train(parts, steps, rounds):
+def train(parts, steps, rounds, learning_rate=LEARNING_RATE):
     """Run FedAvg, and return the excess loss after 0, 1, 2, ... rounds."""
     models = [INITIAL_MODEL]
     for _ in range(rounds):
-        updates = [client_update(models[-1], part, steps, LEARNING_RATE)
+        updates = [client_update(models[-1], part, steps, learning_rate)
                    for part in parts]
         models.append(federated_average(updates))
     return [excess_loss(model) for model in models]
 
-ROUND_KB = 12 * (5 + 6) * 8 / 1000  # a model down; a model and a count up
-POOLING_KB = len(training_set) * 5 * 8 / 1000
+def rounds_needed(steps, learning_rate):
+    losses = train(data.values(), steps, 50, learning_rate)
+    return next((n for n, value in enumerate(losses) if value <= 0.01), None)
+
 with your_code():
-    curves = {steps: train(data.values(), steps, 60) for steps in (1, 10)}
-    rows = [{"local steps": steps, "kB": n * ROUND_KB, "excess loss": value}
-            for steps in curves for n, value in enumerate(curves[steps])]
-    display(plots.traffic_chart(rows, POOLING_KB))
-    needed = sum(value > 0.01 for value in curves[10])
+    counts = {(steps, rate): rounds_needed(steps, rate)
+              for steps in (1, 10) for rate in (0.5, 1, 2, 5)}
+    display(plots.rounds_chart(counts))
+    needed = counts[10, 0.5] or float("inf")
     display(reveal("ten_steps", "tenth" if needed < 12 else
                    "half" if needed < 30 else "same", f"It needs {needed}."))
 
 # %% claim solved
 assert needed == 5
-assert sum(value > 0.01 for value in curves[1]) == 41
-assert 41 * ROUND_KB > POOLING_KB > 7 * needed * ROUND_KB
+assert list(counts.values()) == [41, 20, 10, 3, 5, 3, 2, 2]
+assert rounds_needed(1, 10) == 3
+assert rounds_needed(1, 20) is None
 
 # %% [markdown]
-# Ten local steps reach an excess loss of 0.01 with an eighth of FedSGD's traffic.
-# (The charts draw anything below 0.0001 at 0.0001.)
-# Federated learning does not save bandwidth by itself: FedSGD sends more bytes to get there than uploading all of the readings would.
+# At a rate of 0.5, ten local steps save most of the rounds, but so does one step that is ten times as large.
+# With both algorithms tuned, little of the advantage is left: 2 rounds against 3.
+# Local steps help when the learning rate cannot be raised, because larger steps would overshoot the minimum.
+# Our small model tolerates large steps, although FedSGD no longer converges at a rate of 20; the large savings were measured on deep networks (see "In production").
 #
 # ## 3. Rounds, stragglers and dropouts
 # So far, every participant has answered in every round.
@@ -212,10 +217,11 @@ assert 41 * ROUND_KB > POOLING_KB > 7 * needed * ROUND_KB
 # Instead, a round ends when a **goal count** of updates has arrived (8 of 12 by default), or at its deadline, after `ROUND_MS` (1,000 ms).
 # The participants, `GREENHOUSES`, are g01 to g12.
 # An update that arrives after its round has ended is a **stale update**: it was computed from an old model, and would pull the average back towards it.
-# In this diagram, the goal count is two, and g03's report for round 1 is stale.
+# In this diagram, the goal count is two. g03 sends its report for round 1 before it hears of round 2, and the report is stale when it arrives.
 
 # %% run
-display(spacetime(plots.normal_round()))
+display(spacetime(plots.normal_round(), notes=plots.round_notes,
+                  title="A straggler's update arrives after its round"))
 show_source(Train, Report, Aggregator.start_round)
 
 # %% [markdown]
@@ -314,8 +320,9 @@ assert excess_loss(rounds[-1][1]) < 0.01
 # Training slows down, but it continues.
 #
 # ## 4. Break it: more local steps
-# If 10 local steps are better than one, why not take 100?
+# If 10 local steps save rounds, why not take 100?
 # We try three ways of dividing the same readings among twelve participants: shuffled (IID), by greenhouse, and sorted by outcome, so that most participants never see any hail.
+# All runs use the tuned learning rate of 5, and the chart draws any loss below 0.0001 at 0.0001.
 
 # %% predict
 predict("18.T", "With the readings sorted by outcome, which setting has the "
@@ -336,7 +343,7 @@ splits = {"shuffled (IID)": twelve_parts(shuffled),
           "by greenhouse": list(data.values()),
           "sorted by outcome": twelve_parts(by_outcome)}
 with your_code():
-    drift = {(split, steps): train(parts, steps, 20)
+    drift = {(split, steps): train(parts, steps, 20, learning_rate=5)
              for split, parts in splits.items() for steps in (1, 10, 100)}
     display(plots.drift_chart([
         {"split": split, "local steps": steps, "round": n, "excess loss": y}
@@ -345,24 +352,27 @@ with your_code():
     display(reveal("best_local_steps", str(best)))
 
 # %% claim solved
-assert best == 10
+assert best == 1
+assert round(drift["sorted by outcome", 10][-1], 2) == 0.06
+slow = {k: train(splits["sorted by outcome"], k, 20)[-1] for k in (1, 10)}
+assert drift["sorted by outcome", 1][-1] < slow[10] < min(slow[1], 0.06)
 assert drift["sorted by outcome", 100][-1] > drift["sorted by outcome", 1][-1]
 assert drift["shuffled (IID)", 100][1] < 0.01
 assert len(training_set) % 12 == 0
-assert {round(y, 2) for y in drift["sorted by outcome", 100][5:]} == {0.09}
-assert {round(y, 3) for y in drift["by greenhouse", 100][5:]} == {0.002}
+assert {round(y, 2) for y in drift["sorted by outcome", 100][5:]} == {0.2}
+assert {round(y, 3) for y in drift["by greenhouse", 100][5:]} == {0.014}
 assert all(abs(drift[split, 1][-1] - drift["by greenhouse", 1][-1]) < 1e-9 for split in splits)
 assert sum(not any(r[-1] for r in part) for part in splits["sorted by outcome"]) > 6
 
 # %% [markdown]
 # On IID data, 100 local steps get below 0.01 in a single round.
-# On the sorted data, they level off at 0.09, and more rounds do not help.
-# After 20 rounds, 10 local steps are best there, and even a single step beats 100.
+# On the sorted data, they level off at 0.2, and 10 steps at 0.06. More rounds do not help.
 # This is **client drift**: each participant moves towards the best model for its own data, and the average of those models is not the best model for all the data.
-# The split by greenhouse lies in between, and levels off at 0.002.
+# The split by greenhouse lies in between: 100 steps level off at 0.014.
 #
 # The curve for one local step is the same in all three panels.
-# The weighted average of the participants' gradients is exactly the gradient on the pooled data, so FedSGD is slow, but it does not drift.
+# The weighted average of the participants' gradients is exactly the gradient on the pooled data, so FedSGD does not drift.
+# A smaller learning rate reduces the drift, and slows FedSGD down: at 0.5, ten steps are still ahead of it after 20 rounds.
 #
 # ## 5. What does an update reveal?
 # The canary check showed that no message contains a reading.
