@@ -3,8 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import groupby
 
-from given import THRESHOLD, Minute, Sample, detection_result, error_series, precision_and_recall
+from given import (
+    LONG_WINDOW,
+    SHORT_WINDOW,
+    THRESHOLD,
+    Minute,
+    Sample,
+    detection_result,
+    error_series,
+    precision_and_recall,
+)
 from given_a_data import before_repair, generate_disks, generate_traffic
 
 from labkit import Requirement, checks, dice, expect
@@ -137,6 +147,22 @@ def detects_held_out_incidents(program: Program) -> None:
 # -- 20.2 Burn-rate alerts -----------------------------------------------------------------------
 
 
+def describe_minutes(minutes: Sequence[Minute], slo: float) -> str:
+    """Return the input of `should_page` as an expression, and the correct burn rate of each window."""
+    parts = [f"[{minute}] * {len(list(repeats))}" for minute, repeats in groupby(minutes)]
+    if len(parts) > SHORT_WINDOW:
+        parts = ["...", *parts[-SHORT_WINDOW:]]
+    lines = [f"minutes, as (requests, errors): {' + '.join(parts) or '[]'}"]
+    for window in (LONG_WINDOW, SHORT_WINDOW):
+        requests = sum(count for count, _ in minutes[-window:])
+        errors = sum(count for _, count in minutes[-window:])
+        burn_rate = errors / requests / (1 - slo) if requests else 0
+        lines.append(
+            f"last {window} min: {errors:,} of {requests:,} requests failed, a burn rate of {burn_rate:.5g}"
+        )
+    return "\n".join(lines)
+
+
 def expect_page(
     program: Program, minutes: Sequence[Minute], wanted: bool, about: str, slo: float = 0.999
 ) -> None:
@@ -144,7 +170,8 @@ def expect_page(
     got = program.call("should_page", tuple(minutes), slo)
     expect(
         got == wanted,
-        f"with an SLO of {slo}, {about}: should_page returned {got!r}, expected {wanted}",
+        f"with an SLO of {slo}, {about}: should_page returned {got!r}, expected {wanted}\n"
+        + describe_minutes(minutes, slo),
         rule=Requirement(
             "the alert pages exactly when both windows have a burn rate above 14.4", source=WORKBOOK
         ),

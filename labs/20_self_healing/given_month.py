@@ -2,6 +2,7 @@
 
 Each incident is a short simulation of one subsystem, so controllers do not interact. Its cost is
 the length of a total outage that would fail as many requests, in seconds.
+A failure that outlasts its simulation, such as a retry storm, is counted only until the simulation ends.
 """
 
 from __future__ import annotations

@@ -118,7 +118,10 @@ def scaling_chart(loads: Sequence[float], replicas: Sequence[int]) -> Any:
 
 def budget_chart(costs: Sequence[Cost]) -> Any:
     """Draw the error budget consumed up to each day, with and without the controllers."""
-    series: dict[str, list[tuple[float, float]]] = {"static baseline": [], "your controllers": []}
+    series: dict[str, list[tuple[float, float]]] = {
+        "static baseline (lower bound)": [],
+        "your controllers": [],
+    }
     for day in range(DAYS + 1):
         so_far = [cost for cost in costs if cost.day <= day]
         totals = sum(cost.static_s for cost in so_far), sum(cost.controlled_s for cost in so_far)
@@ -136,3 +139,4 @@ def print_costs(costs: Sequence[Cost], by: str) -> None:
     for name, group in {**groups, "total": list(costs)}.items():
         static, own = sum(cost.static_s for cost in group), sum(cost.controlled_s for cost in group)
         print(f"{name:28}{static:8.1f}{own:8.1f}")
+    print("A retry storm is cut off after 100 s of simulation, and a failed election after 30 s.")

@@ -148,3 +148,24 @@ def test_a_violated_invariant_is_reported_in_place_of_the_title():
     answer = stored_answer(lab, "leaves mined transactions in the mempool")
     rules = {verdict.check.name: broken_rule(verdict) for verdict in failures(lab, answer, explains=True)}
     assert rules["converges_in_any_order"] == "no transaction is lost or duplicated"
+
+
+@pytest.mark.lab("20")
+def test_a_wrong_page_is_shown_with_its_input_and_both_burn_rates():
+    verdict = first_failure("20", "20.2", "and burn_rate(SHORT_WINDOW)", "or burn_rate(SHORT_WINDOW)")
+    assert verdict.what.splitlines()[1:] == [
+        "minutes, as (requests, errors): [(6000, 0)] * 90 + [(6000, 4000)] * 1",
+        "last 60 min: 4,000 of 360,000 requests failed, a burn rate of 11.111",
+        "last 5 min: 4,000 of 30,000 requests failed, a burn rate of 133.33",
+    ]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("id", "exercise"), [("15", "15.2"), ("27", "27.9")])
+def test_the_wrong_result_of_a_pure_function_has_no_step_table(id, exercise):
+    lab = lab_of(id)
+    answers = (answer for path in lab.files("wrong") for answer in read_answers(lab, path))
+    answer = next(answer for answer in answers if answer.exercises == (exercise,))
+    verdict = next(failures(lab, answer, explains=True))
+    assert " returned " in verdict.what
+    assert verdict.counterexample is None

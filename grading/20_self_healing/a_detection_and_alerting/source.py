@@ -52,10 +52,11 @@ plots.traffic_chart(metrics[:half // 4])
 # Each flagged sample outside an incident is a false positive.
 
 # %% predict
-predict("20.1", "With fewer than 100 false positives, how many of the 12 "
-                "held-out incidents can the best fixed range detect?",
-        key="best_range",
-        options={"0": "0 to 2", "1": "3 to 5", "2": "6 to 8", "3": "9 or more"})
+predict("20.1", "How many false positives does the best fixed range raise, "
+                "if it must detect all 12 held-out incidents?",
+        key="range_false_positives",
+        options={"few": "fewer than 10", "dozens": "10 to 99",
+                 "many": "100 or more"})
 
 # %% run
 results = {}
@@ -65,11 +66,11 @@ for low in range(4_000, 14_001, 1_000):
         results[low, high] = detection_result(labels, flags)
 
 quiet = max(r.detected for r in results.values() if r.false_positives < 100)
-noisy = min(r.false_positives for r in results.values() if r.detected >= 9)
-reveal("best_range", str(min(quiet // 3, 3)),
-       f"Of {len(results)} ranges, the best one with fewer than 100 false "
-       f"positives detects {quiet}. Detecting 9 takes at least "
-       f"{noisy} false positives.")
+noisy = min(r.false_positives for r in results.values() if r.detected == 12)
+reveal("range_false_positives",
+       "few" if noisy < 10 else "dozens" if noisy < 100 else "many",
+       f"The best of {len(results)} ranges raises {noisy:,}. With fewer than "
+       f"100 false positives, the best one detects {quiet} incidents.")
 
 # %% claim
 assert quiet < 9
@@ -77,7 +78,7 @@ assert noisy > 100
 
 # %% [markdown]
 # ## 2. Anomaly detection
-# No fixed range works, because a drop at noon still leaves more traffic than a normal night has.
+# A fixed range detects an incident only if it happens at the right time of day: a drop at noon still leaves more traffic than a normal night has.
 # **Anomaly detection** compares a value with what is expected at that time: here, with past values for the same hour of the week.
 #
 # The textbook score is the distance from the mean, in standard deviations.
@@ -158,7 +159,7 @@ with your_code():
 
 # %% [markdown]
 # With the median and the MAD, a threshold of 5 detects at least 11 incidents and has almost no false positives.
-# A threshold of 3 raises a false alarm on most days, and one of 20 misses most incidents.
+# A threshold of 3 raises a false alarm on most days, and one of 20 misses many incidents.
 
 # %% claim solved
 at = {t: detection_result(labels, [s > t for s in scores]) for t in (3, 5, 20)}

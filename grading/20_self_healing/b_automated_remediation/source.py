@@ -434,7 +434,7 @@ check("20.6")
 
 # %% [markdown]
 # The chart shows the same slowdown with your budget.
-# The table below it gives the percentage of failed requests for four policies under four conditions: the slowdown at 70% and at 85% utilization, and two rates of packet loss without a slowdown.
+# The table below it gives the percentage of the requests in those 100 s that fail, for four policies under four conditions: the slowdown at 70% and at 85% utilization, and two rates of packet loss without a slowdown.
 
 # %% chart
 conditions = {"slow, 70%": RetryScenario(0.7),
@@ -455,7 +455,7 @@ with your_code():
 # %% [markdown]
 # Under overload, your budget behaves almost like a client that never retries, and under light packet loss like one that always does.
 # The first-attempt budget is much worse at 85% utilization, where its extra 10% takes more than half of the spare capacity that drains the queue.
-# In this run, it has not recovered by the end.
+# In this run, it has not recovered by the end. With most other seeds it has, but still fails about twice as many requests.
 #
 # The last column shows the price.
 # With heavy loss and a healthy server, unlimited retries would have been right, but a client cannot tell this kind of timeout from overload.
@@ -473,6 +473,10 @@ assert failed[RetryBudget][3] > failed[AlwaysRetry][3] + 0.05
 # Every incident is a short simulation of one subsystem, run with your controller and with the static baseline, using the same seed and the same faults.
 # Its cost is the length of a total outage that would fail as many requests.
 # We assume that a lost chunk is unavailable for an hour, until it has been restored from a backup.
+#
+# Two of the baseline's failures never end by themselves, so their costs are only lower bounds.
+# We stop simulating a retry storm after 100 s, and a cluster without a leader after 30 s.
+# In production, each would last until an engineer intervened.
 
 # %% run
 with your_code():

@@ -164,10 +164,10 @@ with your_code():
 #
 # With the **power of two choices**, a balancer samples two servers at random and takes the less loaded one.
 # Long queues are avoided, but the server that looks best gets at most twice its fair share.
-# With two distinct servers, it just reaches the fresh goal, and misses the stale one.
+# With two distinct servers, it just reaches the fresh goal on this workload, and misses the stale one.
 #
 # It beats least-loaded routing even at the shortest interval, because about four requests arrive between two reports, and least-loaded routing sends them all to the same few servers.
-# It also degrades much more slowly, but at an interval of 20 it too is worse than ignoring the reports.
+# It also degrades much more slowly, but at an interval of 20 it has lost its advantage over ignoring the reports.
 #
 # </details>
 
@@ -421,6 +421,8 @@ with your_code():
 # The one large step that remains is on day 27: the sale that was not in the forecast.
 #
 # Do not read too much into the totals.
+# The baseline's retry storms (days 4 and 18) and failed elections (day 11) look small only because we stop simulating them after 100 s and 30 s.
+# They never end by themselves, and any one of them would use up the month's budget in 43 minutes.
 # We chose the incidents, and each one simulates a single subsystem, so the savings simply add up.
 # Real controllers share resources and can trigger one another.
 #
