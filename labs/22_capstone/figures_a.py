@@ -7,26 +7,64 @@ from typing import Any
 
 import pandas
 from checks_a_scorecard import indicators
-from given import CLIENT_REGIONS, CONTINENT_OF, SLO
+from given import CLIENT_REGIONS, CONTINENT_OF, SLO, Op, percentile
 from given_a_store import GIVE_UP_MS, Reply, Request, lab10
 from given_a_world import Report, round_trips_ms
 
 from labkit import spacetime
 from labkit.figures import charts
+from labkit.figures.theme import INK
+from labkit.figures.vega import chart_of, finished
 from labkit.notebook.demonstrations import scripted
 
 
+def _latencies(report: Report) -> list[tuple[Op, float]]:
+    """Pair each operation that has ended or is overdue with its latency: GIVE_UP_MS unless it succeeded."""
+    return [
+        (op, op.end_ms - op.start_ms if op.end_ms is not None and op.outcome == "ok" else GIVE_UP_MS)
+        for op in report.history
+        if op.end_ms is not None or report.now_ms - op.start_ms > SLO.deadline_ms
+    ]
+
+
+def order_latency_by_leader(report: Report, title: str) -> Any:
+    """Plot each region's median order latency under each leader."""
+    alt = charts.enable()
+    samples: dict[tuple[str, str], list[float]] = {}
+    for op, latency_ms in _latencies(report):
+        leaders = [leader for elected_ms, leader in report.leaders if elected_ms <= op.start_ms]
+        if leaders and op.key.startswith("order:"):
+            samples.setdefault((op.region, leaders[-1]), []).append(latency_ms)
+    rows = [
+        {"region": region, "leader": leader, "p50": round(percentile(latencies, 50))}
+        for (region, leader), latencies in samples.items()
+    ]
+    if not rows:
+        return charts.instead(title, "No order has ended.")
+    in_order = list(dict.fromkeys(leader for _, leader in report.leaders))
+    y = alt.Y("p50:Q", title="order p50 (ms); dashed: the SLO")
+    bars = chart_of(rows).mark_bar()
+    bars = bars.encode(
+        x=alt.X("region:N", title="client region", sort=list(CLIENT_REGIONS), axis=alt.Axis(labelAngle=0)),
+        xOffset=alt.XOffset("leader:N", scale={"domain": in_order}),
+        y=y,
+        color=alt.Color("leader:N", scale={"domain": in_order}),
+    )
+    limit = chart_of([{"p50": SLO.order_p50_ms}]).mark_rule(strokeDash=[4, 4], color=INK).encode(y=y)
+    return finished(bars + limit, rows, title, width=480)
+
+
 def latency_timeline(report: Report, title: str) -> Any:
-    """Plot the latency of every operation that ended, with the incidents shaded."""
+    """Plot the latency of each operation, with menu reads in their own panel and the incidents shaded."""
     alt = charts.enable()
     rows: list[dict[str, Any]] = [
         {
             "time": round(op.start_ms / 1000, 2),
-            "latency": round(op.end_ms - op.start_ms) if op.outcome == "ok" else GIVE_UP_MS,
+            "latency": round(latency_ms),
             "region": op.region,
+            "is_menu_read": op.f == "get" and op.key.startswith("menu:"),
         }
-        for op in report.history
-        if op.end_ms is not None
+        for op, latency_ms in _latencies(report)
     ]
     if not rows:
         return charts.instead(title, "No operation has ended.")
@@ -35,10 +73,10 @@ def latency_timeline(report: Report, title: str) -> Any:
         for one in report.incidents
     ]
     x = alt.X("time:Q", title="start time (s)")
-    scale = alt.Scale(type="log", domain=[1, 10_000])
+    scale = alt.Scale(type="log", domain=[1, 30_000])
     y = alt.Y(
         "latency:Q",
-        title="latency (ms); dashed: the deadline",
+        title="latency (ms)",
         scale=scale,
         axis=alt.Axis(values=[1, 10, 100, 1_000]),
     )
@@ -50,13 +88,16 @@ def latency_timeline(report: Report, title: str) -> Any:
     layers = (
         *(shading if spans else ()),  # a chart with an empty layer is not interactive
         alt.Chart(alt.Data(values=[{"latency": SLO.deadline_ms}])).mark_rule(strokeDash=[4, 4]).encode(y=y),
-        alt.Chart(alt.Data(values=rows))
-        .mark_point(size=18)
-        .encode(x=x, y=y, color="region:N", shape="region:N"),
     )
+    panels = []
+    for is_menu_read, name in ((False, "orders and menu writes"), (True, "menu reads")):
+        points = chart_of(row for row in rows if row["is_menu_read"] == is_menu_read).mark_point(size=18)
+        points = points.encode(x=x, y=y, color="region:N", shape="region:N")
+        heading = alt.Title(f"{name} (dashed: the deadline)", fontSize=12, fontWeight="normal")
+        panels.append(alt.layer(*layers, points, title=heading, width=520, height=170))
     late = sum(row["latency"] > SLO.deadline_ms for row in rows)
     description = f"{title}\n{late} of {len(rows)} operations missed the deadline."
-    return alt.layer(*layers).properties(title=title, description=description, width=520)
+    return alt.vconcat(*panels, title=title, description=description).resolve_scale(x="shared")
 
 
 def scorecard(report: Report) -> Any:

@@ -66,9 +66,8 @@ single = DeploymentConfig(
 outage = [Outage("partition", "Europe", 20_000, 28_000)]
 
 def late_in_east_us(report):
-    return sum(op.end_ms - op.start_ms > SLO.deadline_ms
-               for op in report.history
-               if op.region == "East US" and op.end_ms is not None)
+    return sum((op.end_ms or report.now_ms) - op.start_ms > SLO.deadline_ms
+               for op in report.history if op.region == "East US")
 
 first_try = simulate_deployment(SingleServer, single, outage)
 late = late_in_east_us(first_try)
@@ -326,6 +325,7 @@ with your_code():
 # With a design that passes, each failover delays a few operations, and the scorecard is within its limits.
 # Orders from the partitioned continent time out, but are excused.
 # Its menu reads still succeed, however, and return older and older data.
+# In a partition of 8 s, that violates the staleness bound in some runs and not in others.
 # We return to that in section 5.
 
 # %% claim solved
@@ -429,11 +429,11 @@ with your_code():
                                  until_ms=80_000, rush_hour="Japan East")
     for at_ms, leader in report.leaders:
         print(f"{at_ms / 1000:4.1f} s: {leader} becomes the leader")
-    display(figures_a.latency_timeline(report, "Rush hour in Japan"))
+    display(figures_a.order_latency_by_leader(report, "Rush hour in Japan"))
 
 # %% [markdown]
 # Leadership moves once, to the replica nearest to Japan.
-# With the reference design, Japan's orders get faster and Europe's get slower, beyond the 350 ms of the SLO.
+# With the reference design, Asia's orders get faster, and those of Europe and Brazil get slower, beyond the 350 ms of the SLO.
 # The SLO is tested under even load, but a real one would have to say who has priority in a rush hour.
 
 # %% claim solved
@@ -442,6 +442,7 @@ moved_ms = report.leaders[1][0]
 def median(region, is_after):
     return percentile([op.end_ms - op.start_ms for op in report.history if op.region == region and op.key.startswith("order:") and op.outcome == "ok" and (op.start_ms > moved_ms) == is_after], 50)
 assert median("Japan East", True) < median("Japan East", False)
+assert median("Brazil South", False) < 350 < median("Brazil South", True)
 assert median("West Europe", False) < 350 < median("West Europe", True)
 
 # %% [markdown]
