@@ -52,19 +52,19 @@ assert {op.result for op in table.history} == {"n41"}
 # So far every message took exactly 50 ms, which made each link a **FIFO channel**: messages arrived in the order in which they were sent.
 
 # %% predict
-predict("23.1", "With delays of 1 to 100 ms, in how many of 20 runs does a "
-                "ring of three disagree about the leader?", key="split_runs",
-        options={"few": "at most 5", "half": "6 to 14", "most": "15 or more"})
+predict("23.1", "With delays of 1 to 100 ms, in how many of 100 runs does a "
+                "ring of three disagree about the leader?", key="split_share",
+        options={"few": "at most 5", "some": "6 to 50", "most": "more than 50"})
 
 # %% run
 runs = [elect(["n12", "n31", "n25"], delay_ms=(1, 100), seed=seed)
-        for seed in range(20)]
+        for seed in range(100)]
 split = sum(len({op.result for op in run.history}) > 1 for run in runs)
-reveal("split_runs", "few" if split <= 5 else "half" if split < 15 else "most",
-       f"{split} of 20 runs had more than one leader.")
+reveal("split_share", "few" if split <= 5 else "some" if split <= 50 else "most",
+       f"{split} of 100 runs had more than one leader.")
 
 # %% claim
-assert 0 < split <= 5
+assert 10 < split < 40
 
 # %% [markdown]
 # A node's own ID can overtake a higher one, and the node then decides too early.

@@ -333,7 +333,7 @@ assert check_linearizable(history, Register())
 # <details><summary>Answers</summary>
 #
 # 1. One with many writes. Each write waits for the farthest region instead of the nearest majority, and reads of that key are not local while it is in progress.
-# 2. A lease needs only a bound on drift. The holder counts from when it asked and the grantor from when it granted, so with a small margin the holder's lease ends first.
+# 2. A lease measures a duration, so it needs only clocks whose drift is bounded and that never jump. Real code uses a monotonic clock for this. The holder counts from when it asked and the grantor from when it granted, so with a small margin the holder's lease ends first.
 #
 # </details>
 
