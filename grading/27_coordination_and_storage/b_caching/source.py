@@ -509,9 +509,9 @@ assert all(abs(row["blocked_write_ms"] - row["term_ms"]) <= 25 for row in leases
 # With leases, writers pay: a write normally waits for one round of invalidations, but for about a whole term if a holder is unreachable.
 # Leases also have fewer hits, because invalidations remove the copies that a TTL would keep serving.
 #
-# Finally, we place all the designs on lab 07's PACELC chart, with the same workload and a term of one second.
-# The partition cuts two of the four readers off from all servers for one second.
-# Availability is the share of that second's requests that succeed within 50 ms.
+# Finally, we measure lab 07's PACELC trade-off for all the designs, with the same workload and a term of one second.
+# The partition cuts two of the four readers off from all servers for one second. The writer stays connected.
+# Availability is the share of that second's reads or writes that succeed within 50 ms, over eight runs.
 
 # %% chart
 points = demos.pacelc_points()
@@ -519,9 +519,12 @@ plots.pacelc(points)
 
 # %% claim solved
 none, aside, ttl, leases = points
-assert ttl["latency_ms"] < leases["latency_ms"] < none["latency_ms"]
-assert aside["latency_ms"] < ttl["latency_ms"]
-assert 1 > ttl["availability"] > leases["availability"] > none["availability"] == aside["availability"]
+assert aside["read_ms"] < ttl["read_ms"] < leases["read_ms"] < none["read_ms"]
+assert leases["write_ms"] > 1.5 * ttl["write_ms"]
+assert none["read_availability"] == aside["read_availability"] == 0.5
+assert 0.6 < leases["read_availability"] < 0.75
+assert abs(ttl["read_availability"] - leases["read_availability"]) < 0.05
+assert leases["write_availability"] < 0.6 < ttl["write_availability"] == 1
 assert [point["store"] for point in points if point["stale_reads"]] == ["TTL"]
 # A reader with an expired lease sees the new value, while the delete is in flight.
 run = demos.start(demos.look_aside(Memcache), ["slow", "other", "writer"])
@@ -535,9 +538,9 @@ assert (first.result, last.result) == (1, 0)
 assert first.returned < last.invoked
 
 # %% [markdown]
-# - The **TTL** gives up consistency for availability and latency (PA/EL), although an isolated client can serve only what it has cached.
-# - **Read leases** keep consistency in both cases (PC/EC). Isolated clients serve hits until their leases expire, and writes of those keys wait meanwhile.
-# - The **look-aside cache** is fastest here, because it is only a 2 ms round trip away, its values never expire, and one client's fill serves everyone. It does nothing for a client that is cut off. A get sees every completed put, but gets that overlap a put can see the new value and then the old one, so it is not linearizable.
+# - The **TTL** gives up consistency for availability and latency (PA/EL). Every write succeeds, although an isolated client can read only what it has cached.
+# - **Read leases** keep consistency in both cases (PC/EC). Isolated clients serve hits until their leases expire, so reads are about as available as with a TTL. Writes of those keys must wait meanwhile, so many time out, even though the writer is connected.
+# - The **look-aside cache** has the fastest reads here, because it is only a 2 ms round trip away, its values never expire, and one client's fill serves everyone. It does nothing for a client that is cut off. A get sees every completed put, but gets that overlap a put can see the new value and then the old one, so it is not linearizable.
 #
 # ## 7. Summary
 # A cache is a replica, and an invalidation can race with a fill.

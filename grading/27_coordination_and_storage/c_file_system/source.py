@@ -498,9 +498,9 @@ assert three[-1] < 20
 assert two[0] == 4
 
 # %% [markdown]
-# One clone at a time leaves 20 servers undisturbed, but full recovery takes 98 rounds.
+# One clone at a time leaves 20 servers undisturbed, but full recovery takes one round for each lost replica: 98 with this placement.
 # Eleven at a time take fewer than 20 rounds, and can occupy every server.
-# Priorities make a low limit affordable: only four chunks lost two replicas, and even with a limit of one, they have a second replica after four rounds.
+# Priorities make a low limit affordable, because few chunks lose two replicas. Here there are four, and even with a limit of one, they have a second replica after four rounds.
 #
 # ## 6. The whole file system
 # This check combines your four answers on a lossy network.

@@ -131,11 +131,11 @@ def isolated_reader(design: str, term_ms: float = 200, set_back_ms: float = 0, *
     return run.run(run.now_ms + 200)
 
 
-def zipf_workload(design: str, term_ms: float, **settings: float) -> Simulation:
+def zipf_workload(design: str, term_ms: float, *, seed: int = 27, **settings: float) -> Simulation:
     """Schedule 5 s of gets and puts on 10 keys, starting after two terms. The run has not started yet."""
     periods_ms = {"c1": 50, "c2": 50, "c3": 50, "c4": 50, "writer": 200}
     run = start(DESIGNS[design], list(periods_ms), cache_ms=1, term_ms=term_ms, **settings)
-    random, ranks = Random(27), range(1, 11)
+    random, ranks = Random(seed), range(1, 11)
     for number, (id, period_ms) in enumerate(periods_ms.items()):
         for at_ms in range(9 * number, 5_000, period_ms):
             key = f"k{random.choices(ranks, [1 / rank for rank in ranks])[0]}"
@@ -149,6 +149,13 @@ def latencies(run: Any, f: str = "") -> list[float]:
     return [latency_ms(op) for op in run.history if op.outcome == "ok" and f in ("", op.f)] or [0]
 
 
+def waiting_times(run: Simulation, f: str) -> list[float]:
+    """Return how long each operation of one kind took, or has waited so far; [0] if there are none."""
+    now_us = 1000 * run.now_ms
+    operations = [op for op in run.history if op.f == f]
+    return [((op.returned_us or now_us) - (op.invoked_us or 0)) / 1000 for op in operations] or [0]
+
+
 def term_sweep(terms_ms: Sequence[int] = (100, 200, 400, 800, 1_600)) -> Rows:
     rows = []
     for design in ("TTL", "read leases"):
@@ -158,31 +165,51 @@ def term_sweep(terms_ms: Sequence[int] = (100, 200, 400, 800, 1_600)) -> Rows:
                 {
                     "design": design,
                     "term_ms": term_ms,
-                    "hit_rate": 100 * fmean(took == 0 for took in latencies(run, "get")),
+                    "hit_rate": 100 * fmean(took == 0 for took in waiting_times(run, "get")),
                     "staleness_ms": max((age for _, age in stale_reads(run.history)), default=0),
-                    "write_ms": fmean(latencies(run, "put")),
-                    "blocked_write_ms": max(latencies(isolated_reader(design, term_ms), "put")),
+                    "write_ms": fmean(waiting_times(run, "put")),
+                    "blocked_write_ms": max(waiting_times(isolated_reader(design, term_ms), "put")),
                 }
             )
     return rows
 
 
+def during_partition(design: str, number: int) -> tuple[list[Any], int]:
+    """Cut two readers off for 1 s. Return that second's operations, and the run's number of stale reads.
+
+    `number` sets the seed and the partition's start, since copies tend to expire in waves.
+    """
+    start_ms = 4_000 + 250 * number
+    run = zipf_workload(design, 1_000, seed=number, timeout_ms=50)
+    run.at(start_ms, run.isolate, "c1").at(start_ms, run.isolate, "c2").run(start_ms + 1_100)
+    during = [op for op in run.history if 0 <= (op.invoked_us or 0) / 1000 - start_ms < 1_000]
+    return during, len(stale_reads(run.history))
+
+
+def availability(operations: Sequence[Any], *kinds: str) -> float:
+    """Return the share of the operations of these kinds that succeeded."""
+    return fmean([op.outcome == "ok" for op in operations if op.f in kinds] or [0])
+
+
 def pacelc_points() -> Rows:
-    """Measure each design without faults, and with two readers cut off for one term of 1 s."""
+    """Measure each design without faults, and in eight partitions, since each has only five writes."""
     guarantees = {"look-aside": "no stale reads", "TTL": "bounded staleness"}
     rows = []
     for design in DESIGNS:
         normal = zipf_workload(design, 1_000).run(8_000)
-        run = zipf_workload(design, 1_000, timeout_ms=50)
-        run.at(4_000, run.isolate, "c1").at(4_000, run.isolate, "c2").run(5_100)
-        during = [op.outcome == "ok" for op in run.history if 4_000 <= (op.invoked_us or 0) / 1000 < 5_000]
+        partitions = [during_partition(design, number) for number in range(8)]
+        during = [op for operations, _ in partitions for op in operations]
         rows.append(
             {
                 "store": design,
                 "latency_ms": fmean(latencies(normal)),
-                "availability": fmean(during or [0]),
+                "read_ms": fmean(waiting_times(normal, "get")),
+                "write_ms": fmean(waiting_times(normal, "put")),
+                "availability": availability(during, "get", "put"),
+                "read_availability": availability(during, "get"),
+                "write_availability": availability(during, "put"),
                 "consistency": guarantees.get(design, "linearizable"),
-                "stale_reads": len(stale_reads(normal.history)) + len(stale_reads(run.history)),
+                "stale_reads": len(stale_reads(normal.history)) + sum(stale for _, stale in partitions),
             }
         )
     return rows

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from labkit.figures import charts
+from labkit.figures.theme import INK
 from labkit.figures.vega import LINES, enable, finished, tooltip
 
 MEASURES = {
@@ -32,8 +32,21 @@ def term_trade_off(rows: Sequence[Mapping[str, Any]]) -> Any:
 
 
 def pacelc(rows: Sequence[Mapping[str, Any]]) -> Any:
-    """Draw lab 07's chart with mean latency, since the median is 0 once most reads are local."""
-    chart = charts.pacelc(rows, title="Four designs on the PACELC chart")
-    for layer in chart.layer:
-        layer.encoding.x = enable().X("latency_ms:Q", title="mean latency without faults (ms)")
-    return chart
+    """Draw both halves of the PACELC trade-off, for reads and for writes."""
+    alt = enable()
+    designs = alt.Chart(alt.Data(values=list(rows)), width=170, height=100)
+    designs = designs.encode(y=alt.Y("store:N", title=None, sort=None), tooltip=tooltip(rows))
+    slowest_ms = max(row[field] for row in rows for field in ("read_ms", "write_ms"))
+
+    def panel(field: str, title: str, largest: float, number_format: str) -> Any:
+        axis = alt.Axis(format=number_format, tickCount=3)
+        base = designs.encode(x=alt.X(f"{field}:Q", title=title, scale={"domain": [0, largest]}, axis=axis))
+        text = alt.Text(f"{field}:Q", format=number_format)
+        labels = base.mark_text(align="left", dx=3, color=INK).encode(text=text)
+        return base.mark_bar().encode(color="consistency:N") + labels
+
+    panels = []
+    for kind in ("read", "write"):
+        panels.append(panel(f"{kind}_availability", f"{kind} availability, partition", 1, ".0%"))
+        panels.append(panel(f"{kind}_ms", f"mean {kind} latency, no faults (ms)", slowest_ms, ".0f"))
+    return finished(alt.concat(*panels, columns=2), rows, "The PACELC trade-off of four designs")

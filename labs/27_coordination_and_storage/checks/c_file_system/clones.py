@@ -36,6 +36,7 @@ class CloneTest:
         }
         call = CallPlanClones(tuple(replicas.items()), tuple(racks.items()), goal, limit)
         plan = self.node.deliver("check", call)[-1].clones
+        trial().taken.clear()  # plan_clones is a pure function, so the message shows its input and result
         live = {handle: [one for one in servers if one in racks] for handle, servers in replicas.items()}
         case = f"\nplan_clones({replicas}, {racks}, {goal=}, {limit=}) returned {list(plan)}"
         expect(
