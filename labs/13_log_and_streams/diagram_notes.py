@@ -17,8 +17,10 @@ def records(event: Event) -> str | None:
             return f"gets {last.command[3]}"
         case "send", Produced(offset=offset):
             return f"commits offset {offset}"
+        case "deliver", Consumed(records=(only,)):
+            return f"reads only {only.command[3]}"
         case "deliver", Consumed(records=found):
-            return f"reads only {', '.join(record.command[3] for record in found)}"
+            return f"reads {', '.join(record.command[3] for record in found)}"
         case "start", _ if event.id > 1:
             return "restarts and truncates its log"
     return None
