@@ -65,3 +65,14 @@ def test_minimization_keeps_the_faults_that_the_message_names():
     verdict = verdict_after_edit("4.2", "unheard_is_unanswered", " and self.silent[member] < DEAD_TICKS", "")
     assert "lost its link to the backup and then crashed" in verdict.what
     assert len(verdict.counterexample.setup["summary"]["faults"]) == 2
+
+
+def test_a_raft_log_with_misplaced_entries_is_compared_by_its_terms():
+    verdict = verdict_after_edit("9.5", "appends_what_is_new", "[index - prev - 1 :]", "")
+    assert "expected:(1,1,2,9)" in verdict.what.replace(" ", "")
+    assert "LogEntry" not in verdict.what
+
+
+def test_the_promise_of_the_model_is_not_attributed_to_the_acceptor():
+    verdict = verdict_after_edit("8.1", "promises_rise", " < self.promised", " < NO_BALLOT")
+    assert "a1 should have promised (2, 'p1')" in verdict.what

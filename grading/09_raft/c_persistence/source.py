@@ -372,7 +372,7 @@ display(reveal(
 
 # %% [markdown]
 # The chart shows the share of requests that succeed within 100 ms.
-# It drops to zero while clients wait for an election, as they do after the kill.
+# It drops to zero while clients wait for an election: at startup, and again after the kill.
 # The cluster does not need the old leader, but a client that sent it a request waits for its 300 ms timeout before it tries another node.
 #
 # Was anything lost?
@@ -455,11 +455,11 @@ writes.round(1)
 # With one client, a command costs about five writes, one on each node.
 # With 32 clients, it costs less than one, because the entries in a batch share a write.
 # Databases call this **group commit**.
-# Writing before every message is about twice as expensive, or more.
+# Writing before every message is more than twice as expensive at every load.
 
 # %% claim solved
 assert 4.5 < writes["your class"][1] < 5.5 and writes["your class"][32] < 1
-assert (writes["one write per message"] > 1.8 * writes["your class"]).all()
+assert (writes["one write per message"] > 2 * writes["your class"]).all()
 
 # %% [markdown]
 # ## 8. Summary

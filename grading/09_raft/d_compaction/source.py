@@ -364,9 +364,9 @@ class TwoWrites(CompactingRaft):
 # Only a crash exactly between the two writes does any damage.
 
 # %% predict
-predict("9.C", "How many of 20 such runs violate an invariant?",
-        key="corrupted_runs",
-        options={"none": "none", "some": "a few", "all": "all of them"})
+predict("9.C", "In 20 such runs, what share of the crashes leads to a "
+               "violated invariant?", key="corrupting_crashes",
+        options={"rare": "under 5%", "some": "5% to 50%", "most": "over 50%"})
 
 # %% run
 from measurements import with_crashes
@@ -374,12 +374,15 @@ from measurements import with_crashes
 runs = [with_crashes(TwoWrites, seed) for seed in range(20)]
 failed = [run for run in runs if run.violation]
 crashes = sum(len(run.trace.of_kind("crash")) for run in runs)
+share = len(failed) / max(1, crashes)
 display(reveal(
-    "corrupted_runs", {0: "none", 20: "all"}.get(len(failed), "some"),
+    "corrupting_crashes",
+    "rare" if share < 0.05 else "some" if share <= 0.5 else "most",
     f"{len(failed)} of 20 runs fail, with {crashes} crashes in total."))
 
 # %% [markdown]
-# Even with targeted crashes, only about one in a hundred hits the window between the writes, so ordinary testing would probably miss this bug.
+# Even with targeted crashes, only about one in two hundred hits the window between the writes.
+# With other seeds, all 20 runs can pass, so ordinary testing would probably miss this bug.
 # The damage is also silent: the shifted log looks valid, and the node simply computes a different state from its peers.
 # Check 9.12 does not rely on luck, because it inspects the disk after *every* save.
 

@@ -301,7 +301,11 @@ predict("9.V", "The link between the leader and n5 fails, but both can reach "
 
 # %% run
 def cut_one_link(run):
-    run.at(1_000, run.cut, "n1", "n5").at(1_000, run.cut, "n5", "n1")
+    run.run(1_000)
+    for event in elections(run.trace)[-1:]:  # the current leader
+        follower = "n4" if event.node == "n5" else "n5"
+        run.cut(event.node, follower)
+        run.cut(follower, event.node)
 
 won = {}
 for node in (Raft, LogCheckOnly, PreVoteRaft):
@@ -390,13 +394,14 @@ times = pd.DataFrame({node.__name__: [failover_time_ms(node, s, crash=True)
 times.agg(["median", "max"]).round().rename_axis("failover (ms)")
 
 # %% [markdown]
-# The median grows by less than 25 ms, mostly for the extra round trip.
-# The worst case grows more, because the first node to time out can be denied by peers that have heard from the leader too recently.
+# The median grows only a little, by one or two round trips.
+# Pre-Vote adds one, and the first node to time out can be denied by peers that have heard from the leader too recently.
+# The worst case depends on rare split votes, so 40 runs are too few to compare it.
 # The cluster pays this price only when it needs a new leader.
 
 # %% claim solved
 extra = times.PreVoteRaft.median() - times.Raft.median()
-assert 5 < extra < 25 and times.PreVoteRaft.max() - times.Raft.max() > extra
+assert 5 < extra < 25
 
 # %% [markdown]
 # ## 8. Summary

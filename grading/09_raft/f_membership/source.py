@@ -506,7 +506,7 @@ display(reveal(
 # The leader stops sending it heartbeats on appending the entry, so the node sees that entry only if it is the leader itself, or if it was in the middle of an exchange with the leader.
 #
 # n1 and n2 were no longer members, so losing them does not affect the majority.
-# Apart from startup, you may see a dip wherever the leader removed itself and the remaining members had to elect a new one.
+# Apart from startup, availability drops to zero wherever the leader removed itself and the remaining members had to elect a new one.
 
 # %% claim solved
 assert commands == 120 and len(done("owner")) == 4 and cluster.violation is None

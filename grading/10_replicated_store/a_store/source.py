@@ -35,29 +35,34 @@ from given import *
 # %% predict
 predict("10.1",
         "All 12 orders are acknowledged. How many of the items are stored "
-        "more than once?",
+        "more than once in a typical run?",
         key="duplicated_items",
-        options={"few": "at most 3",
-                 "half": "4 to 8",
+        options={"few": "at most 4",
+                 "half": "5 to 8",
                  "most": "9 or more"})
 
 # %% run
 items = ("tea", "jam", "tar", "oil", "rye", "fig")
 orders = {who: [("append", who, f"{item};") for item in items]
           for who in ("ana", "ben")}
-run = simulate(NaiveStore, nodes=3, client=NaiveClerk, workload=orders, seed=3,
-               loss=0.2, until_ms=9_000)
+runs = [simulate(NaiveStore, nodes=3, client=NaiveClerk, workload=orders,
+                 seed=seed, loss=0.2, until_ms=9_000) for seed in range(9)]
+run = runs[3]
 
 # %% chart
+def copies(run):
+    data = dict(run.observe("n1")["data"])
+    return [data.get(who, "").count(item) for who in orders for item in items]
+
+repeats = sorted(sum(count > 1 for count in copies(one)) for one in runs)
+repeated = repeats[len(runs) // 2]  # the median
 data = dict(run.observe("n1")["data"])
-counts = [data.get(who, "").count(item) for who in orders for item in items]
-repeated = sum(count > 1 for count in counts)
 reveal("duplicated_items",
-       "few" if repeated <= 3 else "half" if repeated <= 8 else "most",
-       f"The store holds {data}.")
+       "few" if repeated <= 4 else "half" if repeated <= 8 else "most",
+       f"Nine runs repeat {repeats} items. One store holds {data}.")
 
 # %% [markdown]
-# Ana's rye is stored twice.
+# In that store, Ana's rye appears twice.
 # Raft worked correctly: Ana sent the request twice, so the log contains it twice, on every replica.
 # Raft cannot know that the two entries are the same order.
 # Retries alone give **at-least-once** semantics.
@@ -66,7 +71,7 @@ reveal("duplicated_items",
 # Each key can be checked on its own, so we draw only the operations on Ana's key.
 
 # %% claim solved
-assert data["ana"].count("rye") == 2 and min(counts) == 1
+assert data["ana"].count("rye") == 2 and min(copies(run)) == 1 and 1 <= repeated <= 4
 assert all(op.outcome == "ok" for op in run.history) and len(run.history) == 12
 for node in ("n1", "n2", "n3"):
     commands = [entry.command for entry in run.observe(node)["log"]]
