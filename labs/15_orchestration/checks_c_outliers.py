@@ -46,7 +46,7 @@ class BalancerTest:
         ]
         expect(
             chosen in eligible,
-            f"a request went to {chosen}, which is {self.status(chosen)}",
+            f"a request went to {chosen}, which should be {self.status(chosen)}",
             rule=Requirement(
                 "an ejected replica gets only one trial request, after its ejection time", source=ENVOY
             ),
@@ -55,8 +55,9 @@ class BalancerTest:
             self.skipped[replica] = 0 if replica == chosen else self.skipped[replica] + 1
             expect(
                 self.skipped[replica] < ROUNDS_WITHOUT_REQUEST * len(self.replicas),
-                f"{replica} got none of the last {self.skipped[replica]} requests, although it is "
-                f"{self.status(replica)}; {len(self.ejected_until_us)} of {len(self.replicas)} are ejected",
+                f"{replica} got none of the last {self.skipped[replica]} requests, although it should be "
+                f"{self.status(replica)}; "
+                f"{len(self.ejected_until_us)} of {len(self.replicas)} should be ejected",
                 rule=Requirement(
                     "a replica gets requests if it is in service or due for a trial", source=ENVOY
                 ),

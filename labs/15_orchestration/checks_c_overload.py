@@ -59,8 +59,9 @@ class AutoscalerTest:
         expect(
             actual == expected,
             f"{self.replicas} replicas ({len(missing)} without metrics) have a total load of {total}, with a "
-            f"target of {self.target} each and limits of {self.low} and {self.high}. The recommendation is "
-            f"{needed}, and the highest one in the window is {expected}, but you returned {actual}",
+            f"target of {self.target} each and limits of {self.low} and {self.high}. "
+            f"The correct recommendation is {needed}, and the highest correct one in the window is "
+            f"{expected}, but you returned {actual}",
             rule=Requirement("the replica count is the highest recommendation in the window", source=HPA),
         )
         self.replicas = expected

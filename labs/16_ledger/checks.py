@@ -155,7 +155,11 @@ def roots_are_distinct(program: Program) -> None:
 def expect_verdict(program: Program, wanted: bool, case: str, root: str, leaf: str, proof: Proof) -> None:
     """Check the result of `verify_proof`."""
     got = program.call("verify_proof", root, leaf, tuple(proof))
-    expect(got is wanted, f"{case}: verify_proof returned {got!r:.40}, but it must return {wanted}")
+    expect(
+        got is wanted,
+        f"{case}: verify_proof returned {got!r:.40}, but it must return {wanted}\n"
+        f"root: {root!r}\nleaf: {leaf!r:.80}\nproof: {proof!r}",
+    )
 
 
 def changed(digest: str, position: int) -> str:

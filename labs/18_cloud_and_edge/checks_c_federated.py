@@ -284,7 +284,7 @@ class RoundDriver:
 
     def _status(self) -> str:
         names = ", ".join(self.updates) or "no greenhouse"
-        return f"round {self.round} has updates from {names}, and goal_count is {self.goal_count}"
+        return f"{names} reported for round {self.round}, and goal_count is {self.goal_count}"
 
     def _expect_next_round(self, sent: Sequence[Any], *, may_discard: bool) -> None:
         rounds = [message.round for message in sent if isinstance(message, Train)]

@@ -150,6 +150,20 @@ def test_a_violated_invariant_is_reported_in_place_of_the_title():
     assert rules["converges_in_any_order"] == "no transaction is lost or duplicated"
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("id", "answer", "text"),
+    [
+        ("15", "a missing metric counts as no load", "The correct recommendation is 8"),
+        ("15", "only the fifth failure can eject", "which should be ejected"),
+        ("18", "keeps the updates of the previous round", "g02 reported for round 2"),
+    ],
+)
+def test_the_state_of_a_checks_model_is_not_worded_as_the_state_of_the_node(id, answer, text):
+    lab = lab_of(id)
+    assert text in next(failures(lab, stored_answer(lab, answer))).what
+
+
 @pytest.mark.lab("20")
 def test_a_wrong_page_is_shown_with_its_input_and_both_burn_rates():
     verdict = first_failure("20", "20.2", "and burn_rate(SHORT_WINDOW)", "or burn_rate(SHORT_WINDOW)")
