@@ -38,4 +38,4 @@ def without_votes(run: Any) -> Any:
             return True
         return event.kind == "deliver" and (event.time_us, event.node) in executions
 
-    return Trace(run.trace.nodes, list(filter(is_shown, run.trace)))
+    return Trace(run.trace.nodes, [event for event in run.trace if is_shown(event)])
