@@ -28,7 +28,7 @@ def clocks(program: Reference) -> Picture:
             if sender:
                 run.deliver("Letter", sender, id)
             else:
-                run.fire(id, "next")
+                run.fire(id, "next", has_icon=False)
         times[name] = lamport.nodes[id].attributes()["time"]
         vectors[name] = vector.nodes[id].attributes()["vector"]
         vector.note(id, f"{name}: {times[name]}\n{vectors[name]}")
@@ -56,7 +56,7 @@ def causal_broadcast(program: LocalProgram) -> Picture:
     run = ScriptedRun(program, roles, labels={"Post": "{0.text}\n{0.clock}"})
     for author, text, reader in ("n1", "question", "n2"), ("n2", "answer", "n3"):
         run.nodes[author].timers[text] = (0, 0)  # a forum broadcasts the name of its timer
-        run.fire(author, text)
+        run.fire(author, text, has_icon=False)
         run.deliver("Post", author, reader)
     assert run.state("n3")["feed"] == ()
     run.note("n3", f"D = {run.state('n3')['count']}:\nholds it back")
@@ -130,9 +130,9 @@ def snapshot(program: LocalProgram) -> Picture:
     """A transfer and a marker pass each other."""
     labels = {"Transfer": "€{0.amount}", "Marker": "marker"}
     run = ScriptedRun(program, {"n1": "Bank", "n2": "Bank"}, labels=labels)
-    run.fire("n1", "snapshot")
+    run.fire("n1", "snapshot", has_icon=False)
     run.note("n1", f"records €{run.state('n1')['recorded']}")
-    run.fire("n2", "pay 1")
+    run.fire("n2", "pay 1", has_icon=False)
     run.deliver("Marker", "n1", "n2")
     run.note("n2", f"records €{run.state('n2')['recorded']}")
     run.deliver("Transfer", "n2", "n1")

@@ -51,7 +51,7 @@ def stale_side(program: LocalProgram) -> Picture:
     run.note("c1", "writes €4")
     run.round_trip("Keep", "Kept", "c1", "n1 n2")
     run.note("c1", "the write completes")
-    run.fire("n2", "gossip")
+    run.fire("n2", "gossip", has_icon=False)
     run.lose("Rumour", "n2", "n3")
     run.note("n2", "no message\nreaches n3")
     run.wait()

@@ -130,7 +130,7 @@ def fencing(program: LocalProgram) -> Picture:
 
     def process_a_batch(consumer: str) -> None:
         run.deliver("Turn", "accounts", consumer)
-        run.fire(consumer, ("read", "lima"))
+        run.fire(consumer, ("read", "lima"), has_icon=False)
         run.round_trip("On", "On", consumer, "b1")
         run.note(consumer, "processes record 0")
 

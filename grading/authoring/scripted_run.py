@@ -78,12 +78,12 @@ class ScriptedRun:
         self._record(id, "invoke")
         return operation
 
-    def fire(self, ids: str, timer: Any = None) -> None:
-        """Fire a timer on each of these nodes."""
+    def fire(self, ids: str, timer: Any = None, *, has_icon: bool = True) -> None:
+        """Fire a timer on each of these nodes. One that is no part of the protocol needs no icon."""
         self._advance(ids, LOCAL_STEP)
         for id in ids.split():
             self.nodes[id].fire(timer)
-            self._record(id, "timer", MarkerCode.TIMER)
+            self._record(id, "timer", MarkerCode.TIMER if has_icon else "")
 
     def send(self, source: str, destinations: str, message: Any) -> None:
         """Send a message in a node's name, to play a client or a Byzantine node."""
