@@ -10,6 +10,7 @@ from docutils import nodes
 from latex2mathml.converter import convert
 from sphinx.addnodes import pending_xref
 from sphinx.application import Sphinx
+from sphinx.transforms import SphinxTransform
 
 from docs.website import OUTPUT_ASSETS, ROOT
 
@@ -18,6 +19,7 @@ TOUR_ANCHOR = "guided-tour"
 
 
 def setup(app: Sphinx) -> None:
+    app.add_transform(LowercaseLocalAnchors)
     app.connect("config-inited", add_output_assets)
     app.connect("doctree-read", adapt_links)
     app.connect("doctree-read", hide_outputs_from_search)
@@ -26,6 +28,17 @@ def setup(app: Sphinx) -> None:
     app.connect("html-page-context", name_folds_by_their_text)
     app.connect("html-page-context", link_output_assets)
     app.add_html_math_renderer("mathml", (write_math, None), (write_math, None))
+
+
+class LowercaseLocalAnchors(SphinxTransform):
+    """Accept JupyterLab's spelling of a link within a page, such as ``#Routes``."""
+
+    default_priority = 878  # just before MyST resolves these links
+
+    def apply(self, **_options: Any) -> None:
+        for link in self.document.findall(nodes.reference):
+            if link.get("id_link"):
+                link["refuri"] = link["refuri"].lower()
 
 
 def adapt_links(app: Sphinx, doctree: nodes.document) -> None:

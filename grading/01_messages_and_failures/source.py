@@ -662,7 +662,7 @@ check("1.9")
 check("1.D")
 
 # %% [markdown]
-# The [notes on RPC and duplicate detection](../notes/01_messages_and_failures.md) state the whole protocol, and prove that it executes each request at most once.
+# The [notes on RPC and duplicate detection](../notes/01_messages_and_failures.md#Remote-procedure-calls) state the whole protocol, and prove that it executes each request at most once.
 #
 # What does a pass tell you?
 # **Deterministic simulation** tests your actual code under far more faults than you could try by hand, and it can replay any failure.

@@ -5,7 +5,7 @@
 # | | |
 # |---|---|
 # | Time | about {estimate}, in four milestones |
-# | You need | the ideas of lab 04, which [the notes on primary-backup replication](../notes/04_primary_backup.md) summarize, but none of your answers. [Lab 00b](../00_start_here/00b_debugging.ipynb) teaches the debugger. |
+# | You need | the ideas of lab 04, which [the notes on primary-backup replication](../notes/04_primary_backup.md#The-view-service) summarize, but none of your answers. [Lab 00b](../00_start_here/00b_debugging.ipynb) teaches the debugger. |
 # | You will be able to | design a replication protocol from its specification; keep a store linearizable through crashes and partitions; test a protocol with invariants and directed schedules; measure failover on real processes |
 
 # %% setup

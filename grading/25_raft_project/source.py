@@ -83,7 +83,7 @@ assert [send.data.leader_commit for send in sends[-2:]] == [1, 1]
 # The followers learn from the next heartbeat that the entry is committed.
 #
 # This summary is not enough to implement Raft, and the rest of this page specifies only *what* your servers must do.
-# For *how*, read [the notes on Raft](../notes/09_raft.md) up to and including *Snapshots*, and keep their numbered rules at hand. They describe the Raft of lab 09; where its messages or limits differ, this page applies. Membership changes are not part of the project.
+# For *how*, read [the notes on Raft](../notes/09_raft.md#Raft-in-outline) up to and including *Snapshots*, and keep their numbered rules at hand. They describe the Raft of lab 09; where its messages or limits differ, this page applies. Membership changes are not part of the project.
 # Section and figure numbers, here and in the checks' reports, cite the Raft paper, which is optional further reading.
 
 # %% [markdown]
@@ -335,7 +335,7 @@ check("25.1")
 # - **Cost.** With one client, no faults and a delay of 2 ms on every link, a command takes at most 30 ms on average. It costs at most 6 messages
 #   per follower, on top of the 100 per follower per second that an idle cluster may send. A put of 5,000 characters costs at most 10,000 bytes per follower. These limits are averages too.
 #
-# These are the four properties in the first item, which [the notes on log replication and commitment](../notes/09_raft.md) prove:
+# These are the four properties in the first item, which [the notes on log replication and commitment](../notes/09_raft.md#Log-replication) prove:
 #
 # | property | meaning |
 # |---|---|
@@ -358,7 +358,7 @@ check("25.2")
 #
 # - A server never forgets a term that it has sent in a given message, a vote that it has cast (also for itself), or an entry that it
 #   has acknowledged. A leader counts itself towards a majority only for entries that would survive its crash.
-# - No command that was confirmed to a client is lost. This includes schedules in which a later leader overwrites an entry that a majority holds. [The notes on commitment](../notes/09_raft.md) show one, which the checks call "figure 8".
+# - No command that was confirmed to a client is lost. This includes schedules in which a later leader overwrites an entry that a majority holds. [The notes on commitment](../notes/09_raft.md#Commitment) show one, which the checks call "figure 8".
 # - After a restart the state machine is empty, and the server applies the committed entries again once it knows that they are committed.
 
 # %% check=25.3
@@ -384,7 +384,7 @@ check("25.3")
 #
 # A **history** is the record of all client operations, with their start and end times and their results.
 # It is **linearizable** if each operation appears to take effect at one instant between its start and its end, as if there were only one copy of the data.
-# [The notes on the replicated store](../notes/10_replicated_store.md) discuss both retries and reads.
+# [The notes on the replicated store](../notes/10_replicated_store.md#State-machine-replication-and-client-sessions) discuss both retries and reads.
 
 # %% check=25.4
 check("25.4")
@@ -409,7 +409,7 @@ check("25.4")
 # - Everything above still holds. In particular, exactly-once semantics survive snapshots, and a late or duplicated `InstallSnapshot`
 #   neither moves a state machine backwards nor discards acknowledged entries.
 #
-# [The notes on snapshots](../notes/09_raft.md) describe **log compaction**: a snapshot of the state replaces the entries that produced it. They also give the rules for `InstallSnapshot`. In this project, its reply is an `InstallSnapshotReply`.
+# [The notes on snapshots](../notes/09_raft.md#Snapshots) describe **log compaction**: a snapshot of the state replaces the entries that produced it. They also give the rules for `InstallSnapshot`. In this project, its reply is an `InstallSnapshotReply`.
 
 # %% check=25.5
 check("25.5")

@@ -84,7 +84,7 @@ spacetime(transfer(), title="A transaction across two groups")
 # %% [markdown]
 # The project is about everything that these diagrams leave out: any of these messages can be lost or arrive twice, any leader can crash between two of them, and a shard can move during a transaction.
 # The rest of this page specifies *what* your servers must do, and leaves *how* to you.
-# For the building blocks, see [the notes on client sessions](../notes/10_replicated_store.md) and [the notes on shard handoff, two-phase commit and two-phase locking](../notes/12_transactions.md). They describe the simpler systems of labs 10 and 12; where those differ, this page applies.
+# For the building blocks, see [the notes on client sessions](../notes/10_replicated_store.md#State-machine-replication-and-client-sessions) and [the notes on shard handoff, two-phase commit and two-phase locking](../notes/12_transactions.md#Shard-handoff). They describe the simpler systems of labs 10 and 12; where those differ, this page applies.
 #
 # ## The service
 # You build a key-value store whose keys are divided into 10 *shards*. Each shard belongs to one *replica group*. A replicated

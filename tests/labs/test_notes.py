@@ -62,13 +62,24 @@ def test_every_page_and_picture_belongs_to_a_lab():
 @each_core_lab
 def test_every_notebook_links_to_the_notes_of_its_lab(id):
     link = f"../notes/{page_of(id).name}"
-    assert [path.name for path in FOLDERS[id].glob("*.ipynb") if link not in links_to_notes(path)] == []
+    for path in FOLDERS[id].glob("*.ipynb"):
+        assert link in {target.partition("#")[0] for target in links_to_notes(path)}, path.name
 
 
-def test_no_link_to_the_notes_is_dead_or_has_an_anchor():
+def test_each_link_to_the_notes_names_a_heading_that_every_renderer_spells_alike():
+    for notebook in ROOT.glob("labs/*/*.ipynb"):
+        for link in links_to_notes(notebook):
+            path, _, anchor = link.partition("#")
+            if path.endswith(".md"):
+                text = (notebook.parent / path).read_text(encoding="utf-8")
+                headings = re.findall(r"(?m)^##+ ([\w -]+)$", text)
+                assert [heading.replace(" ", "-") for heading in headings].count(anchor) == 1, link
+
+
+def test_no_link_to_the_notes_is_dead():
     """A notebook may show a picture of the notes that it links to, because a handout then has both."""
     for notebook in ROOT.glob("labs/*/*.ipynb"):
-        targets = {(notebook.parent / link).resolve() for link in links_to_notes(notebook)}
+        targets = {(notebook.parent / link.partition("#")[0]).resolve() for link in links_to_notes(notebook)}
         assert [path for path in targets if not path.is_file()] == [], notebook
         assert {page_of(path.name[:2]) for path in targets} <= targets, notebook
 

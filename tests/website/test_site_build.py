@@ -154,7 +154,9 @@ def test_source_links_become_text_anchors_resolve_and_formulas_need_no_script(bu
     html = build_page(
         "[the hints](labs/09_raft/hints.json), [the grader](grading/__init__.py), [the data](datasets), "
         "[GitHub's anchor](try.md#1-a-lost-reply), [Jupyter's anchor](try.md#1.-A-lost-reply), $2^{256}$"
+        ", [on this page](#Ways-in)\n\n## Ways in"
     )
+    assert re.search(r'href="#ways-in">(<span[^>]*>)?on this page', html)
     assert "<span>the hints</span>, <span>the grader</span>, <span>the data</span>" in html
     assert (
         len(re.findall(r'href="try.html#[\w-]*a-lost-reply"><span[^>]*>\w+(?:\'|&#39;)s anchor', html)) == 2

@@ -388,7 +388,7 @@ reveal("inverted_share",
 # A database that picked the newest version by these timestamps could keep an old value and discard the write that was meant to replace it.
 # With the same physical clocks, the complete hybrid clock has no inversions.
 #
-# The [notes on logical clocks](../notes/02_time_and_order.md) state the rules of each clock, and prove that vector timestamps capture happens-before exactly.
+# The [notes on logical clocks](../notes/02_time_and_order.md#Logical-clocks) state the rules of each clock, and prove that vector timestamps capture happens-before exactly.
 
 # %% claim solved
 assert 0.3 < broken < 0.37 and share[HybridClerk] == 0

@@ -394,7 +394,7 @@ await crash_n4_halfway(causal_order)
 # To continue without n4, the survivors would have to agree on which of its requests to deliver, and they cannot even be sure that it has crashed.
 # Fault-tolerant total-order broadcast is equivalent to **consensus**, the subject of lab 08.
 #
-# The [notes on causal and total-order broadcast](../notes/02_time_and_order.md) state both protocols in full, and prove them correct.
+# The [notes on causal and total-order broadcast](../notes/02_time_and_order.md#Causal-broadcast) state both protocols in full, and prove them correct.
 
 # %% [markdown]
 # ## 5. Distributed snapshots
@@ -567,7 +567,7 @@ check("2.10")
 # 2. A node that receives a marker does the same, unless it has already recorded its state.
 # 3. After recording its state, a node records the messages on each incoming channel until that channel's marker arrives.
 #
-# The [notes on distributed snapshots](../notes/02_time_and_order.md) prove that the cut is always consistent.
+# The [notes on distributed snapshots](../notes/02_time_and_order.md#Distributed-snapshots) prove that the cut is always consistent.
 #
 # This check traces every transfer and marker, works out what the snapshot should contain, and compares that with what your branches recorded.
 

@@ -207,7 +207,7 @@ check("3.2")
 # %% [markdown]
 # Anti-entropy repairs a gap whatever its cause: a lost message, a long partition or a crash.
 # And since the repaired updates pass through your `on_news`, a single exchange starts a new flood.
-# The [notes on flooding and anti-entropy](../notes/03_gossip_and_membership.md) state the rules, and show why every update reaches every node.
+# The [notes on flooding and anti-entropy](../notes/03_gossip_and_membership.md#Flooding-and-repair) state the rules, and show why every update reaches every node.
 #
 # In the next run, nine nodes are partitioned for three seconds, and each side gets one update.
 

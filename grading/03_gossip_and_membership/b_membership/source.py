@@ -422,7 +422,7 @@ reveal("precedence", "yes" if "n3" in members else "no",
 # Only n3 can have created incarnation 3, so the report of its death is out of date.
 # It is now merely suspected, and suspected members stay on the list.
 # In general, the higher incarnation wins, and within one incarnation the worse status wins.
-# The [notes on failure detectors and SWIM](../notes/03_gossip_and_membership.md) state the whole protocol, and show why every permanent crash is detected.
+# The [notes on failure detectors and SWIM](../notes/03_gossip_and_membership.md#Failure-detectors) state the whole protocol, and show why every permanent crash is detected.
 #
 # This differs from the SWIM paper, where being declared dead is final.
 # Our version lets a member rejoin with a higher incarnation, and occasionally pings dead members so that the group can reunite after a partition.

@@ -498,7 +498,7 @@ reveal("two_crashes",
 assert view == View(3, ("n1", 1), ("n3", 1)) and run.observe("vs")["acknowledged"] == 0
 
 # %% [markdown]
-# The [notes on linearizability and the view service](../notes/04_primary_backup.md) state all the rules in one place, and show how to check a history by hand.
+# The [notes on linearizability and the view service](../notes/04_primary_backup.md#Linearizability) state all the rules in one place, and show how to check a history by hand.
 #
 # ### All together
 # This check runs your view service with lost, duplicated and reordered pings, while servers and the service itself crash and restart.

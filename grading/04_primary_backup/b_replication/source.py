@@ -537,7 +537,7 @@ reveal("local_reads",
 # The round trip to the backup is how a primary verifies that it has not been replaced.
 # With monotonic clocks whose drift is bounded, a *lease* can make local reads safe (lab 10).
 #
-# The [notes on synchronous replication](../notes/04_primary_backup.md) state the whole protocol, prove that it is linearizable, and compare it with chain replication.
+# The [notes on synchronous replication](../notes/04_primary_backup.md#Synchronous-replication) state the whole protocol, prove that it is linearizable, and compare it with chain replication.
 
 # %% claim solved
 assert "not linearizable" in output and seen == 2 and written > 10

@@ -305,7 +305,7 @@ check("5.4")
 
 # %% [markdown]
 # Read repair sends the newest value, with its original tag, to every replica that replied with a lower tag.
-# All the rules of this client are in [the notes on read and write quorums](../notes/05_quorums.md).
+# All the rules of this client are in [the notes on read and write quorums](../notes/05_quorums.md#Read-and-write-quorums).
 #
 # ## 5. Choosing R and W
 # Larger quorums tolerate fewer failures.

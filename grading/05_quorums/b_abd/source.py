@@ -417,7 +417,7 @@ reveal("reused_tag",
 # This order also respects real time.
 # A completed operation has left its tag, or a higher one, on a majority, and the query of every later operation intersects that majority.
 # So a later read returns at least that tag, and a later write chooses a higher one.
-# The complete algorithm and its proof are in [the notes on the ABD atomic register](../notes/05_quorums.md).
+# The complete algorithm and its proof are in [the notes on the ABD atomic register](../notes/05_quorums.md#The-ABD-atomic-register).
 
 # %% claim solved
 assert stored == {"n1": "platform 4", "n2": "platform 5", "n3": "platform 5"}

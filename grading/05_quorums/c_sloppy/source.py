@@ -390,7 +390,7 @@ if safe:
 # With either shortcut, Ana's second write ends up on n3 alone, although it was acknowledged with W = 2.
 # A read from n1 and n2 would return the old cart long after the partition has healed.
 # Your fallback keeps the hint until its tag is acknowledged, so all three home replicas get the write.
-# All the rules are in [the notes on sloppy quorums and hinted handoff](../notes/05_quorums.md).
+# All the rules are in [the notes on sloppy quorums and hinted handoff](../notes/05_quorums.md#Sloppy-quorums-and-hinted-handoff).
 
 # %% claim solved
 assert carts["sent"] == carts["any_ack"] == {"n1": "1 book", "n2": "1 book", "n3": "2 books"}

@@ -322,7 +322,7 @@ check("6.3")
 
 # %% [markdown]
 # A write gets the replica's next number, keeps the client's context as its past, and discards the versions that this context includes.
-# The [notes on dotted version vectors](../notes/06_multi_primary.md) prove that no update is lost.
+# The [notes on dotted version vectors](../notes/06_multi_primary.md#Dotted-version-vectors) prove that no update is lost.
 #
 # Here are the same two writes on `Store`, which uses your dotted version vectors.
 # It keeps both values as siblings.

@@ -426,7 +426,7 @@ check("6.8")
 
 # %% [markdown]
 # The reading order is a depth-first traversal that visits each cell before its children, and the child with the highest id first.
-# The [notes on state-based and operation-based CRDTs](../notes/06_multi_primary.md) list the rules of all four types, and prove that replicas converge.
+# The [notes on state-based and operation-based CRDTs](../notes/06_multi_primary.md#CRDTs-that-send-states) list the rules of all four types, and prove that replicas converge.
 #
 # The next cell uses your `order` to read the tree from the prediction.
 

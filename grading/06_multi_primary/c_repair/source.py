@@ -205,7 +205,7 @@ assert [rule for rule, (a, b) in results.items() if a == b] == ["lower_site"]
 # A second property, **TP2**, requires that transforming an edit against two concurrent edits gives the same result in either order.
 # TP2 is hard to satisfy, and several published transformation functions were later shown to violate it.
 # Most systems therefore use either OT with a central server or a sequence CRDT.
-# The [notes on operational transformation](../notes/06_multi_primary.md) list every case of the transformation, and show why TP1 is enough for two sites.
+# The [notes on operational transformation](../notes/06_multi_primary.md#Operational-transformation) list every case of the transformation, and show why TP1 is enough for two sites.
 
 # %% [markdown]
 # ## 3. Anti-entropy with Merkle trees
@@ -394,7 +394,7 @@ assert list(map(shape, drawn)) == list(map(shape, exchange({"tea": 2}, {"tea": 1
 # %% [markdown]
 # The exchange sends the root, and then at most two hashes per differing key on each of the eight levels.
 # For three keys, that is at most 1 + 3 × 2 × 8 = 49 hashes, however many keys the store has.
-# The [notes on Merkle trees](../notes/06_multi_primary.md) state the whole exchange, and show why it finds every difference.
+# The [notes on Merkle trees](../notes/06_multi_primary.md#Merkle-trees) state the whole exchange, and show why it finds every difference.
 #
 # ### All together
 # This check runs two editors over links that lose, duplicate and delay messages, and runs your stores with crashes and partitions.

@@ -47,7 +47,7 @@ cap
 #
 # During a partition, a **CP** store keeps linearizability and gives up availability, and an **AP** store does the opposite.
 # A store can also have neither property.
-# The short proof is in [the notes on the CAP theorem](../notes/07_cap_trade_offs.md).
+# The short proof is in [the notes on the CAP theorem](../notes/07_cap_trade_offs.md#The-CAP-theorem).
 #
 # This lab measures availability as the share of requests that succeed, of those that start and end during the partition.
 # It counts reads and writes separately, for each side.
@@ -491,7 +491,7 @@ for store, run in partitioned.items():
 # This is called **sticky availability**.
 # A client that writes on one side and then moves to the other must either wait or miss its own write.
 # Eventual consistency stays available even then.
-# For exact definitions and the other models, see [the notes on consistency models](../notes/07_cap_trade_offs.md).
+# For exact definitions and the other models, see [the notes on consistency models](../notes/07_cap_trade_offs.md#Consistency-models).
 
 # %% claim
 assert [strongest_model(run) for run in partitioned.values()] == ["linearizable"] * 2 + ["causal"] * 2

@@ -385,7 +385,7 @@ show_history(with_session)
 # %% [markdown]
 # Her read now returns €4, but it takes about 190 ms instead of 2 ms.
 # The client rejected the stale reply from Amsterdam and waited for a distant replica that had her write.
-# All the rules of the store are in [the notes on tunable consistency](../notes/07_cap_trade_offs.md).
+# All the rules of the store are in [the notes on tunable consistency](../notes/07_cap_trade_offs.md#Tunable-consistency).
 
 # %% claim
 from experiments.metrics import latency_ms

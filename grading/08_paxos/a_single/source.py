@@ -499,7 +499,7 @@ with your_code():
 # A number that p1 has only seen need not survive a crash: forgetting it costs just one more rejection.
 #
 # Your Paxos is now complete.
-# Its rules, a worked example and the proof are in [the notes on single-decree Paxos](../notes/08_paxos.md).
+# Its rules, a worked example and the proof are in [the notes on single-decree Paxos](../notes/08_paxos.md#Single-decree-Paxos).
 
 # %% claim solved
 assert number == 4
@@ -719,7 +719,7 @@ assert all(last["no backoff"][count] < last["backoff"][count] for count in (2, 3
 # The duel shows the pattern: no message is lost in it, and no node crashes.
 # But p2 cannot tell whether p1 has crashed, so it must be allowed to preempt p1, and it may do so just before p1 would have succeeded.
 # Every state of that run is **bivalent**, which means that both decisions are still possible.
-# For any safe, deterministic algorithm that can decide despite one crash, some order of events keeps the state bivalent forever; the argument is in [the notes on FLP](../notes/08_paxos.md).
+# For any safe, deterministic algorithm that can decide despite one crash, some order of events keeps the state bivalent forever; the argument is in [the notes on FLP](../notes/08_paxos.md#The-FLP-impossibility-result).
 #
 # FLP says that such a run exists, not that it is likely, and it does not prevent an algorithm from being safe in every run.
 # Practical algorithms assume **partial synchrony** (Dwork, Lynch and Stockmeyer 1988): the network may misbehave for any length of time, but eventually message delays stay within some bound.

@@ -586,7 +586,7 @@ assert sizes == [4, 5, 6]
 
 # %% [markdown]
 # ## 8. All together
-# The rules of the whole replica, including the given code, are in [the notes on Multi-Paxos](../notes/08_paxos.md).
+# The rules of the whole replica, including the given code, are in [the notes on Multi-Paxos](../notes/08_paxos.md#Multi-Paxos).
 #
 # This check searches for a schedule in which your replicas disagree or lose a chosen command.
 # It then runs them with repeated leader crashes, changing partitions and lost messages, and verifies that the log is garbage-collected.

@@ -445,7 +445,7 @@ check("9.4")
 
 # %% [markdown]
 # ### The same partition, with Raft
-# The election is complete, and [the notes on leader election](../notes/09_raft.md) list its seven rules.
+# The election is complete, and [the notes on leader election](../notes/09_raft.md#Leader-election) list its seven rules.
 # Now your nodes face the partition of section 1.
 
 # %% predict

@@ -634,7 +634,7 @@ print(found.violation.what if found else "The search found no violation.")
 # A majority stored e and a majority voted, so some voter had e, and the candidate's log is at least as up-to-date as that voter's.
 # If their last terms are equal, the candidate's log includes all of the voter's.
 # Otherwise, its last entry comes from a leader after T. By induction on terms, that leader had e, and by Log Matching so does the candidate.
-# [The notes on commitment](../notes/09_raft.md) give every step of this proof.
+# [The notes on commitment](../notes/09_raft.md#Commitment) give every step of this proof.
 #
 # State Machine Safety follows.
 # A node applies only committed entries, and every later leader has the same entries at those indexes, so no other entry can ever be committed there.

@@ -231,7 +231,7 @@ check("9.11")
 
 # %% [markdown]
 # Before each message, a node saves its term, vote and log together if any of them differs from the disk.
-# [The notes on persistence](../notes/09_raft.md) show what goes wrong if it forgets any of the three.
+# [The notes on persistence](../notes/09_raft.md#Persistence) show what goes wrong if it forgets any of the three.
 
 # %% [markdown]
 # ### The same power cut, with a persistent log

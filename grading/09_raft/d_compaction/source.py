@@ -301,7 +301,7 @@ check("9.14")
 # %% [markdown]
 # The snapshot's last included index and term act as a consistency check.
 # A follower that has this entry keeps the entries after it, and any other follower discards its whole log.
-# [The notes on snapshots](../notes/09_raft.md) work through four cases.
+# [The notes on snapshots](../notes/09_raft.md#Snapshots) work through four cases.
 
 # %% [markdown]
 # ### The same partition, with snapshots

@@ -237,7 +237,7 @@ check("9.16")
 # %% [markdown]
 # A node denies a pre-vote if it is the leader, or has heard from one within the minimum election timeout.
 # Otherwise, it needs only a higher proposed term and an up-to-date log, because a new term would clear its vote.
-# [The notes on Pre-Vote](../notes/09_raft.md) state the whole protocol.
+# [The notes on Pre-Vote](../notes/09_raft.md#Pre-Vote) state the whole protocol.
 
 # %% [markdown]
 # ### The same partition, with Pre-Vote

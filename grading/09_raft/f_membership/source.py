@@ -302,7 +302,7 @@ check("9.19")
 # The fix is one more condition: a leader must **commit an entry from its current term** before it appends a configuration entry.
 # n2 would first commit its no-op entry on three of the four original members.
 # After that, the election restriction prevents n1 from winning with its uncommitted configuration.
-# [The notes on membership changes](../notes/09_raft.md) prove that the three conditions are enough.
+# [The notes on membership changes](../notes/09_raft.md#Membership-changes) prove that the three conditions are enough.
 #
 # ### Joint consensus
 # The Raft paper uses another method, **joint consensus**, which can change any number of members at once.

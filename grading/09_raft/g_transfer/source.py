@@ -192,7 +192,7 @@ check("9.21")
 
 # %% [markdown]
 # The leader waits until the target's match index reaches the end of its log, because voters compare whole logs, including uncommitted entries.
-# [The notes on leadership transfer](../notes/09_raft.md) state the whole protocol.
+# [The notes on leadership transfer](../notes/09_raft.md#Leadership-transfer) state the whole protocol.
 
 # %% [markdown]
 # ## 5. The target takes over

@@ -192,7 +192,7 @@ check("10.1")
 # %% [markdown]
 # The store executes a command only if its number is higher than the one in the client's session.
 # An equal number gets the stored result, and a lower one needs no result.
-# [The notes on client sessions](../notes/10_replicated_store.md) show why this makes the store linearizable.
+# [The notes on client sessions](../notes/10_replicated_store.md#State-machine-replication-and-client-sessions) show why this makes the store linearizable.
 
 # %% [markdown]
 # To check your prediction from section 1, the next cell applies a compare-and-swap twice on your store.

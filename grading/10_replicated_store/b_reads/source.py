@@ -251,7 +251,7 @@ display(demos.reveal_from("lost_round", demos.lost_round))
 # Any later round will do, however, even one that another read started.
 # The read must also wait for its read index, because a committed write is not visible until it has been applied.
 # That index is the leader's commit index, which it can trust only once it has committed its no-op.
-# [The notes on ReadIndex](../notes/10_replicated_store.md) prove that such a read is linearizable.
+# [The notes on ReadIndex](../notes/10_replicated_store.md#Reads-with-ReadIndex) prove that such a read is linearizable.
 #
 # Now we repeat the partition from section 1 with 20 seeds.
 # A leader that is cut off cannot get a round confirmed, so it serves no stale reads.
@@ -356,7 +356,7 @@ assert demos.lease_start()[0] == "sent" and "1136 ms" in output
 # > **end of the lease = send time + length of a promise / drift bound**
 #
 # Here that is 1,136 ms, and the round trip has already used up 60 ms of the lease.
-# [The notes on leader leases](../notes/10_replicated_store.md) show why no other leader can be elected before then.
+# [The notes on leader leases](../notes/10_replicated_store.md#Leader-leases) show why no other leader can be elected before then.
 #
 # ### Exercise 10.8: serve reads under the lease
 

@@ -330,7 +330,7 @@ assert demos.overtaken_request()[0] == "retry" and demos.skipped_entry()[0] == "
 # Only the session table in the snapshot shows whether her order was executed, at that index or any other.
 # A session at 8 proves nothing about request 7: Ana may have given up on it, and any result has been overwritten.
 # So the node reports success only if the session has exactly the request's number.
-# [The notes on snapshots of the store](../notes/10_replicated_store.md) collect the four rules of this notebook.
+# [The notes on snapshots of the store](../notes/10_replicated_store.md#Snapshots-of-the-store) collect the four rules of this notebook.
 #
 # ### The same crashes, with sessions in the snapshot
 # We repeat the run from section 2 with your `SnapshotStore`.

@@ -398,7 +398,7 @@ check("11.4")
 
 # %% [markdown]
 # The client needs f+1 matching replies, because at most f can be lies.
-# That completes the protocol, which [the notes on the normal case](../notes/11_byzantine.md) state in one place.
+# That completes the protocol, which [the notes on the normal case](../notes/11_byzantine.md#The-normal-case) state in one place.
 #
 # ## 4. An equivocating primary
 # Now let the primary `n1` be Byzantine.

@@ -172,7 +172,7 @@ check("11.6")
 # 2. Every quorum of view-change messages for a later view includes one of these replicas. The highest certificate is therefore from view v or later.
 # 3. In view v, only x can have been prepared there, so the next view to start proposes x. Then x is the only request that can be prepared there in that view too, and by induction in all later ones.
 #
-# The highest certificate thus always names x. [The notes on the view change](../notes/11_byzantine.md) give the full proof, with checkpoints, and a run in which two certificates compete.
+# The highest certificate thus always names x. [The notes on the view change](../notes/11_byzantine.md#The-view-change) give the full proof, with checkpoints, and a run in which two certificates compete.
 # Step 3 requires that even a faulty primary follows the rule, so the backups have to check it.
 #
 # ### Exercise 11.7: validate a new view

@@ -195,7 +195,7 @@ check("11.9")
 # The attack works because neither victim can wait for the other.
 # From `n2`'s point of view, `n1` may be correct and `n3` faulty, so `n2` has to proceed with `n1` alone.
 # The same holds for `n3`.
-# [The notes on Byzantine quorums](../notes/11_byzantine.md) extend this argument to every f.
+# [The notes on Byzantine quorums](../notes/11_byzantine.md#Byzantine-quorums) extend this argument to every f.
 #
 # Now run the same attack against *four* replicas, where the other three run your PBFT code.
 

@@ -323,7 +323,7 @@ check("12.3")
 
 # %% [markdown]
 # The old owner persists its decision before it sends the shard. The new owner installs a copy only if its configuration number is higher than at the shard's last arrival.
-# [The notes on shard handoff](../notes/12_transactions.md) list all the rules, and show why there are never two owners.
+# [The notes on shard handoff](../notes/12_transactions.md#Shard-handoff) list all the rules, and show why there are never two owners.
 #
 # ## 4. Moving a shard during writes
 # A client appends two letters to one key.

@@ -305,7 +305,7 @@ check("12.6")
 # - Call `self.send(coordinator_of(transaction), Ask(transaction))` and `self.set_timer(("ask", transaction), ASK_MS)`.
 
 # %% [markdown]
-# You now have the whole protocol, which [the notes on two-phase commit](../notes/12_transactions.md) state in one place.
+# You now have the whole protocol, which [the notes on two-phase commit](../notes/12_transactions.md#Two-phase-commit) state in one place.
 # In the next run, Ana again sends Ben €100.
 # The coordinator crashes while the votes are in flight, and restarts at 85 ms, shortly before the participants ask.
 # In a second run, it restarts at 50 ms. The client resubmits its transaction every 60 ms.

@@ -453,7 +453,7 @@ check("12.10")
 # 2. A prepared transaction writes one of those keys, and might commit first.
 # 3. It writes a key that a prepared transaction has read. It might commit first, and the shard cannot take back its vote for the other.
 #
-# Everything that a writer has read is then still current when it commits, so the commit timestamps give a serial order. [The notes on validation](../notes/12_transactions.md) have the proof.
+# Everything that a writer has read is then still current when it commits, so the commit timestamps give a serial order. [The notes on validation](../notes/12_transactions.md#Snapshot-isolation-and-validation) have the proof.
 # The first conflict also stops T1 in the read-only anomaly.
 # Validating keys is enough only because our transactions cannot search a range: a phantom would be a key that they never read.
 #
@@ -557,7 +557,7 @@ check("12.11")
 # - Return `max(self.now()[1], self.clock + 1)`. In `wait`, call `self.tell` if `self.now()[0] > self.decided[transaction]`. Otherwise set the timer to the difference plus 1 ms.
 
 # %% [markdown]
-# A commit timestamp is at least `latest`, and is announced once `earliest` has passed it. Any transaction that starts afterwards therefore gets a higher one, as [the notes on commit wait](../notes/12_transactions.md) show.
+# A commit timestamp is at least `latest`, and is announced once `earliest` has passed it. Any transaction that starts afterwards therefore gets a higher one, as [the notes on commit wait](../notes/12_transactions.md#Commit-wait) show.
 #
 # ## 6. What the guarantees cost
 # To measure the cost of commit wait, we give one coordinator a clock that is ε ms fast and another a clock that is ε ms slow, and run them with and without the wait.

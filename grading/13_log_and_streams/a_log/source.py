@@ -465,7 +465,7 @@ check("13.4")
 # %% [markdown]
 # A follower may join only when it has reached both the high watermark and the offset at which the leader's epoch started.
 # The first covers the commits of this epoch, and the second covers all earlier ones.
-# The complete protocol and its proof are in [the notes on log replication](../notes/13_log_and_streams.md).
+# The complete protocol and its proof are in [the notes on log replication](../notes/13_log_and_streams.md#Log-replication-with-in-sync-replicas).
 #
 # ## 5. Model checking
 # The next check starts from a committed record and explores every order of the events that can follow, within small bounds: a restart, elections, and delayed or duplicate messages.

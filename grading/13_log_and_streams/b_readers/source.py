@@ -367,7 +367,7 @@ check("13.7")
 # %% [markdown]
 # A consumer has one open transaction per partition, which starts at the committed offset.
 # The coordinator commits it only if it is from the current generation and advances that offset.
-# See [the notes on exactly-once processing](../notes/13_log_and_streams.md) for all the rules, and why they are enough.
+# See [the notes on exactly-once processing](../notes/13_log_and_streams.md#Consumer-groups-and-exactly-once-processing) for all the rules, and why they are enough.
 #
 # The next cell sends a zombie's transaction to your coordinator.
 # The zombie cannot tell that it has been replaced, but its generation gives it away.

@@ -329,7 +329,7 @@ check("13.10")
 
 # %% [markdown]
 # Saving the offsets and the state in one atomic write keeps them consistent.
-# All the rules of the processor are in [the notes on watermarks, windows and checkpoints](../notes/13_log_and_streams.md).
+# All the rules of the processor are in [the notes on watermarks and checkpoints](../notes/13_log_and_streams.md#Watermarks-and-checkpoints).
 #
 # For comparison, the next cell crashes a processor that has saved its offsets, but not yet its totals.
 

@@ -208,7 +208,7 @@ check("27.1")
 # - Store the value and, for each client, the id and result of its latest call. In a loop, read the znode, and return the stored result if your entry names this call. Otherwise write the next value and your new entry, on condition of the version that you read. After any error, read again.
 
 # %% [markdown]
-# A client can find out only if its write leaves evidence. The reference solution stores each client's latest call id and result beside the value, as [the notes on ZooKeeper](../notes/27_coordination_and_storage.md) describe.
+# A client can find out only if its write leaves evidence. The reference solution stores each client's latest call id and result beside the value, as [the notes on ZooKeeper](../notes/27_coordination_and_storage.md#ZooKeeper) describe.
 #
 # ## 4. A fair lock
 # `SimpleLock` has four weaknesses:
@@ -399,7 +399,7 @@ check("27.3")
 # - For each file, keep the highest pair and the lines. Reject a lower token. If the request's pair is higher, record it, take the lines if it is a write, and persist both in one save. Then reply with the file's lines.
 
 # %% [markdown]
-# For each file, the server persists the highest token and request number. It rejects lower tokens, and applies no request twice. [The notes on locks and fencing](../notes/27_coordination_and_storage.md) have the rules for both sides.
+# For each file, the server persists the highest token and request number. It rejects lower tokens, and applies no request twice. [The notes on locks and fencing](../notes/27_coordination_and_storage.md#Locks-and-fencing) have the rules for both sides.
 #
 # We repeat the run of section 1 with your server and `FileWorker`, a worker that uses your lock.
 

@@ -187,7 +187,7 @@ check("27.4")
 # - On a get of an uncached key, tell the client to wait if there is an unexpired lease. Otherwise record a large random token with its expiry time. Accept a set only if it has the recorded token, and change nothing if it does not. A delete removes both the value and the lease.
 
 # %% [markdown]
-# A delete cancels the key's token, and a set needs the current token. So a cached value was always read from the database after the last delete, as [the notes on look-aside caching](../notes/27_coordination_and_storage.md) explain.
+# A delete cancels the key's token, and a set needs the current token. So a cached value was always read from the database after the last delete, as [the notes on look-aside caching](../notes/27_coordination_and_storage.md#Look-aside-caching) explain.
 #
 # Here are both experiments with your cache.
 
@@ -383,7 +383,7 @@ check("27.5")
 # A client must stop using its copy before the database stops waiting for it.
 # It therefore counts from when it *sent* the read, and only for the term divided by `MAX_CLOCK_RATIO`.
 # A restarted database that has forgotten its leases waits for a whole term before it writes.
-# [The notes on read leases](../notes/27_coordination_and_storage.md) add the rules for invalidations, and the proof.
+# [The notes on read leases](../notes/27_coordination_and_storage.md#Read-leases) add the rules for invalidations, and the proof.
 #
 # Here is the same partition with your leases.
 

@@ -315,7 +315,7 @@ assert len({one.version for one in disks.values()}) == 1
 # All three are current, and nothing will repair the difference.
 # GFS promises only that an acknowledged record is written **at least once**, in one piece, at the same offset on every replica.
 # GFS calls such a region *defined*, and the region of a failed append *inconsistent*.
-# [The notes on the Google File System](../notes/27_coordination_and_storage.md) show why an acknowledged record survives every change of primary.
+# [The notes on the Google File System](../notes/27_coordination_and_storage.md#The-Google-File-System) show why an acknowledged record survives every change of primary.
 #
 # ## 4. Reading records
 # The reader has to cope with duplicates, holes and padding, and also with *fragments*.
