@@ -1,5 +1,6 @@
 """A notebook's navigation links open their pages in JupyterLab with one click."""
 
+import nbformat
 import pytest
 from playwright.sync_api import expect
 
@@ -41,3 +42,43 @@ def test_each_link_opens_its_page_and_saving_keeps_the_link_to_the_map(tmp_path)
 
         (labs / HOME_PAGE.name).unlink()
         follow(open_notebook(browser, server, NOTEBOOK).page, "Home", "the course map")
+
+
+def test_links_lead_to_a_section_and_to_the_next_lab_in_the_handout(tmp_path):
+    list(hand_out(ROOT, tmp_path, ["05", "09"], []))
+    last = "05_quorums/05c_sloppy.ipynb"
+    notebook = nbformat.read(tmp_path / "labs" / last, as_version=4)
+    # JupyterLab renders only the cells near the viewport.
+    notebook.cells = [cell for cell in notebook.cells if "../notes/" in cell.source]
+    nbformat.write(notebook, tmp_path / "labs" / last)
+
+    with jupyterlab(tmp_path / "labs") as server, chromium() as browser:
+        page = open_notebook(browser, server, last).page
+
+        def click(link):
+            page.evaluate(
+                "async path => { await jupyterapp.commands.execute('docmanager:open', {path}) }", last
+            )
+            page.get_by_role("link", name=link).first.click()
+
+        def expect_section(heading):
+            section = page.get_by_role("heading", name=heading)
+            section.wait_for()
+            page.wait_for_function(  # a picture that loads late could push the section away
+                "() => [...document.querySelectorAll('.jp-MarkdownViewer img')].every(img => img.naturalWidth)"
+            )
+            expect(section).to_be_in_viewport(timeout=TIMEOUT_MS)
+
+        for _ in ("a new tab", "an open tab"):
+            click("the notes on sloppy quorums")
+            expect_section("Sloppy quorums and hinted handoff")
+            page.locator("h1:visible").scroll_into_view_if_needed()
+
+        page.evaluate(
+            "async () => { await jupyterapp.commands.execute('docmanager:open', {path: 'README.md'}) }"
+        )
+        page.locator("a[href='#Troubleshooting']").first.click()
+        expect_section("Troubleshooting")
+
+        click("Next lab: 09")
+        expect(page.locator("h1:visible")).to_contain_text("Lab 09a", timeout=TIMEOUT_MS)

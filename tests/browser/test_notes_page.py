@@ -20,3 +20,4 @@ def test_the_notes_open_rendered_with_their_pictures(tmp_path):
         expect(notes).not_to_contain_text("<!--")
         picture = notes.locator("img").first.element_handle()
         page.wait_for_function("picture => picture.naturalWidth > 0", arg=picture)
+        expect(notes.get_by_role("heading", name="Raft in outline")).to_be_in_viewport()

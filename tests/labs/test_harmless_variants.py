@@ -25,7 +25,7 @@ SAMPLE = {
         "reference+leader_answers_every_entry+silent_refusals+votes_repeated+more_saves",
         "reference+every_server_answers+old_terms_unanswered+votes_twice+short_timers+shuffled",
         "reference+same_vote_again+replies_twice+snapshots_twice+replies_late",
-        "reference+replies_repeated+votes_late+long_timers+stale_answers",
+        "reference+replies_repeated+votes_late+long_timers+stale_answers+placeholder_term",
         "reference+entries_twice",
         "read_index+silent_refusals+stale_answers+votes_repeated+more_saves+shuffled+short_timers",
         "progress_tracker+pre_vote+chunked_snapshots+small_window+volatile_commit",
