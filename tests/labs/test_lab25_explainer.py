@@ -65,6 +65,11 @@ MISTAKES = {
     "command_at_a_follower": [(REDIRECTS, "self.log += (LogEntry(self.current_term, command),)")],
     "two_elect": [("self.send(source, RequestVoteReply(self.current_term, granted))", "pass")],
     "commands_complete": [("[-self.majority]", "[0]")],
+    "no_retry_needed": [
+        ("[-self.majority]", "[-self.majority] - 1"),
+        ("sequence <= self.waiting", "sequence < self.waiting"),
+    ],
+    "heartbeats_to_all": [("self.send(peer, AppendEntries(", "self.send(self.peers[0], AppendEntries(")],
     "follower_applies": [(COMMITS, f"if request.entries:\n            {COMMITS}")],
     "log_repair": [("max(reply.conflict_index, self.match_index[peer] + 1)", "reply.rejected_index + 1")],
     "unreliable_link": [
@@ -186,6 +191,31 @@ def test_a_scenario_shows_its_mistake_under_its_own_rule_in_twenty_lines(name):
     ((title, rule),) = complaints(with_mistake(name), name)
     assert rule.title == title
     assert 0 < len(rule.steps) <= 20
+
+
+def test_a_leader_that_repairs_a_log_but_does_not_commit_is_shown_the_commit_rule():
+    stops_at_old_entry = "[-self.majority]", "[-self.majority] * (self.term_at(1) == self.current_term)"
+    ((_, rule),) = complaints(edited(stops_at_old_entry), "log_repair")
+    assert rule.title == "a command that a majority stores is committed, applied and answered"
+    assert rule.source.startswith("rules 12 and 13")
+
+
+def test_a_shortened_scenario_keeps_the_reply_that_the_leader_mishandles_every_time():
+    edits = [
+        ("= max(reply.conflict_index, self.match_index[peer] + 1)\n            self.replicate(peer)", "-= 1"),
+        ("reply.rejected_index == self.next_index[peer] - 1", "True"),
+        ("rejected_index=prev, ", ""),
+    ]
+    ((_, rule),) = complaints(edited(*edits), "fast_backtracking")
+    assert "not shown" in rule.steps[0]
+    assert any("n2 → n1  AppendEntriesReply" in line for line in rule.steps)
+    assert any("state, the first time: next_index['n2']" in line for line in rule.steps)
+
+
+@pytest.mark.parametrize("name", ["minority_of_votes", "minority_of_copies"])
+def test_a_missing_majority_is_stated_with_the_size_of_the_cluster(name):
+    ((_, rule),) = complaints(with_mistake(name), name)
+    assert "in a cluster of 4" in rule.what
 
 
 def test_every_scenario_has_a_mistake_and_names_only_existing_invariants_and_checks():

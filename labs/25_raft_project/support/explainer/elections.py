@@ -144,7 +144,7 @@ HIGHER_TERMS = (
 
 @scenario(
     1,
-    "a server that sees a higher term adopts it and becomes a follower",
+    "a server that sees a higher term adopts it, and stops leading or campaigning",
     rule(1),
     cases=HIGHER_TERMS,
     about=TERMS + MAJORITY,
@@ -172,7 +172,7 @@ def higher_term(script: Script, case: tuple[str, type]) -> None:
 
 @scenario(
     1,
-    "a request from an older term is rejected",
+    "a request from an older term gets a rejection with the current term",
     rule(2),
     cases=(RequestVote, AppendEntries),
     about=TERMS,
@@ -211,7 +211,7 @@ def term_of_a_reply(script: Script) -> None:
 def _does_not_lead(script: Script, first: AppendEntries | None, votes: str) -> None:
     if first:
         raise Broken(
-            f"n1 acted as the leader of term {first.term} with {votes}.",
+            f"n1 acted as the leader of term {first.term} in a cluster of {script.size}, with {votes}.",
             f"It leads only once {script.size // 2 + 1} different servers of the {script.size}, "
             "itself included, have granted their votes in that term.",
         )
@@ -294,6 +294,21 @@ def majority_of_votes(script: Script, size: int) -> None:
             "It sent no AppendEntries, and started another election.",
             "It becomes the leader, stops its election timer and sends heartbeats.",
         )
+
+
+@scenario(1, "a leader sends heartbeats to every peer", rule(6), about=("initial_election",), liveness=True)
+def heartbeats_to_all(script: Script) -> None:
+    script.start("leader")
+    script.acknowledge_for(2 * REPLY_MS)
+    since = script.mark
+    script.acknowledge_for(300)
+    for served, omitted in ("n2", "n3"), ("n3", "n2"):
+        count = len(script.sent(AppendEntries, since, to=served))
+        if count > 2 and not script.sent(AppendEntries, since, to=omitted):
+            raise Broken(
+                f"n1 sent its last {count} AppendEntries to {served}, and none to {omitted}.",
+                "It sends every peer a heartbeat every 25 to 75 ms.",
+            )
 
 
 @scenario(

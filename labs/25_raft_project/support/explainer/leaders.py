@@ -19,7 +19,7 @@ def _not_committed(script: Script, index: int, reason: str, expected: str) -> No
         return f"sent leader_commit={commit}" if commit >= index else ""
 
     if done := script.wait(2 * REPLY_MS, action):
-        raise Broken(f"n1 {done}, although {reason}.", expected)
+        raise Broken(f"n1 {done} in a cluster of {script.size}, although {reason}.", expected)
 
 
 def _acknowledge(script: Script, peer: str) -> None:

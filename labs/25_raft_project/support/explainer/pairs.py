@@ -84,7 +84,7 @@ def _verify_requests(script: Script, since: int, log: Log, term: int) -> None:
                 raise Broken(
                     f"n1 sent {field} for index {index}, where its log can only have term {actual}.",
                     "prev_log_term is the term of the entry at prev_log_index, "
-                    "and the entries start right after it.",
+                    "and the entries start right after it. Each keeps the term that it was created in.",
                 )
 
 
@@ -129,7 +129,9 @@ def complete(script: Script, command: Command, log: Log = ()) -> ClientReply:
     assert first_attempt is not None
     shown, failure = first_attempt
     del script.steps[shown:]
-    raise Broken(f"{failure.what} c1 retried for 5 s without a ClientReply.", failure.expected)
+    raise Broken(
+        f"{failure.what} c1 retried for 5 s without a ClientReply.", failure.expected, failure.rule_of
+    )
 
 
 def _missing_step(script: Script, command: Command) -> Broken:
@@ -146,7 +148,9 @@ def _missing_step(script: Script, command: Command) -> Broken:
     if ends and any(reply.success and reply.match_index >= min(ends) for reply in replies):
         return Broken(
             f"n2 acknowledged entry {min(ends)}, but n1 did not apply c1's command.",
-            "n1 and n2 are a majority, so n1 raises n2's match index, commits the entry and applies it.",
+            "n1 and n2 are a majority, so n1 raises n2's match index. "
+            "It commits and applies the entry and all before it, including those of earlier terms.",
+            rule_of=commands_complete,
         )
     if replies and not replies[-1].success:
         return Broken(
@@ -167,7 +171,7 @@ def _missing_step(script: Script, command: Command) -> Broken:
 
 @scenario(
     1,
-    "a leader sends heartbeats, and stays the leader while nothing fails",
+    "a leader sends heartbeats every 25 to 75 ms, and stays the leader while nothing fails",
     rule(6, 7),
     about=("initial_election",),
     relies_on=(elections.heartbeats_prevent_elections,),
@@ -246,7 +250,7 @@ def commands_complete(script: Script) -> None:
 
 @scenario(
     2,
-    "a follower learns the commit index from any AppendEntries, and applies up to it",
+    "every AppendEntries carries the leader's commit index, and a follower applies up to it",
     rule(10, 13),
     about=("agreement",),
     relies_on=(commands_complete,),
@@ -400,6 +404,24 @@ def fast_backtracking(script: Script, conflicting: int) -> None:
             "n2's rejection says where its log ends, or where its conflicting term starts. "
             "n1 continues from there.",
         )
+
+
+@scenario(
+    2,
+    "a command completes without a retry if no message is lost",
+    rule(12, 13),
+    about=("replication_cost",),
+    only_if_relevant=True,
+    relies_on=(commands_complete,),
+)
+def no_retry_needed(script: Script) -> None:
+    start_pair(script)
+    run(script, RETRY_MS)
+    script.first_shown = len(script.steps)
+    script.deliver("c1", ClientRequest(COMMAND))
+    if not run(script, RETRY_MS, lambda: script.sent(ClientReply)):
+        failure = _missing_step(script, COMMAND)
+        raise Broken(f"{failure.what} c1 had no ClientReply after {RETRY_MS} ms.", failure.expected)
 
 
 @scenario(

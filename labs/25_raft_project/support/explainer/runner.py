@@ -73,9 +73,8 @@ class Runner:
             return None
         steps = transcript(script)
         if isinstance(error, Broken):
-            return BrokenRule(
-                scenario.title, scenario.source, script.setting, steps, error.what, error.expected
-            )
+            rule = error.rule_of or scenario
+            return BrokenRule(rule.title, rule.source, script.setting, steps, error.what, error.expected)
         return BrokenRule("a handler raises no exception", "", script.setting, steps, error.what, "")
 
     def _run(

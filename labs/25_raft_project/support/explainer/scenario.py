@@ -83,11 +83,12 @@ def rule(*numbers: int) -> str:
 
 
 class Broken(Exception):
-    """The server broke the scenario's rule."""
+    """The server broke the scenario's rule or, if `rule_of` is given, that other scenario's."""
 
-    def __init__(self, what: str, expected: str) -> None:
+    def __init__(self, what: str, expected: str, rule_of: Scenario | None = None) -> None:
         self.what = what
         self.expected = expected
+        self.rule_of = rule_of
 
 
 class NotApplicable(Exception):

@@ -29,12 +29,14 @@ def transcript(script: Script) -> tuple[str, ...]:
     """Return the lines of the latest steps that fit, without idle ticks and long repetitions."""
     groups = _grouped(script.steps[script.first_shown :])
     hidden_peer = "n3" if "n2" in script.servers else ""
-    blocks = [_lines(group, hidden_peer) for group in groups[-LINES_MAX:]]
-    while len(blocks) > 1 and sum(map(len, blocks)) > LINES_MAX:
-        del blocks[0]
-    omitted = len(groups) - len(blocks)
-    heading = [f"({counted(omitted, 'earlier step')} not shown)"] if omitted else []
-    return (*heading, *(line for block in blocks for line in block))
+    # A step that still repeats at the end is recent, however early it first occurred.
+    oldest_first = sorted(range(len(groups)), key=lambda index: groups[index][-1].at_ms)
+    blocks = {index: _lines(groups[index], hidden_peer) for index in oldest_first[-LINES_MAX:]}
+    while len(blocks) > 1 and sum(map(len, blocks.values())) > LINES_MAX:
+        del blocks[next(iter(blocks))]
+    omitted = sum(len(group) for index, group in enumerate(groups) if index not in blocks)
+    heading = [f"({counted(omitted, 'other step')} not shown)"] if omitted else []
+    return (*heading, *(line for index in sorted(blocks) for line in blocks[index]))
 
 
 def _grouped(steps: list[Step]) -> list[list[Step]]:
@@ -79,7 +81,8 @@ def _lines(group: list[Step], hidden_peer: str) -> list[str]:
     if effects or not state:
         lines += _packed(effects or ["no effect"])
     if state:
-        lines += _wrapped(INDENT, f"state: {state}", max_lines=2)
+        label = "state, the first time" if repeats else "state"
+        lines += _wrapped(INDENT, f"{label}: {state}", max_lines=2)
     return lines
 
 
