@@ -264,6 +264,8 @@ class Replica(Node):
             case PrePrepare():
                 if self.is_active and is_asked(message.request):
                     self.on_pre_prepare(source, message)
+            case Prepare() | Commit() | Checkpoint() | ViewChange() if source not in (self.id, *self.peers):
+                pass  # only replicas vote: any number of clients may be faulty
             case Prepare() | Commit():
                 is_over = message.view < self.view or (message.view == self.view and message.number <= self.done)
                 is_over = is_over or (isinstance(message, Prepare) and message.view == self.view and self.is_prepared(message.number))
@@ -617,7 +619,8 @@ class Asker(Client):
     def on_message(self, source: NodeId, message: Any) -> None:
         match message:
             case Reply():
-                self.on_reply(source, message)
+                if source in self.peers:  # another client's word does not count
+                    self.on_reply(source, message)
             case _:
                 super().on_message(source, message)
 

@@ -529,7 +529,7 @@ assert "Outcome:    none" in output
 # With five validators it gives quorums of three, which is the mistake in question 1.
 #
 # ### Going further
-# - 15 min: in section 4, make both `n1` and `n2` `Twins`, so that more than f replicas are faulty. Can you get the logs of `n3` and `n4` to differ?
+# - 15 min: in section 4, make both `n1` and `n2` `Twins`, so that more than f replicas are faulty. That alone only leaves `n4` behind. Which message must the second copy of `n2` receive for `n4` to execute y?
 # - An evening: count the messages per request for 4, 7 and 10 replicas. Then have the backups send their votes to one collector instead of to everyone.
 #
 # ### Reading
