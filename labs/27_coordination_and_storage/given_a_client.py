@@ -28,6 +28,7 @@ class ZkConnection:
     def __init__(self) -> None:
         self.calls = self.xid = self.events_taken = 0
         self.events: list[str] = []
+        self.locks: set[str] = set()
         self.running: tuple[Operation, Generator[Any, ZkReply, Any]] | None = None
         self.request: ZkRequest | WaitForEvent | None = None
 
@@ -133,7 +134,23 @@ class AtomicCounter(ZooKeeperClient):
 
 
 class FairLock(ZooKeeperClient):
-    """A client of exclusive locks."""
+    """A client of exclusive locks.
+
+    A session can expire at any time, and takes its locks with it. A later release then fails, without
+    running the recipe.
+    """
 
     acquire = unwritten("27.2")
     release = unwritten("27.2")
+
+    def on_invoke(self, operation: Operation) -> None:
+        locks = self._connection.locks
+        match operation.f:
+            case "acquire":
+                locks.add(operation.key)  # the call ends only when it has the lock, or the session expires
+            case "release" if operation.key in locks:
+                locks.remove(operation.key)
+            case "release":
+                self.fail(operation)
+                return
+        super().on_invoke(operation)

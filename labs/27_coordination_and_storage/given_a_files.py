@@ -56,7 +56,6 @@ class FileWorker(FairLock):
     def on_start(self) -> None:
         super().on_start()
         self._token: int | None = None
-        self._lock_session = ""
         self._lines: tuple[str, ...] | None = None
         self._file_call: tuple[Operation, FencedRead | FencedWrite] | None = None
 
@@ -72,15 +71,14 @@ class FileWorker(FairLock):
                 self._call_store(
                     operation, FencedWrite(operation.key, self._token, self._next_number(), lines)
                 )
-            case "release" if self._lock_session == self.session:
-                self._lock_session = ""
+            case "release":
                 super().on_invoke(operation)
-            case _:  # an earlier step failed, or the session has expired
+            case _:  # an earlier step failed
                 self.fail(operation)
 
     def complete(self, operation: Operation, result: Any = None) -> None:
         if operation.f == "acquire":
-            self._token, self._lock_session = result, self.session
+            self._token = result
         super().complete(operation, result)
 
     def on_message(self, source: NodeId, message: Any) -> None:

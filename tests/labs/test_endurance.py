@@ -21,6 +21,7 @@ Call = tuple[Any, ...]
 GROWTH_MAX = 1.25
 WARM_UP_MS = 1_000
 """Time for an election, or for the first view, before messages are counted."""
+FAULT_MS = 500
 LIMIT_MS = 60_000
 
 
@@ -37,7 +38,6 @@ class Protocol:
     rounds: int = 4
     """The length of the short run."""
     setup: Call = ()
-    fault_ms: int = 500
     is_durable: bool = True
     """Whether the first node can be crashed and restarted. Otherwise, it is paused."""
     converges: str = ""
@@ -96,8 +96,7 @@ PROTOCOLS = (
     Protocol(
         "26", "sharded", SHARDED, "StoreClient", put_and_get, rounds=2, setup=("join", None, ("g1", "g2"))
     ),
-    # A longer fault would expire the sessions, and a client may release only a lock that it holds.
-    Protocol("27", "lock", {"zk": "ZooKeeper"}, "FairLock", lock, rounds=2, fault_ms=100, is_durable=False),
+    Protocol("27", "lock", {"zk": "ZooKeeper"}, "FairLock", lock, rounds=2, is_durable=False),
     Protocol("27", "GFS", GFS, "GfsClient", one("append", "sales"), rounds=2),
 )
 each_protocol = pytest.mark.parametrize(
@@ -181,12 +180,22 @@ def test_operations_succeed_again_after_the_faults_end(lab: str, protocol: Proto
         load.start(protocol.rounds)
         load.wait(15)
         begin()
-        load.wait(protocol.fault_ms)
+        load.wait(FAULT_MS)
         end()
         load.finish()
     load.wait(WARM_UP_MS)
     load.messages_per_operation(protocol.rounds)
     assert_converges(load)
+
+
+@pytest.mark.lab("27")
+def test_releasing_a_lock_of_an_expired_session_fails() -> None:
+    system = System.of({"zk": "ZooKeeper"}, client="FairLock", workload={"c1": [("acquire", "/lock")]})
+    run = Simulation(reference("27"), system)
+    run.at(100, run.isolate, "c1").at(1_000, run.heal).run(1_500)
+    for f in ("release", "acquire", "release"):
+        run.invoke("c1", f, "/lock")
+    assert [op.outcome for op in run.run(2_000).history] == ["ok", "fail", "ok", "ok"]
 
 
 def assert_converges(load: Load) -> None:
