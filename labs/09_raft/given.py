@@ -1014,8 +1014,8 @@ class MemberRaft(DurableRaft):
 
     def on_message(self, source: NodeId, message: Any) -> None:
         match message:
-            case RequestVote() if self.is_disruptive(message):
-                pass  # do not even adopt its term
+            case RequestVote() if self.role is not Role.CANDIDATE and self.is_disruptive(message):
+                pass  # only a candidate adopts its term, to keep up with voters that already have
             case _:
                 super().on_message(source, message)
 

@@ -74,5 +74,21 @@ def test_a_majority_elects_a_leader_after_an_uncommitted_removal(lab, fault):
     assert (n3["role"], n3["commit_index"], n1["log"]) == (lab["Role"].LEADER, 3, n3["log"])
 
 
+@pytest.mark.slow
+def test_a_removed_node_does_not_keep_taking_the_vote_that_a_member_needs(lab):
+    """n1 is down. Only n2 can win, with the vote of s1, which has not heard that n3 was removed."""
+    log = tuple(lab["LogEntry"](1, ("members", *ids)) for ids in ((*FEWER, "s1"), ("n1", "n2", "s1")))
+
+    class Restarted(lab["MemberRaft"]):
+        def on_start(self):
+            self.storage.save(current_term=1, log={"n2": log, "n3": log[:1]}.get(self.id, ()))
+            super().on_start()
+
+    for seed in range(30):
+        run = simulate(Restarted, (*FEWER, "s1"), seed=seed, until_ms=1)
+        run.crash("n1")
+        assert run.run(1_500).observe("n2")["role"] is lab["Role"].LEADER, seed
+
+
 def test_a_node_that_was_added_back_is_a_member_again(lab):
     assert vote_for(lab, "n4", (4, ("members", *FEWER)), (5, ("members", *FIRST))) is True

@@ -105,7 +105,7 @@ show_source(members_in, MemberRaft.changes_pending, MemberRaft.committable)
 # - `self.peers` now lists the other members of the current configuration.
 # - Elections and commits both use your `is_majority`.
 # - A new leader immediately appends a **no-op entry**, with the command `NEW_LEADER` (`"a new leader"`).
-# - A removed node may never learn of its removal and keep starting elections. A node therefore ignores RequestVote from a non-member whose log is less up-to-date than its own.
+# - A removed node may never learn of its removal and keep starting elections. A leader or follower therefore ignores RequestVote from a non-member whose log is less up-to-date than its own.
 
 # %% [markdown]
 # ## 3. The current configuration
