@@ -663,11 +663,14 @@ def lagging_successor(run):
     old = leader(run)
     successor = next(id for id in run.system.node_ids if id != old)
     run.cut(old, successor)
-    run.at(500, run.crash, old)
+    for ms in range(400, 800):  # until the successor times out
+        if run.run(ms).observe(successor).get("role") is not Role.FOLLOWER:
+            break
+    run.crash(old)
 
 # %% [markdown]
 # The scenario is like the one in section 1.
-# One follower stops receiving messages from the leader, so it misses some commands and is the first to time out after the leader crashes.
+# One follower stops receiving messages from the leader, so it misses some commands and times out. At that moment, the leader crashes.
 
 # %% predict
 predict("8.L", "The client reads the list after every third append. Does it "
@@ -694,17 +697,17 @@ reveal("no_recovery",
        f"Acknowledged sales that are missing from the last read: {missing}.")
 
 # %% [markdown]
-# Sale 7 appears in the second read and is gone in the third, so the history is not linearizable.
+# Sale 7 appears in the third read and is gone in the fourth, so the history is not linearizable.
 # Now compare the two surviving replicas.
 
 # %% claim solved
-assert "7" in reads[1].result.split() and "7" not in reads[2].result.split()
+assert "7" in reads[2].result.split() and "7" not in reads[3].result.split()
 assert "7" in missing and "linearizability: violation" in output
 
 # %% run
 sold = {
     id: dict(run.observe(id).get("data", ())).get("sold")
-    for id in ("n2", "n3")}
+    for id in run.system.node_ids if run.is_up(id)}
 for id in sold:
     print(id, sold[id])
 
