@@ -101,3 +101,14 @@ def test_a_leader_that_ignores_its_election_timer_is_not_blamed():
 def test_a_timer_that_a_stale_request_restarts_is_shown():
     text = first_lines(RESETS_TIMER_FIRST, "election_timers")
     assert re.search(r"sets timer 'election' [\w ]+ sends n\d AppendEntriesReply\(.{0,20}False", text)
+
+
+def test_a_needless_election_is_blamed_on_the_server_that_started_it():
+    text = first_lines((('self.cancel_timer("election")', "pass"),), "25.1")
+    assert re.search(r"(n\d) led term \d+ and nothing failed, but \1 went on to term", text)
+    assert text.count("went on to term") == 2  # also beside its step
+
+
+def test_a_restart_between_two_votes_is_shown():
+    text = first_lines((('get("voted_for"', 'get("vote"'),), "25.3")
+    assert re.search(r"(n\d) voted for n\d and then .* \1 restarted", text)

@@ -21,6 +21,7 @@ from labkit.command.update.folder import installed_version, learners_files
 from labkit.loading.bundle import Section
 from labkit.notebook.checking.check import check_bundle
 from labkit.notebook.course.lab import lab_of, load_lab
+from labkit.notebook.course.minimum_kit import DECLARATION, minimum_kit
 from labkit.notebook.program import answers
 from tests.testkit.released_data import RELEASED, unpack
 from tests.testkit.updates import ROOT, cells, run_update, snapshot, source
@@ -115,6 +116,8 @@ def test_the_handout_is_updated_and_keeps_its_solutions(released_course, handout
             continue  # a later lab, or a page whose links depend on the labs that were handed out
         if name.endswith(".ipynb"):
             assert texts(handout / name) == texts(path), name
+        elif name == str(DECLARATION):  # a handout declares only the highest minimum of its labs
+            assert minimum_kit(handout) == max(minimum_kit(ROOT, f"{lab:02}") for lab in range(24))
         else:
             assert (handout / name).read_bytes() == path.read_bytes(), name
 

@@ -120,8 +120,10 @@ def _scenario(report: Outline) -> Iterator[str]:
 
 def _context(report: Outline) -> Iterator[str]:
     yield from (_wrapped(_label_column(label), text) for label, text in report.commands)
-    if (example := report.example) and not report.broken_rules:
-        yield from (_fact(label, text) for label, text in example.summary if label in CONTEXT_FACTS)
+    if not (example := report.example):
+        return
+    yield from (_fact(label, text) for label, text in example.summary if label in CONTEXT_FACTS)
+    if not report.broken_rules:
         steps_need_room = not report.whole and len(example.ranking) > DEFAULT_STEP_COUNT
         yield from _replicas(example, brief=steps_need_room)
         yield from _origins(example, skipped={} if report.whole else dict(example.key_steps(1)))

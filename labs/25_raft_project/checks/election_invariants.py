@@ -84,6 +84,7 @@ class ElectionMonitor:
         self._told: dict[NodeId, tuple[int, str, int | None]] = {}
         self._timer_reset: dict[NodeId, tuple[int, str]] = {}
         self._inaccurate: set[NodeId] = set()
+        self._first_sent_at: dict[int, int] = {}  # a row for each term
         self._restarted: set[NodeId] = set()
         self._handler = 0
 
@@ -228,7 +229,21 @@ class ElectionMonitor:
                 f"in term {term}{self.after_restart(node)}"
             )
             votes = self.step(voted_at, f"voted for {earlier}"), self.step(self.row, f"voted for {candidate}")
-            self.fail("one vote per term", what, node, earlier, candidate, *votes)
+            restarts = self._restart_since(node, voted_at)
+            self.fail("one vote per term", what, node, earlier, candidate, *votes, *restarts)
+
+    def _restart_since(self, node: NodeId, since: int) -> list[Mark]:
+        """Name the server's first restart after the row `since`, if there is one."""
+        starts = [row for row in range(since, self.row) if self.rows[row][1:3] == ("start", node)]
+        return [self.step(row, "restarted") for row in starts[:1]]
+
+    def first_beyond(self, term: int) -> Mark | None:
+        """Name the step in which a server first sent a term above `term`, if one has."""
+        later = [(row, sent) for sent, row in self._first_sent_at.items() if sent > term]
+        if not later:
+            return None
+        row, sent = min(later)
+        return self.step(row, f"went on to term {sent}")
 
     def has_restarted(self, node: NodeId) -> bool:
         return node in self._restarted
@@ -249,6 +264,7 @@ class ElectionMonitor:
             self.fail("a server's term never decreases", what + self.after_restart(node), node, *earlier)
         if term > self.term[node]:
             self.term[node], self._term_since[node] = term, self.row
+            self._first_sent_at.setdefault(term, self.row)
         if node not in self._told:
             return
         higher, origin, excused = self._told[node]

@@ -53,9 +53,8 @@ class LogTracker(MachineMonitor):
 
     def _check_entry(self, node: NodeId, term: int, index: int, entry_term: int, field: str) -> None:
         super()._check_entry(node, term, index, entry_term, field)
-        if index and not self.contains(
-            self.ends[node], Position(entry_term, index)
-        ):  # the leader has sent it
+        # A leader has every entry that it has sent.
+        if index and not self.contains(self.ends[node], Position(entry_term, index)):
             self.ends[node] = Position(entry_term, index)
 
     def _check_timeout(self, node: NodeId, term: int) -> None:

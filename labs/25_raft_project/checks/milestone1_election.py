@@ -62,14 +62,13 @@ def stable_leader(driver: Driver) -> None:
         limit = ELECTION_MESSAGES_PER_SERVER * len(driver.servers) * rounds
         expect(count <= limit, f"the first election took {count} messages; the limit is {limit}")
     rate = idle_messages(driver, 1_500)
-    for id in driver.servers:
+    if step := driver.monitor.first_beyond(term):
         expect(
-            driver.monitor.term[id] <= term,
-            f"{leader} led term {term} and nothing failed, "
-            f"but {id} went on to term {driver.monitor.term[id]}",
+            False,
+            f"{leader} led term {term} and nothing failed, but {step.claim}",
             "whether heartbeats repeat and restart election timers, "
             "and whether a leader's own timer is stopped",
-            about=[id, leader],
+            about=[step.node, leader, step],
         )
     expect(
         rate <= IDLE_MESSAGES_PER_FOLLOWER_S,

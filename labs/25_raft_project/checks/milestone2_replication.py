@@ -263,7 +263,7 @@ def cheap_commands(driver: Driver, f: str = "put") -> None:
         cost.latency_ms <= LATENCY_MS,
         f"a {f} took {cost.latency_ms:.1f} ms on average, "
         f"with 2 ms per message; the limit is {LATENCY_MS} ms",
-        "whether the leader waits for the next heartbeat before it sends",
+        "whether the leader waits for the next heartbeat or a retry before it sends, commits or replies",
     )
     limit = MESSAGES_PER_FOLLOWER + IDLE_MESSAGES_PER_FOLLOWER_S * cost.duration_ms / 1000
     expect(
