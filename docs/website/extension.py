@@ -30,7 +30,7 @@ def setup(app: Sphinx) -> None:
     app.add_html_math_renderer("mathml", (write_math, None), (write_math, None))
 
 
-class LowercaseLocalAnchors(SphinxTransform):
+class LowercaseLocalAnchors(SphinxTransform):  # type: ignore[misc]  # mypy does not load Sphinx
     """Accept JupyterLab's spelling of a link within a page, such as ``#Routes``."""
 
     default_priority = 878  # just before MyST resolves these links

@@ -267,10 +267,7 @@ class Replica(Node):
             case Prepare() | Commit() | Checkpoint() | ViewChange() if source not in (self.id, *self.peers):
                 pass  # only replicas vote: any number of clients may be faulty
             case Prepare() | Commit():
-                is_over = message.view < self.view or (message.view == self.view and message.number <= self.done)
-                is_over = is_over or (isinstance(message, Prepare) and message.view == self.view and self.is_prepared(message.number))
-                if not is_over and self.is_genuine(source, message):
-                    self.on_vote(source, message)
+                self._screen_vote(source, message)
             case Checkpoint():
                 if is_sealed(message.seal, source, message.number, message.digest):
                     self.on_checkpoint(source, message)
@@ -282,6 +279,13 @@ class Replica(Node):
                 pass  # a traitor may take a replica for a client, and only TidyReplica transfers state
             case _:
                 super().on_message(source, message)
+
+    def _screen_vote(self, source: NodeId, vote: Prepare | Commit) -> None:
+        """Pass a vote to `on_vote`, unless it is forged or no longer needed."""
+        is_over = vote.view < self.view or (vote.view == self.view and vote.number <= self.done)
+        is_over = is_over or (isinstance(vote, Prepare) and vote.view == self.view and self.is_prepared(vote.number))
+        if not is_over and self.is_genuine(source, vote):
+            self.on_vote(source, vote)
 
     def on_timer(self, name: str) -> None:
         match name:

@@ -65,7 +65,7 @@ def test_links_lead_to_a_section_and_to_the_next_lab_in_the_handout(tmp_path):
             section = page.get_by_role("heading", name=heading)
             section.wait_for()
             page.wait_for_function(  # a picture that loads late could push the section away
-                "() => [...document.querySelectorAll('.jp-MarkdownViewer img')].every(img => img.naturalWidth)"
+                "[...document.querySelectorAll('.jp-MarkdownViewer img')].every(img => img.naturalWidth)"
             )
             expect(section).to_be_in_viewport(timeout=TIMEOUT_MS)
 

@@ -112,6 +112,7 @@ def test_a_failed_election_is_shown_with_its_one_way_partition():
         ),
         ("25", "there are no sessions", ["applied .* append"] * 2),
         ("26", "sessions do not move with their shard", ["answered with"]),
+        ("26", "a duplicate of a shard is installed again", [r"made write \d+ to shard"]),
         ("26", "a session that ends with a read need not move", ["appended", "appended .* again"]),
     ],
 )

@@ -72,7 +72,8 @@ reveal("flood_survivors",
 
 # %% claim
 assert 0 < after < before / 4
-assert near and not far
+assert near
+assert not far
 assert not any(any(left[len(left) // 4:]) for left in victims)
 assert K == 8
 
