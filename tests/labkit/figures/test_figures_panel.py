@@ -218,7 +218,12 @@ class TestCharts:
         rows = spec["layer"][-1]["data"]["values"]
         cut = [row["answered"] for row in rows if 600 <= row["time_ms"] < 1400]
         assert min(cut) == 0
-        assert {row["side"] for row in rows if row["answered"] == 0 and row["time_ms"] > 0} == {"minority"}
+        outages = {
+            side: [row["time_ms"] for row in rows if row["answered"] == 0 and row["side"] == side]
+            for side in sides.values()
+        }
+        first_election = [0, 100, 200]  # both clients wait for about 220 ms
+        assert outages == {"majority": first_election, "minority": [*first_election, *range(700, 1500, 100)]}
         assert spec["layer"][0]["data"]["values"][0]["to"] == 1400
 
     def test_fault_labels_are_merged_and_do_not_overlap(self) -> None:
