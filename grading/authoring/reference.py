@@ -51,7 +51,8 @@ CONSTRUCTED = {"Link", "Bounds", "Stage", "Walk", "Violation", "System", "Simula
 """The classes that users instantiate directly. The page shows a constructor signature only for these."""
 
 HELPERS = {
-    "nodes.node": "Effect NodeRandom Storage make_node",
+    "nodes.node": "NodeRandom Storage make_node",
+    "nodes.events": "Effect",
     "nodes.message": "NodeId canonical classes_of decode encode is_message plain",
     "nodes.classes": "program_classes",
     "nodes.program": "Program LocalProgram ProgramError Unwritten",

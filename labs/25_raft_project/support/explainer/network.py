@@ -15,7 +15,7 @@ from labkit import NodeId, node_harness
 from labkit.judging.cases import RecordedCall
 from labkit.judging.node_harness import NodeHarness
 from labkit.judging.trials import trial
-from labkit.nodes.node import Effect
+from labkit.nodes.events import Effect
 from labkit.nodes.program import Program
 
 from .scenario import assume
