@@ -48,13 +48,14 @@ from labkit.state.text import brief
 
 __all__ = [
     "AT_THE_END", "FAULTS", "FINAL_STATE", "IGNORED", "LAST_PROGRESS", "LEFT_OVER", "MINIMIZED",
-    "NODE_HARNESS", "STATE_LINES_MAX", "STATE_THEN", "Counterexample", "FormattedStep",
+    "NODE_HARNESS", "NO_TIMER", "STATE_LINES_MAX", "STATE_THEN", "Counterexample", "FormattedStep",
     "ScheduleStep", "Step", "Told", "brief",
 ]  # fmt: skip
 
 # The labels of the rows in `Counterexample.evidence`, which `labkit.diagnosis` writes.
 LEFT_OVER = "left over"
 IGNORED = "ignored"
+NO_TIMER = "no timer"  # only in counterexamples that older kits saved
 
 NODE_HARNESS = "by hand"
 """The ``kind`` in the setup of a counterexample that comes from a single-node unit test."""
@@ -125,7 +126,7 @@ class Counterexample:
 
     @property
     def named_steps(self) -> dict[int, str]:
-        """What the invariant says of the steps that it names, by number: ``{4: "n3 voted for n1"}``."""
+        """Descriptions of the steps that the invariant names, by number: ``{4: "n3 voted for n1"}``."""
         origins = self.replicas.origins if self.replicas else ()
         return {
             number: "; ".join(texts)
