@@ -1,4 +1,4 @@
-"""The hints that an instructor withheld under release 3aba0b96 stay withheld.
+"""The hints that an instructor withheld under an earlier release stay withheld.
 
 The files are described in ``tests/data/released/README.md``.
 """
@@ -12,13 +12,13 @@ import pytest
 from grading.__main__ import main as grader
 from labkit import hint
 from labkit.notebook.course.lab import load_lab
-from tests.testkit.released_3aba0b96 import (
-    PINNED,
-    released_handout,
+from tests.project.released.folders import (
+    handout_folder,
+    releases,
     student_folder,
     update_from_current_handout,
 )
-from tests.testkit.released_data import unpack
+from tests.testkit.released_data import RELEASED, unpack
 from tests.testkit.updates import ROOT
 
 ALLOWED = {"24": 2, "25": 0, "26": 2, "27": 3}
@@ -34,32 +34,35 @@ def assert_policy_is_applied(folder):
             assert [text for text in texts if text in delivered[exercise]] == list(texts[:count]), exercise
 
 
-def test_a_student_sees_only_the_allowed_hints(tmp_path, monkeypatch):
-    monkeypatch.chdir(student_folder("ada", tmp_path))
+@releases("3aba0b96")
+def test_a_student_sees_only_the_allowed_hints(release, tmp_path, monkeypatch):
+    monkeypatch.chdir(student_folder(release, "ada", tmp_path))
     for id, count in ALLOWED.items():
         shown = "".join(repr(hint(f"{id}.1", 3)).split())
         texts = ["".join(text.split()) for text in load_lab(id).hints()[f"{id}.1"]]
         assert [text in shown for text in texts] == [number < count for number in range(3)], id
 
 
+@releases("3aba0b96")
 @pytest.mark.slow
 @pytest.mark.parametrize("kept_in", ["course.toml", "hint_policy.json", "hints.json"])
-def test_an_updated_handout_follows_the_released_policy(kept_in, tmp_path, monkeypatch):
+def test_an_updated_handout_follows_the_released_policy(release, kept_in, tmp_path, monkeypatch):
     """Each of the three files is enough by itself."""
     monkeypatch.chdir(tmp_path)
     handout = tmp_path / "handout"
     if kept_in == "course.toml":
-        monkeypatch.chdir(unpack(PINNED / "exams.tar.xz", tmp_path / "class"))
+        monkeypatch.chdir(unpack(RELEASED / release / "exams.tar.xz", tmp_path / "class"))
     elif kept_in == "hint_policy.json":
-        for path in released_handout(handout).glob("labs/*/hints.json"):
+        for path in handout_folder(release, handout).glob("labs/*/hints.json"):
             path.unlink()
     else:
-        shutil.rmtree(released_handout(handout) / ".labkit")
+        shutil.rmtree(handout_folder(release, handout) / ".labkit")
     assert grader(["handout", str(handout), "--labs", "24-27"]) == 0
     assert_policy_is_applied(handout)
 
 
+@releases("3aba0b96")
 @pytest.mark.slow
-def test_updating_a_students_folder_releases_no_hints(tmp_path):
-    update_from_current_handout(folder := student_folder("ada", tmp_path / "ada"))
+def test_updating_a_students_folder_releases_no_hints(release, tmp_path):
+    update_from_current_handout(release, folder := student_folder(release, "ada", tmp_path / "ada"))
     assert_policy_is_applied(folder)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import importlib
 import json
 import re
 import shlex
@@ -21,7 +22,7 @@ from labkit.notebook.program.project import project_of
 from tests.testkit.released_data import RELEASED, unpack
 from tests.testkit.released_interface import PROGRAMS, make_interface, parameters, parser_of, resolve
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 
 
 def pinned(pattern: str) -> list[str]:
@@ -38,6 +39,19 @@ def commands_of(program: str) -> list[list[str]]:
     found = [shlex.split(line.removeprefix(program)) for line in COMMANDS if line.startswith(f"{program} ")]
     assert found
     return found
+
+
+def test_every_released_import_path_still_works() -> None:
+    missing = []
+    for line in pinned("names.txt"):
+        module, _, name = line.partition(" ")
+        found = importlib.import_module(module)
+        if name and not hasattr(found, name):
+            try:
+                importlib.import_module(f"{module}.{name}")
+            except ImportError:
+                missing.append(line)
+    assert missing == []
 
 
 def test_every_name_can_be_imported() -> None:

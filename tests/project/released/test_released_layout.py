@@ -1,4 +1,7 @@
-"""Labs 24 to 27 were flat in release 3aba0b96. Its module names, folders and hidden checks still work."""
+"""Labs 24 to 27 were released as flat folders. Their module names, folders and hidden checks still work.
+
+The files are described in ``tests/data/released/README.md``.
+"""
 
 from __future__ import annotations
 
@@ -17,25 +20,27 @@ from labkit.loading.moved import moved_modules
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import RECORD, uses_labkit
 from labkit.notebook.course.lab import load_lab
-from tests.testkit.released_3aba0b96 import NEWER, PINNED, released_handout, student_folder
-from tests.testkit.released_data import unpack
+from tests.project.released.folders import NEWER, handout_folder, student_folder
+from tests.testkit.released_data import RELEASED, unpack
 from tests.testkit.updates import ROOT, Killed, cells, killed_at_write, run_update, snapshot, source
 
+RELEASE = "3aba0b96"
 LABS = ["24", "25", "26", "27"]
+
 STORE = "labs/26_sharded_store_project"
 
 
 @pytest.fixture(scope="module")
 def handout(tmp_path_factory):
     """The released handout, updated by the current grader."""
-    folder = released_handout(tmp_path_factory.mktemp("handout"))
+    folder = handout_folder(RELEASE, tmp_path_factory.mktemp("handout"))
     assert grader(["handout", str(folder)]) == 0
     return folder
 
 
 @pytest.fixture
 def student(tmp_path):
-    return student_folder("ada", tmp_path / "ada")
+    return student_folder(RELEASE, "ada", tmp_path / "ada")
 
 
 def code_in(folder):
@@ -74,7 +79,7 @@ def test_given_files_do_not_import_each_other_in_a_cycle(id):
 @pytest.mark.slow
 @pytest.mark.parametrize("id", LABS)
 def test_released_modules_and_the_notebooks_imports_resolve(id, tmp_path):
-    old, folder = load_lab(id, released_handout(tmp_path)).folder, load_lab(id, ROOT).folder
+    old, folder = load_lab(id, handout_folder(RELEASE, tmp_path)).folder, load_lab(id, ROOT).folder
     code = [f"import {path.stem}" for path in sorted(old.glob("*.py"), reverse=True)]
     code += [f"import {new}; assert {name} is {new}" for name, new in moved_modules(folder).items()]
     for cell in (cell for path in old.glob("*.ipynb") for cell in cells(path) if cell["cell_type"] == "code"):
@@ -85,7 +90,7 @@ def test_released_modules_and_the_notebooks_imports_resolve(id, tmp_path):
 @pytest.mark.slow
 @pytest.mark.parametrize("module", ["given", "given_clients", "given_log", "given_store"])
 def test_each_given_file_of_lab_26_imports_on_its_own_with_its_released_names(module, tmp_path):
-    tree = ast.parse((released_handout(tmp_path) / STORE / f"{module}.py").read_bytes())
+    tree = ast.parse((handout_folder(RELEASE, tmp_path) / STORE / f"{module}.py").read_bytes())
     names = [one.name for one in tree.body if isinstance(one, ast.ClassDef | ast.FunctionDef)]
     python_in(ROOT / STORE, f"from {module} import {', '.join(name for name in names if name[0] != '_')}")
 
@@ -102,7 +107,7 @@ def test_an_old_name_yields_to_a_students_file_and_means_nothing_in_other_folder
 @pytest.mark.parametrize("id", LABS)
 def test_hidden_checks_with_old_imports_load_in_the_released_order(id, tmp_path):
     """An instructor may have changed the hidden checks, and keep them after updating the labs."""
-    course = unpack(PINNED / "course.tar.xz", tmp_path)
+    course = unpack(RELEASED / RELEASE / "course.tar.xz", tmp_path)
     lab = open_lab(id, course)
     released = [check.name for check in lab.checks]
     hidden = [name for name in released if name not in lab.public]
@@ -115,7 +120,7 @@ def test_hidden_checks_with_old_imports_load_in_the_released_order(id, tmp_path)
 
 @pytest.mark.slow
 def test_the_grader_refuses_a_lab_with_checks_in_both_layouts(tmp_path):
-    course = unpack(PINNED / "course.tar.xz", tmp_path)
+    course = unpack(RELEASED / RELEASE / "course.tar.xz", tmp_path)
     shutil.copytree(ROOT / STORE / "checks", course / STORE / "checks")
     with pytest.raises(CourseError, match="checks.py would not be used"):
         open_lab("26", course).checks  # noqa: B018

@@ -1,4 +1,7 @@
-"""Exports and members that were renamed after release cc777ccb still work under their released names."""
+"""Exports and members that were renamed after a release still work under their released names.
+
+The files are described in ``tests/data/released/README.md``.
+"""
 
 from __future__ import annotations
 
@@ -20,9 +23,11 @@ from labkit.judging.sweep_runs import Case, SweepRun
 from labkit.nodes import handle
 from labkit.nodes.program import LocalProgram
 from labkit.runs.network import Network
+from tests.project.released.folders import handout_folder
 from tests.testkit import cluster_programs
-from tests.testkit.released_cc777ccb import handout_folder
 from tests.testkit.released_data import copy_released
+
+RELEASE = "cc777ccb"
 
 
 def test_the_hosts_exports_and_keyword():
@@ -129,7 +134,7 @@ def test_a_launcher_and_its_process(name, tmp_path):
 @pytest.mark.slow
 @pytest.mark.parametrize(("kind", "status"), [("solved", 0), ("handed_out", 1)])
 def test_check_notebook_returns_the_exit_status(kind, status, tmp_path):
-    path = handout_folder(tmp_path) / "01_messages_and_failures.ipynb"
+    path = handout_folder(RELEASE, tmp_path) / "01_messages_and_failures.ipynb"
     copy_released(f"notebooks/{kind}/{path.name}", path)
 
     assert check_notebook(path=path, budget="small") == status

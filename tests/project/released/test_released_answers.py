@@ -1,0 +1,206 @@
+"""The answers, progress and predictions that students saved under earlier releases give the same results.
+
+The files are described in ``tests/data/released/README.md``.
+"""
+
+from __future__ import annotations
+
+import re
+import shutil
+from pathlib import Path
+
+import nbformat
+import pytest
+from nbclient import NotebookClient
+
+from labkit.__main__ import main as labkit
+from labkit.notebook.checking.runner import check_bundle
+from labkit.notebook.course.lab import load_lab
+from labkit.notebook.program import answers
+from labkit.notebook.study.predictions import saved_guess
+from tests.project.released.folders import (
+    ELECTIVE_EXERCISES,
+    FILES,
+    PASSED,
+    lab_folder,
+    marks_of_check,
+    notebooks,
+    releases,
+    student_folder,
+    texts,
+    update_from_current_handout,
+)
+from tests.testkit.released_data import copy_released
+from tests.testkit.updates import ROOT, cells, source
+
+
+def passed_in(folder, lab, capsys):
+    """Run ``labkit check`` on a lab's notebooks, and return the ids whose checks all pass."""
+    capsys.readouterr()
+    for path in notebooks(folder, lab):
+        assert labkit(["check", "--budget", "small", str(path)]) in (0, 1)
+    marks = re.findall(rf"(?m)^([✓✗○?]) \w+ ({lab}\.\w+)", capsys.readouterr().out)
+    return {id for _, id in marks} - {id for mark, id in marks if mark != "✓"}
+
+
+def own_work(folder, lab, student):
+    """Return a student's files, hand-in file, program cell and design document."""
+    place = lab_folder(folder, lab)
+    names = [*FILES[lab, student], f"lab{lab}-hand-in.zip"]
+    texts = [source(cell) for cell in cells(place / f"{place.name}.ipynb")]
+    written = [
+        text for text in texts if re.match(r"### My design|.*\nfrom (messages|state) ", text, re.DOTALL)
+    ]
+    assert len(written) == {"ada": 1, "bob": 2}[student]
+    return [(place / name).read_bytes() for name in names], written
+
+
+@releases("8140140")
+@pytest.mark.parametrize(("id", "exercises"), [("01", 9), ("05", 5), ("09", 4)])
+def test_saved_answers_load_as_the_students_own(course: Path, id: str, exercises: int) -> None:
+    lab = load_lab(id, course)
+    kept = answers.kept(lab)
+    assert len(kept["answers"]) == exercises
+    for exercise in kept["answers"]:
+        whose, cells = answers.find(lab, exercise)
+        assert whose == answers.OWN
+        assert f'@exercise("{exercise}"' in cells[-1].source
+        assert kept["attempts"][exercise] >= 1
+        assert exercise in kept["passed"]
+    assert answers.program(lab).load().problems == []
+
+
+@releases("8140140")
+def test_a_saved_prediction_is_loaded(course: Path) -> None:
+    guesses = answers.kept(load_lab("01", course))["predictions"]
+    assert guesses == {"1.2 Does a restart repeat an id?": "no"}
+
+
+@releases("8140140")
+@pytest.mark.slow
+@pytest.mark.parametrize(("kind", "status"), [("solved", 0), ("handed_out", 1)])
+def test_a_saved_notebook_gets_the_same_verdict(
+    course: Path, kind: str, status: int, capsys: pytest.CaptureFixture[str]
+) -> None:
+    path = course / "01_messages_and_failures.ipynb"
+    copy_released(f"notebooks/{kind}/{path.name}", path)
+    assert labkit(["check", "--budget", "small", str(path)]) == status
+    said = capsys.readouterr().out
+    assert ("not written yet" in said) == (kind == "handed_out")
+
+
+@releases("8140140")
+def test_released_answers_are_found(course: Path) -> None:
+    (course / "labs").unlink()
+    folder = ROOT / "labs" / "04_primary_backup"
+    shutil.copytree(folder, course / "labs" / folder.name)
+    copy_released("answers_04.json", course / "labs" / folder.name / "answers.json")
+    whose, cells = answers.find(load_lab("04", course), "4.1")
+    assert whose == answers.RELEASED
+    assert '@exercise("4.1"' in cells[-1].source
+
+
+@releases("622ba01")
+@pytest.mark.slow
+@pytest.mark.parametrize(("id", "count"), [("11", 9), ("12", 11), ("13", 10)])
+def test_saved_answers_are_found_and_pass_the_current_checks(course: Path, id: str, count: int) -> None:
+    lab = load_lab(id, course)
+    saved, program = answers.kept(lab), answers.program(lab)
+    assert len(saved["answers"]) == count
+    for exercise in saved["answers"]:
+        assert answers.find(lab, exercise)[0] == answers.OWN
+        assert exercise in saved["passed"]
+        report = check_bundle(lab, program, exercise, budget="small")
+        assert report.passed, str(report)
+
+
+@releases("142a993")
+@pytest.mark.parametrize(("id", "count"), ELECTIVE_EXERCISES.items())
+def test_saved_answers_are_found(course, id, count):
+    lab = load_lab(id, course)
+    record = answers.kept(lab)
+    assert len(record["answers"]) == len(record["passed"]) == count
+    assert {answers.find(lab, exercise)[0] for exercise in record["answers"]} == {answers.OWN}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("release", "student"),
+    sorted({(release, student) for release in PASSED for _, student in PASSED[release]}),
+)
+def test_progress_is_read(release, student, tmp_path, monkeypatch):
+    monkeypatch.chdir(student_folder(release, student, tmp_path))
+    for (lab, name), passed in PASSED[release].items():
+        if name == student:
+            assert set(answers.kept(load_lab(lab))["passed"]) == set(passed.split())
+
+
+@releases("3aba0b96")
+@pytest.mark.slow
+@pytest.mark.parametrize("student", ["ada", "bob"])
+def test_answers_and_predictions_are_read(release, student, tmp_path, monkeypatch):
+    monkeypatch.chdir(student_folder(release, student, tmp_path))
+    assert answers.find(load_lab("27"), "27.2")[0] == answers.OWN
+    assert saved_guess("24", "unacknowledged") == "backup"
+
+
+@releases("3aba0b96")
+@pytest.mark.slow
+@pytest.mark.parametrize(("lab", "student"), [one for one in PASSED["3aba0b96"] if one != ("26", "bob")])
+def test_the_same_checks_pass_without_an_update(release, lab, student, tmp_path, capsys):
+    """The half-finished project 26 is slow to fail, so only the kernel test runs it without an update."""
+    assert passed_in(student_folder(release, student, tmp_path), lab, capsys) == set(
+        PASSED[release][lab, student].split()
+    )
+
+
+@releases("3aba0b96")
+@pytest.mark.slow
+@pytest.mark.parametrize(("lab", "student"), PASSED["3aba0b96"])
+def test_the_same_checks_pass_after_an_update(release, lab, student, tmp_path, capsys):
+    update_from_current_handout(release, folder := student_folder(release, student, tmp_path / student))
+    assert passed_in(folder, lab, capsys) == set(PASSED[release][lab, student].split())
+
+
+@releases("3aba0b96")
+@pytest.mark.slow
+@pytest.mark.parametrize("is_updated", [False, True], ids=["released", "updated"])
+@pytest.mark.parametrize(("lab", "student"), [("24", "bob"), ("25", "ada"), ("26", "bob")])
+def test_a_half_finished_project_runs_in_a_kernel(release, lab, student, is_updated, tmp_path, monkeypatch):
+    """An update keeps edited cells, so every import that the released notebook shows must still work."""
+    folder = student_folder(release, student, tmp_path / student)
+    (path,) = notebooks(folder, lab)
+    released_code = "\n".join(source(cell) for cell in cells(path) if cell["cell_type"] == "code")
+    imports = re.findall(r"(?m)^from \S+ import [\w, ]+$", released_code)
+    if is_updated:
+        update_from_current_handout(release, folder)
+    last = PASSED[release][lab, student].split()[-1]
+    failing = f"{lab}.{int(last[-1]) + 1}"
+    own = [text for id, text in texts(path).items() if id.startswith(("setup-", "ex-", "own-messages"))]
+    code = [
+        *own,
+        f"assert check({last!r}, budget='small').passed",
+        f"assert replay({failing!r}).has_failed",
+        f"assert debug({failing!r}).trace",
+        "load_project()",
+        *imports,
+    ]
+    monkeypatch.setenv("PYTHONPATH", str(ROOT))
+    monkeypatch.setenv("LABKIT_STRICT", "0")
+    notebook = nbformat.v4.new_notebook(cells=[nbformat.v4.new_code_cell(text) for text in code])
+    NotebookClient(notebook, timeout=300, resources={"metadata": {"path": str(path.parent)}}).execute()
+
+
+@releases("eff5112a")
+@pytest.mark.slow
+@pytest.mark.parametrize("is_updated", [False, True], ids=["released", "updated"])
+@pytest.mark.parametrize(("lab", "student"), PASSED["eff5112a"])
+def test_the_same_milestones_pass(release, lab, student, is_updated, tmp_path, monkeypatch, capsys):
+    folder = student_folder(release, student, tmp_path / student)
+    before = own_work(folder, lab, student)
+    if is_updated:
+        update_from_current_handout(release, folder)
+    monkeypatch.chdir(folder)
+    passed = [id for id, marks in marks_of_check([lab], capsys).items() if marks == {"✓"}]
+    assert passed == PASSED[release][lab, student].split()
+    assert own_work(folder, lab, student) == before

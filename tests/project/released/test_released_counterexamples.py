@@ -1,0 +1,148 @@
+"""The counterexamples that earlier releases saved open whole, and replay with the same results.
+
+The files are described in ``tests/data/released/README.md``.
+"""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from grading.content.course import open_lab
+from labkit.__main__ import main as labkit
+from labkit.loading.sections import Section
+from labkit.nodes.plain_data.classes import program_classes
+from labkit.notebook.checking.runner import check_bundle
+from labkit.notebook.course.lab import lab_of, load_lab
+from labkit.reports.counterexample import Counterexample
+from tests.project.released.folders import releases, student_folder
+from tests.testkit.released_data import RELEASED, copy_released, released_names
+from tests.testkit.updates import run_update
+
+pytestmark = pytest.mark.slow
+
+FIRST_COUNTEREXAMPLES = [*released_names("graded/counterexamples"), *released_names("kept/counterexamples")]
+WRONG_ANSWERS = {
+    (release, name): answer
+    for release in ("622ba01", "142a993")
+    for name, answer in json.loads((RELEASED / release / "wrong_answers.json").read_bytes()).items()
+}
+COUNTEREXAMPLES = {
+    ("9.8", "cc777ccb"): ("bob", "a5b96893"),  # a unit test
+    ("9.R", "cc777ccb"): ("bob", "3bb72a2e"),  # a schedule
+    ("24.4", "cc777ccb"): ("bob", "bca8bbbe"),  # a sweep
+    ("9.8", "3ab2a09b"): ("bob", "c181a966"),  # a unit test
+    ("9.R", "3ab2a09b"): ("bob", "11742268"),  # a schedule
+    ("24.1", "3ab2a09b"): ("ada", "bd710cd5"),  # a timed run that stalls
+    ("24.4", "3ab2a09b"): ("bob", "68ad08e7"),  # a timed run that is unsafe
+}
+
+
+def unpack_counterexample(release, exercise, folder):
+    student, name = COUNTEREXAMPLES[exercise, release]
+    return student_folder(release, student, folder) / ".labkit" / "counterexamples" / f"{name}.json"
+
+
+def reference_solution(lab):
+    solved = open_lab(lab)
+    return solved.program(solved.submitted(), [])
+
+
+def read_counterexample(lab, path):
+    classes = program_classes(reference_solution(lab).load().namespace)
+    return Counterexample.from_encoded(json.loads(path.read_bytes()), classes)
+
+
+@releases("8140140")
+@pytest.mark.parametrize("name", FIRST_COUNTEREXAMPLES, ids=lambda name: Path(name).stem)
+def test_a_counterexample_replays_on_the_current_code(course: Path, name: str) -> None:
+    """On the reference solution, the check that originally failed passes or is inconclusive."""
+    path = copy_released(name, course / Path(name).name)
+    exercise = json.loads(path.read_text())["check"]
+    lab = lab_of(exercise, course)
+    solved = open_lab(lab.id)
+    report = check_bundle(lab, solved.program(solved.submitted(), ()), exercise, budget="small", file=path)
+    assert report.verdicts
+    assert {verdict.status for verdict in report.verdicts} <= {"passed", "unknown"}, str(report)
+
+
+@pytest.mark.parametrize(("release", "name"), WRONG_ANSWERS)
+def test_a_counterexample_fails_only_the_answer_that_caused_it(release, course, name):
+    path, wrong = course / ".labkit" / "counterexamples" / f"{name}.json", WRONG_ANSWERS[release, name]
+    exercise = json.loads(path.read_bytes())["check"]
+    lab = lab_of(exercise, course)
+    reference = open_lab(lab.id)
+
+    def replay(sections, exercises):
+        program = reference.program([*reference.submitted(), *sections], exercises)
+        (verdict,) = check_bundle(lab, program, exercise, budget="small", file=path).verdicts
+        return verdict.status
+
+    assert replay([Section(*one) for one in wrong["sections"]], wrong["exercises"]) == "failed"
+    assert replay([], []) == "passed"
+
+
+@releases("cc777ccb")
+def test_a_counterexample_keeps_its_name_conflicts_and_leaders(release, tmp_path):
+    path = unpack_counterexample(release, "9.R", tmp_path)
+
+    example = read_counterexample("09", path)
+
+    assert example.name == path.stem
+    assert [(origin.step, origin.node) for origin in example.replicas.origins] == [(16, "n1"), (27, "n3")]
+    cells = [cell for table in example.replicas.tables for cell in table.cells]
+    assert [cell.text for cell in cells if cell.is_conflict] == ["tea", "jam"]
+    assert "n3" in example.steps[-1].leaders_after
+
+
+@releases("3ab2a09b")
+def test_a_counterexample_keeps_its_name_and_the_order_of_its_effects(release, tmp_path):
+    path = unpack_counterexample(release, "9.R", tmp_path)
+
+    example = read_counterexample("09", path)
+
+    assert example.name == path.stem
+    vote = max(example.steps, key=lambda step: len(step.effects))
+    assert [effect.kind for effect in vote.effects] == ["save", "cancel_timer", "save", "set_timer", "send"]
+    assert vote.effects[2].text == "saves voted_for = 'n1'"
+    assert list(vote.effects[-1].peers) == ["n1"]
+
+
+@releases("3ab2a09b")
+def test_a_stall_keeps_its_name_and_evidence(release, tmp_path):
+    path = unpack_counterexample(release, "24.1", tmp_path)
+
+    example = read_counterexample("24", path)
+
+    assert example.name == path.stem
+    assert example.key_steps(3)
+    assert "`not source.startswith('c')` was false" in example.text()
+
+
+@pytest.mark.parametrize("is_updated", [False, True], ids=["released", "updated"])
+@pytest.mark.parametrize(("exercise", "release"), COUNTEREXAMPLES)
+def test_a_counterexample_still_fails_the_students_program(
+    exercise, release, is_updated, updated_handout, tmp_path, monkeypatch, capsys
+):
+    path = unpack_counterexample(release, exercise, tmp_path)
+    monkeypatch.chdir(tmp_path)
+    if is_updated:
+        run_update(updated_handout, tmp_path, "9999")
+
+    status = labkit(["check", exercise, "--budget", "small", "--replay", str(path)])
+
+    assert status == 1
+    assert "broken rule" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(("exercise", "release"), COUNTEREXAMPLES)
+def test_a_counterexample_passes_the_reference_solution(exercise, release, tmp_path):
+    lab = exercise.partition(".")[0].zfill(2)
+    path = unpack_counterexample(release, exercise, tmp_path)
+    program = reference_solution(lab)
+
+    report = check_bundle(load_lab(lab, tmp_path), program, exercise, budget="small", file=path)
+
+    assert [verdict.status for verdict in report.verdicts] == ["passed"]

@@ -1,0 +1,38 @@
+"""nbval writes the same tables for a class as earlier releases did.
+
+The files are described in ``tests/data/released/README.md``.
+"""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+
+import pytest
+
+from tests.project.released.folders import class_folder
+from tests.project.released.grade_tables import table
+
+pytestmark = pytest.mark.slow
+
+NBVAL = "pytest --nbval-lax downloads --lab-judge --lab-host process --lab-budget small"
+
+
+@pytest.fixture(autouse=True)
+def in_class_folder(release, tmp_path, monkeypatch):
+    monkeypatch.chdir(class_folder(release, tmp_path / "class"))
+
+
+@pytest.mark.parametrize(("release", "options"), [("3ab2a09b", ""), ("0bbb2870", "--full-points")])
+def test_nbval_writes_the_same_tables(release, options):
+    command = f"{NBVAL} {options} --students-csv new_students.csv --points-csv new_points.csv"
+
+    done = subprocess.run([sys.executable, "-m", *command.split()], capture_output=True, text=True)
+
+    assert done.returncode == pytest.ExitCode.TESTS_FAILED, done.stdout + done.stderr
+    ada, bob, cat = table("students.csv")
+    if release == "3ab2a09b":
+        # It gave 0 for cat's damaged archive. Her points are unknown, except in 1.2, which has none.
+        cat = [(column, "" if value == "0" and column != "1.2" else value) for column, value in cat]
+    assert table("new_students.csv") == [ada, bob, cat]
+    assert table("new_points.csv") == table("points.csv")
