@@ -37,6 +37,7 @@ from labkit.cluster.processes.footprint import LARGE_PROGRAM, MARGIN, PLAIN_NODE
 from labkit.cluster.processes.launchers import hold, is_local_ray, launcher_with_room
 from labkit.cluster.processes.limits import MEGABYTE, private_bytes
 from labkit.cluster.processes.process import (
+    SLOW_START,
     ClusterError,
     Launcher,
     Process,
@@ -53,6 +54,8 @@ from labkit.nodes.trace import KIND
 from labkit.runs.network import Link, Network
 
 BOOT_TIMEOUT_S = 60
+ON_START_TIMEOUT_S = 20
+SLOW_ON_START = f"{SLOW_START} If this happens again, check that on_start returns."
 RESPONSE_TIMEOUT_S = 2
 OBSERVE_TIMEOUT_S = 0.5
 LINK_CHANGE_LEAD_US = 50_000
@@ -145,9 +148,10 @@ class Fleet:
         already_up = {member_id for member_id, member in self.members.items() if member.up}
         running = already_up | starting.keys()
         addresses = {member_id: self.members[member_id].address for member_id in running}
-        self._call_reachable(running, "locate", addresses)
+        self._call_starting(starting, "locate", addresses)
+        self._call_reachable(already_up, "locate", addresses)
 
-        self._call_all_or_raise(starting, "start")
+        self._call_starting(starting, "start", timeout_s=ON_START_TIMEOUT_S, advice=SLOW_ON_START)
         for member in starting.values():
             member.up = True
 
@@ -160,7 +164,7 @@ class Fleet:
             member.process = self._launcher.take(member.machine_id)
             self._unreaped_processes[member_id] = member.process
 
-        hellos = self._call_all_or_raise(members, "hello", timeout_s=BOOT_TIMEOUT_S)
+        hellos = self._call_starting(members, "hello")
         for member_id, member in members.items():
             member.incarnation += 1
             member.state_request = None
@@ -180,7 +184,7 @@ class Fleet:
             member_id: member.process.ask("prepare", configs[member_id])
             for member_id, member in members.items()
         }
-        for member_id, address in wait_for_responses(requests, BOOT_TIMEOUT_S, "prepare").items():
+        for member_id, address in wait_for_responses(requests, BOOT_TIMEOUT_S, "prepare", SLOW_START).items():
             members[member_id].address = tuple(address)
 
     def _load_program_if_it_fits(
@@ -341,16 +345,17 @@ class Fleet:
                 del awaited[member_id]
         return wait_for_responses(awaited, RESPONSE_TIMEOUT_S, command)
 
-    def _call_all_or_raise(
+    def _call_starting(
         self,
         members: Mapping[NodeId, LiveMember],
         command: str,
         *args: Any,
-        timeout_s: float = RESPONSE_TIMEOUT_S,
+        timeout_s: float = BOOT_TIMEOUT_S,
+        advice: str = SLOW_START,
     ) -> dict[NodeId, Any]:
-        """Send a command to `members`, and return their responses. Raises ClusterError unless all respond."""
+        """Return the responses of `members` that are starting. Raises ClusterError unless all respond."""
         requests = {member_id: member.process.ask(command, *args) for member_id, member in members.items()}
-        return wait_for_responses(requests, timeout_s, command)
+        return wait_for_responses(requests, timeout_s, command, advice)
 
 
 def _clean_up(

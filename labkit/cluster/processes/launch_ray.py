@@ -30,14 +30,18 @@ class RayLauncher(ReleasedLauncherNames):
     discovery. Each machine of an existing cluster gets an agent.
 
     A local Ray starts only if `needed` fits beside it, and offers its tasks only the room that remains.
+    With `retries`, a start that times out is attempted once more.
     """
 
-    def __init__(self, session: ClusterSession, address: str | None, needed: Footprint = NOTHING) -> None:
+    def __init__(
+        self, session: ClusterSession, address: str | None, needed: Footprint = NOTHING, retries: bool = True
+    ) -> None:
         run_preflight_checks(address, needed)
         self.is_borrowed = "ray" in sys.modules and sys.modules["ray"].is_initialized()
         """Whether other code had already connected this process to Ray."""
 
-        ray = start_or_connect(session, address, cpus=ray_task_count(reserved=RAY_SERVICES + needed))
+        cpus = ray_task_count(reserved=RAY_SERVICES + needed)
+        ray = start_or_connect(session, address, cpus=cpus, retries=retries)
         atexit.register(self.close)  # atexit is last in, first out, so this runs before Ray's own handler
 
         self._actor_class = ray.remote(Host)

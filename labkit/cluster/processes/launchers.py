@@ -51,14 +51,15 @@ def launcher_with_room(name: str, address: str | None, nodes: int) -> Launcher:
     raise ValueError(f'unknown launcher {name!r}; use "ray" or "subprocess"')
 
 
-def _ray(address: str | None, nodes: int, margin: Footprint) -> Launcher:
+def _ray(address: str | None, nodes: int, margin: Footprint, *, retries: bool = True) -> Launcher:
     idle_seconds()  # raises if the idle timeout setting is invalid, before anything starts
     address = default_address() if address is None else address or None
     needed = RAY_NODE * nodes + margin
     with _idle_timer.lock:
         if not _is_running("ray", address):
             _refuse_a_second_ray()
-            _running["ray", address] = RayLauncher(session(), address, needed + RAY_NODE)  # and one spare
+            with_spare = needed + RAY_NODE
+            _running["ray", address] = RayLauncher(session(), address, with_spare, retries)
         elif address is None:
             (needed if nodes else RAY_TASK).require("Running this on Ray", alternative=WITHOUT)
         _idle_timer.cancel()
@@ -116,14 +117,14 @@ _idle_timer = IdleTimer(_close_ray)
 def _ray_or_subprocesses(nodes: int) -> Launcher:
     """Return the Ray launcher, or the subprocess launcher if Ray cannot start or would be a tight fit.
 
-    Once subprocesses are in use, Ray is not tried again, because a failed start can take a minute.
+    Ray gets one attempt, and none once subprocesses are in use, because a failed start can take a minute.
     """
     should_try_ray = not windows.IS_WINDOWS or default_address()  # on Windows, only with an address
     are_subprocesses_in_use = ("subprocess", None) in _running
     if should_try_ray and not are_subprocesses_in_use:
         session()  # create the temporary folder first: if that fails, subprocesses cannot run either
         try:
-            return _ray(None, nodes, margin=HEADROOM)
+            return _ray(None, nodes, margin=HEADROOM, retries=False)
         except ClusterError as error:
             print(f"{error.problem} Using plain processes instead of Ray.")
     return _subprocesses(nodes)

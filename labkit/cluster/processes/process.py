@@ -15,6 +15,11 @@ LOCAL_PLACE = ""
 LOOPBACK = "127.0.0.1"
 KILLED = "the process exited or was killed, perhaps because memory or disk space ran out"
 """The explanation for a process that died without reporting an error."""
+NO_RESPONSE = (
+    "If the machine is busy, try again. Otherwise, look for a handler that never returns, "
+    "and crash the node or close the cluster."
+)
+SLOW_START = "The machine may be too busy to start processes. Close other programs, and try again."
 
 CLOCK_SAMPLES = 5
 CLOCK_TIMEOUT_S = 10
@@ -178,21 +183,20 @@ def wait_in_halves(wait_for: Callable[[float], object], timeout_s: float) -> Non
     wait_for(timeout_s / 2)
 
 
-def wait_for_responses(requests: Mapping[str, Future[Any]], timeout_s: float, command: str) -> dict[str, Any]:
+def wait_for_responses(
+    requests: Mapping[str, Future[Any]], timeout_s: float, command: str, advice: str = NO_RESPONSE
+) -> dict[str, Any]:
     """Wait for the responses to `command`, and return them by node id.
 
     `requests` maps each node id to the future that ``Process.ask`` returned. Raises ClusterError if the
-    command fails or times out on any node.
+    command fails or times out on any node. The message of a timeout ends with `advice`.
     """
     wait_in_halves(lambda seconds: wait(requests.values(), seconds), timeout_s)
 
     responses = {}
     for node_id, future in requests.items():
         if not future.done():
-            raise ClusterError(
-                f"{node_id} did not respond to {command!r} within {timeout_s:g} s: it is paused, "
-                "or stuck in a handler that never returns. Crash it, or close the cluster."
-            )
+            raise ClusterError(f"{node_id} did not respond to {command!r} within {timeout_s:g} s. {advice}")
         responses[node_id] = _result(node_id, future, command)
     return responses
 
@@ -228,7 +232,7 @@ def _sample_clock(node_id: str, process: Process, now_us: Callable[[], int]) -> 
     """Ask a process for its time, and assume that it read its clock halfway through the round trip."""
     sent_us = now_us()
     request = process.ask("hello")
-    response = wait_for_responses({node_id: request}, CLOCK_TIMEOUT_S, "read the clock")[node_id]
+    response = wait_for_responses({node_id: request}, CLOCK_TIMEOUT_S, "read the clock", SLOW_START)[node_id]
     round_trip_us = now_us() - sent_us
 
     halfway_us = sent_us + round_trip_us // 2

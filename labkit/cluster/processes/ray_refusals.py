@@ -35,7 +35,7 @@ _KNOWN_FAILURES = (
     (r"(?i)could not find any running ray", "is not running here. Start it, or omit the address."),
     (r"(?i)permission denied|read-only file", "cannot write its files ({0}). Make that folder writable."),
     (r"(?i)no space left|quota exceeded", "ran out of disk space ({0}). Free 100 MB on that disk."),
-    (r"(?i)timed out during startup", f"timed out twice after 30 s: this machine is busy. {_BUSY_ADVICE}"),
+    (r"(?i)timed out during startup", f"timed out after 30 s: this machine is busy. {_BUSY_ADVICE}"),
     (r"(?i)cannot allocate memory|out of memory", f"ran out of memory. {_BUSY_ADVICE}"),
 )
 """Pairs of a pattern for Ray's error text and an explanation, which continues the sentence "Ray ...".

@@ -68,14 +68,14 @@ RETRY_FOLDER = "s"
 """The subfolder for a second attempt to start Ray."""
 
 
-def start_or_connect(session: ClusterSession, address: str | None, cpus: int) -> Any:
+def start_or_connect(session: ClusterSession, address: str | None, cpus: int, retries: bool = True) -> Any:
     """Start a local Ray with `cpus` or connect to `address`, and print the progress. Return ``ray``."""
     activity = f"connecting to Ray at {address}" if address else "starting Ray (5 to 15 s)"
     print(f"{activity} ...", end="", flush=True)
 
     began = time.monotonic()
     try:
-        ray = _connect(address) if address else _start_local(session, cpus)
+        ray = _connect(address) if address else _start_local(session, cpus, retries)
     except KeyboardInterrupt:
         print(" interrupted")
         stop_ray_processes(session)
@@ -89,8 +89,8 @@ def start_or_connect(session: ClusterSession, address: str | None, cpus: int) ->
     return ray
 
 
-def _start_local(session: ClusterSession, cpus: int) -> Any:
-    """Start a private, local Ray instance, retrying once after a timeout. Return the ``ray`` module."""
+def _start_local(session: ClusterSession, cpus: int, retries: bool) -> Any:
+    """Start a private, local Ray, and return the ``ray`` module. With `retries`, a timeout is retried."""
     os.environ.update(LOCAL_SETTINGS)
     os.environ["RAY_AUTH_TOKEN"] = TOKEN
     os.environ.pop("RAY_ADDRESS", None)
@@ -103,8 +103,10 @@ def _start_local(session: ClusterSession, cpus: int) -> Any:
             except Exception as error:
                 if "timed out" not in str(error):  # Ray has no exception type for a startup timeout
                     raise
-                print(" this machine is busy; retrying ...", end="", flush=True)
                 stop_ray_processes(session)
+                if not retries:
+                    raise
+                print(" this machine is busy; retrying ...", end="", flush=True)
                 ray.init(address="local", _temp_dir=str(session.folder / RETRY_FOLDER), **options)
     return ray
 

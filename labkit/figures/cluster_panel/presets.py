@@ -29,8 +29,10 @@ def preset_labels(nodes: Sequence[str], *, has_leader: bool) -> dict[str, str]:
     """Return the button text of each preset that differs from the others in a cluster of this size."""
     count = len(nodes)
     half = len(nodes) // 2
+    if count < 2:
+        return {}
     labels = {"isolate": "Isolate the leader" if has_leader else f"Isolate {nodes[0]}"}
-    if count >= 2:
+    if count >= 3:
         labels["split"] = f"Split into {half} and {count - half}"
     if count >= 3 and count % 2:
         labels["bridge"] = f"Link only through {nodes[half]}"

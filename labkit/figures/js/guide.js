@@ -42,3 +42,19 @@ function onCommand(root, action) {
     if ((event.key === "Enter" || event.key === " ") && !event.shiftKey && !event.ctrlKey) send(event);
   });
 }
+
+/**
+ * Scroll to the top of the new output `el`, if Shift+Enter has just moved past it in JupyterLab.
+ * After Run All and in a reopened notebook, the active cell is not the next one.
+ */
+function scrollToNewOutput(el) {
+  setTimeout(() => { // JupyterLab first scrolls to the active cell
+    const cell = el.closest(".jp-Cell");
+    const active = cell?.closest(".jp-Notebook")?.querySelector(".jp-Cell.jp-mod-active");
+    if (!active || active.dataset.windowedListIndex - cell.dataset.windowedListIndex !== 1) return;
+    const isQueued = active.querySelector(".jp-InputPrompt")?.textContent.includes("*");
+    const hasScrolledAway = active.getBoundingClientRect().bottom < 0
+      || cell.getBoundingClientRect().top > window.innerHeight;
+    if (!isQueued && !hasScrolledAway) el.scrollIntoView({ block: "start" });
+  }, 300);
+}

@@ -48,6 +48,16 @@ def test_an_unresponsive_node_does_not_block_the_others() -> None:
         assert not cluster.is_up("n1")
 
 
+def test_a_slow_start_gets_more_time_and_then_names_the_machine(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("labkit.cluster.fleet.RESPONSE_TIMEOUT_S", 0)
+    with make(p.Beat, 2) as cluster:
+        assert cluster.is_up("n2")
+    monkeypatch.setattr("labkit.cluster.fleet.BOOT_TIMEOUT_S", 0)
+    with pytest.raises(ClusterError, match="too busy to start processes") as raised:
+        make(p.Beat, 2)
+    assert "handler" not in str(raised.value)
+
+
 def test_a_process_that_exits_counts_as_a_crash() -> None:
     with make(p.Leaving) as cluster:
         wait(cluster, lambda: not cluster.is_up("n1"))

@@ -24,7 +24,7 @@ def asked(monkeypatch: pytest.MonkeyPatch) -> list[str | None]:
     """Record the addresses at which Ray is requested, without starting it."""
     addresses = []
 
-    def refuse(_session: object, address: str | None, _needed: object) -> None:
+    def refuse(_session: object, address: str | None, *_options: object) -> None:
         addresses.append(address)
         raise ClusterError("No Ray.", alternative=ray_refusals.WITHOUT)
 

@@ -88,7 +88,7 @@ def test_a_second_cluster_falls_back_and_stops_only_an_unused_ray(free, start_ra
 def test_ray_offers_tasks_only_the_remaining_room(free, start_ray, megabytes, nodes, cpus):
     free.megabytes = megabytes
     launchers.launcher_with_room("ray", None, nodes)
-    assert start_ray.call_args.kwargs == {"cpus": cpus}
+    assert start_ray.call_args.kwargs["cpus"] == cpus
 
 
 def test_nodes_on_an_existing_ray_cluster_need_no_room_here(free, start_ray):

@@ -56,7 +56,7 @@ def test_startup_is_retried_on_a_busy_machine() -> None:
     done = fresh(
         "import labkit.cluster.processes.ray_start as launch\n"
         "started = launch._start_local\n"
-        "def patched(session, cpus):\n"
+        "def patched(*given):\n"
         "    import os; os.environ.update(launch.LOCAL_SETTINGS)\n"
         "    import ray; real, tries = ray.init, []\n"
         "    def late(**given):\n"
@@ -64,12 +64,28 @@ def test_startup_is_retried_on_a_busy_machine() -> None:
         "        if len(tries) == 1: raise Exception('The current node timed out during startup.')\n"
         "        return real(**given)\n"
         "    ray.init = late\n"
-        "    return started(session, cpus)\n"
+        "    return started(*given)\n"
         "launch._start_local = patched\n"
         "with Cluster(Beat, System.of(1, 'Beat')) as cluster: print(cluster.is_up('n1'))"
     )
     assert "this machine is busy; retrying ... ready in" in done.stdout
     assert done.stdout.splitlines()[-1] == "True"
+
+
+@pytest.mark.slow
+def test_startup_is_not_retried_if_plain_processes_may_be_used() -> None:
+    done = fresh(
+        "import os, labkit.cluster.processes.ray_start as launch\n"
+        "imported = launch._import_ray\n"
+        "def late(**_):\n"
+        "    print('attempt'); raise Exception('The current node timed out during startup.')\n"
+        "def patched():\n"
+        "    ray = imported(); ray.init = late; return ray\n"
+        "launch._import_ray = patched\n"
+        "with Cluster(Beat, System.of(1, 'Beat'), launcher='either') as cluster: print(cluster.is_on_ray)"
+    )
+    assert done.stdout.count("attempt") == 1
+    assert done.stdout.splitlines()[-1] == "False"
 
 
 @pytest.mark.parametrize(
