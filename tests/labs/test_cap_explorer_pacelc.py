@@ -127,6 +127,20 @@ def test_each_control_moves_the_point_and_redraws():
 
 
 @pytest.mark.slow
+def test_the_timing_controls_work_although_they_are_not_displayed():
+    pacelc = explorer.pacelc_explorer()
+    pacelc._repr_mimebundle_()
+    timeout, partition = pacelc.controls["timeout_ms"], pacelc.controls["partition_ms"]
+    timeout.value, partition.value = 100, 500
+    assert pacelc.point == measure(timeout_ms=100, partition_ms=500) != measure()
+    row, output = pacelc._box.children
+    assert "timeout 100 ms" in output.value
+    assert not {timeout, partition} & set(row.children)
+    pacelc.update(timeout_ms=700, partition_ms=549)
+    assert (timeout.value, partition.value) == (700, 549)
+
+
+@pytest.mark.slow
 def test_a_custom_store_gets_a_point_but_no_guarantee():
     pacelc = explorer.pacelc_explorer({"mine": explorer.CP_STORE})
     _, demonstration, mine = pacelc.references()

@@ -15,7 +15,7 @@ from . import overview
 from .availability import DEFINITION, percent
 from .chart import GUARANTEED, UNREFUTED, VIOLATED, Point, specification
 from .deployment import Deployment
-from .experiment import STEP_MS, Measurement, measure, measure_store
+from .experiment import PARTITION_RANGE_MS, STEP_MS, TIMEOUT_RANGE_MS, Measurement, measure, measure_store
 from .grids import CAP_LEGEND, OVERLAP_LEGEND, SHARE_LEGEND
 from .overview import N, point_of
 from .page import STATIC_NOTE, banner, element
@@ -188,13 +188,15 @@ class PacelcExplorer:
     def _make_controls(self) -> Any:
         import ipywidgets  # type: ignore[import-untyped]
 
-        def slider(name: str, description: str) -> Any:
+        def slider(name: str, description: str, limits: tuple[int, int] = (1, N), step: int = 1) -> Any:
             value = self.settings[name]
-            return ipywidgets.IntSlider(value, 1, N, description=description, continuous_update=False)
+            return ipywidgets.IntSlider(value, *limits, step, description=description, continuous_update=False)
 
         self.controls = {
             "r": slider("r", "R (read quorum)"),
             "w": slider("w", "W (write quorum)"),
+            "timeout_ms": slider("timeout_ms", "Timeout (ms)", TIMEOUT_RANGE_MS, 100),
+            "partition_ms": slider("partition_ms", "Partition (ms)", PARTITION_RANGE_MS, 500),
             "write_back": ipywidgets.Checkbox(
                 self.settings["write_back"],
                 description="Two phases (ABD)",
@@ -203,7 +205,8 @@ class PacelcExplorer:
         }
         for name, control in self.controls.items():
             control.observe(lambda change, name=name: self._moved(**{name: change["new"]}), "value")
-        row = ipywidgets.Box(list(self.controls.values())).add_class("cx-sliders")
+        shown = [self.controls[name] for name in ("r", "w", "write_back")]  # the grids have a fixed timing
+        row = ipywidgets.Box(shown).add_class("cx-sliders")
         return ipywidgets.VBox([row, ipywidgets.HTML(self.html())]).add_class("cx-pacelc")
 
     def _repr_mimebundle_(self, **_: Any) -> Any:
