@@ -123,7 +123,7 @@ show_source(Echo, EchoReply, EchoServer)
 # %% [markdown]
 # ### Exercise 1.1: echo
 # `self.send(peer, message)` returns immediately and does not tell you whether the message arrives.
-# Write the function body, run the cell, and then run the check below it.
+# Replace the `raise` line with your code, run the cell with Shift+Enter, and then run the check below it.
 # If a check fails, its report also shows anything that your handler printed.
 
 # %% exercise=1.1
