@@ -12,7 +12,7 @@ See ``grading.content`` for the other terms. Read ``build`` and ``answers`` firs
 - Building a lab: ``build``, ``revisions``, ``conflicts``, ``new``.
 - Executing its notebooks: ``execute``, ``kernel_setup``, ``batch_kernel``, ``claims``, ``misleading``.
 - Generated pages: ``course_map``, ``counts``, ``reference``.
-- Notes and tours: ``notes``, ``scripted_run``, ``message_diagram``, ``tours``.
+- Notes and tours: ``notes``, ``scripted_run``, ``tours``.
 - Reading sample answers: ``answers``, ``programs``, ``bugs``, ``edits``, ``stored``.
 - Running the checks on them: ``answer_runs``, ``attempt``, ``kill_matrix``, ``project_command``.
 - Soak tests: ``soak``, ``project_soak``, ``soak_inputs``, ``variants``, ``rewrites``.

@@ -15,9 +15,18 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
-from grading.authoring.message_diagram import MessageDiagram
 from grading.authoring.notes import Picture
-from labkit.figures.diagrams.scene import NO_MOMENT, Arrow, MarkerCode, Scene, SceneEvent, Span, arrow_type
+from labkit.figures.diagrams.message_diagram import MessageDiagram
+from labkit.figures.diagrams.scene import (
+    NO_MOMENT,
+    Arrow,
+    MarkerCode,
+    Scene,
+    SceneEvent,
+    Span,
+    arrow_type,
+    label_of,
+)
 from labkit.judging.node_harness import node_harness
 from labkit.nodes.history import Operation
 from labkit.nodes.program import LocalProgram
@@ -38,7 +47,8 @@ class ScriptedRun:
 
     `roles` maps each node's id to its class, in the order of the picture's lines. A node's peers are the
     other nodes, except for `clients`. `storage` has the initial disks, by node. `labels` maps a message type
-    to a format string, such as "Vote {0.term}", or to a function of the message. The default is its name.
+    to a format string, such as "Vote {0.term}", or to a function of the message. The default is the class's
+    ``__label__``, or else its name.
     """
 
     def __init__(
@@ -184,7 +194,11 @@ class ScriptedRun:
         if sent.source not in lanes or sent.destination not in lanes:
             return
         kind = arrow_type(sent.message)
-        label = self._labels.get(kind, kind)
+        label = self._labels.get(kind, label_of)
         text = label.format(sent.message) if isinstance(label, str) else label(sent.message)
         ends = lanes.index(sent.source), lanes.index(sent.destination)
-        self._scene.arrows.append(Arrow(NO_MOMENT, NO_MOMENT, *ends, sent.sent_at, end, kind, text, fate))
+        if kind in self._labels and not text:
+            kind = ""  # an empty label leaves the arrow bare
+        self._scene.arrows.append(
+            Arrow(NO_MOMENT, NO_MOMENT, *ends, sent.sent_at, end, kind, text, fate, label=text)
+        )

@@ -64,10 +64,9 @@ def path(data: str, width: float = 1.8, *, fill: str = "none", stroke: str = INK
     return tag("path", d=data, fill=fill, stroke=stroke if width else None, stroke_width=width, **look)
 
 
-def arrow_head(x1: float, y1: float, x2: float, y2: float) -> str:
+def arrow_head(x1: float, y1: float, x2: float, y2: float, side_length: float = 8) -> str:
     """Return the path data of an arrowhead at (x2, y2), pointing away from (x1, y1)."""
     angle = math.atan2(y2 - y1, x2 - x1)
-    side_length = 8
     spread = 0.4  # between the shaft and each side, in radians
     corners = [
         (x2 - side_length * math.cos(side_angle), y2 - side_length * math.sin(side_angle))

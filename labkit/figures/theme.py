@@ -32,6 +32,8 @@ WASH = "#EEF2F6"
 """The background of a partition in a space-time diagram."""
 HIGHLIGHT = "#CFE6F7"
 """The background of the current step in a space-time diagram."""
+TIMER_BAR = "#D9B25F"
+"""The colour of a running timer in a message diagram."""
 TINT = 0.22
 """The opacity of a node's colour behind its line while it leads."""
 DIM = 0.45
@@ -52,6 +54,7 @@ _ON_DARK = {
     PAPER: "#14171B",
     INK: "#E9EDF1",
     VIOLATION: "#FF8D85",
+    BAND: "#30363D",
     WASH: "#252C34",
     HIGHLIGHT: "#16304A",
 }

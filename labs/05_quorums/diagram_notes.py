@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from given import Handoff, HintedUpdate, Update
+from given import Handoff, HintedUpdate, QueryReply, Update, UpdateReply
 
 from labkit.nodes.trace import Event
 
@@ -14,6 +14,18 @@ def values(event: Event) -> str | None:
             return f"stores {value}"
         case "ok", value if event.node != "box":
             return f"reads {value}"
+    return None
+
+
+def write_back(event: Event) -> str | None:
+    """Mark the two quorums of the scripted ABD read, which n2 completes, and the write-back between them."""
+    match event.kind, event.node, event.peer, event.data:
+        case "deliver", "ana", "n2", QueryReply():
+            return "2 of 3 replies:\ntag 2 wins"
+        case "deliver", "n2", "ana", Update(value=value):
+            return f"stores {value}"
+        case "deliver", "ana", "n2", UpdateReply():
+            return "2 of 3 have it:\nreturns platform 4"
     return None
 
 

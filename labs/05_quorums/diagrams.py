@@ -69,7 +69,7 @@ def _phase(start_ms: float, delays_ms: dict[NodeId, float], request: Any, replie
 
 def abd_read() -> Simulation:
     """A read finds a new value on n1 only, and writes it back."""
-    delays_ms: dict[NodeId, float] = {"n1": 3, "n2": 10, "n3": 27}
+    delays_ms: dict[NodeId, float] = {"n1": 9, "n2": 10, "n3": 12}
     new, old = ((2, "box"), "platform 4"), ((1, "box"), "platform 9")
     query = _phase(0, delays_ms, Query(1), [QueryReply(1, *pair) for pair in (new, old, old)])
     return play(query + _phase(20, delays_ms, Update(2, *new), [UpdateReply(2)] * 3), delays_ms)

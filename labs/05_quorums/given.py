@@ -48,6 +48,8 @@ class Query:
 
     phase: int
 
+    __label__ = "query"
+
 
 @message
 class QueryReply:
@@ -56,6 +58,8 @@ class QueryReply:
     phase: int
     tag: tuple[int, str]
     value: str | None
+
+    __label__ = "{0.value}\ntag {0.tag[0]}"
 
 
 @message
@@ -66,12 +70,16 @@ class Update:
     tag: tuple[int, str]
     value: str | None
 
+    __label__ = "store {0.value}\ntag {0.tag[0]}"
+
 
 @message
 class UpdateReply:
     """Replica to client: the replica has the update's tag or a higher one."""
 
     phase: int
+
+    __label__ = "ok"
 
 
 # -- part a: N, R, W -------------------------------------------------------------------------------
@@ -501,6 +509,8 @@ class HintedUpdate:
     value: str | None
     owner: str
 
+    __label__ = "{0.value}\nfor {0.owner}"
+
 
 @message
 class Handoff:
@@ -509,12 +519,16 @@ class Handoff:
     tag: tuple[int, str]
     value: str | None
 
+    __label__ = "hand off\n{0.value}"
+
 
 @message
 class HandoffReply:
     """Owner to fallback: the owner has persisted `tag` or a higher tag."""
 
     tag: tuple[int, str]
+
+    __label__ = "ok"
 
 
 class StandIn(Replica):

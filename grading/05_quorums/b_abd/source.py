@@ -113,10 +113,13 @@ assert reads_after("ana", run.history, "ben") == ["platform 9"] and set(values) 
 # Here is a scripted read.
 
 # %% run
+from diagram_notes import write_back
 from diagrams import abd_read
 
 scripted = abd_read()
-spacetime(scripted, title="An ABD read: query, then write back (scripted run)")
+spacetime(scripted, title="An ABD read: query, then write back (scripted run)",
+          nodes=("n1", "ana", "n2", "n3"), notes=write_back,
+          labels={"Update": "write back\n{0.value}"})
 
 # %% [markdown]
 # Ana starts the update phase as soon as n1 and n2 have replied, without waiting for n3.

@@ -31,7 +31,6 @@ from labkit.figures.diagrams.labels import (
 )
 from labkit.figures.diagrams.picture_geometry import (
     ARRIVED,
-    LANE_END,
     NAME_MAX,
     TOP,
     WIDTH,
@@ -71,7 +70,7 @@ BASELINE = 4
 """The distance in pixels from a text's centre line down to its baseline."""
 
 
-class _LegendEntry(NamedTuple):
+class LegendEntry(NamedTuple):
     """A symbol and its caption, as SVG whose baseline starts at (0, 0). `width` includes the gap after it."""
 
     symbol: str
@@ -95,10 +94,11 @@ class ScenePicture:
         self.colours = node_colours(scene.nodes)
         self.line_styles = message_lines(whole.types)  # by message type
         self.arrow_width = 1.6 if len(scene.arrows) < THIN_ARROWS_FROM else 0.9
+        self.head_length = 8
 
     def svg(self) -> str:
         scene = self.scene
-        legend, height = self._legend()
+        legend, height = self._legend(self.bottom + 50.0, WIDTH)
         text = draw_text(self.geometry)
         network_faults = [span for span in scene.spans if span.kind == "cut"]
         outages = [span for span in scene.spans if span.kind != "cut"]
@@ -149,15 +149,18 @@ class ScenePicture:
     def _leadership(self, span: Span) -> str:
         """Colour a node's lane while it leads."""
         x1 = max(self._x(span.start), self.geometry.left)
-        x2 = min(self._x(span.end), LANE_END)
+        x2 = min(self._x(span.end), self.geometry.right)
         return _leader_highlight(x1, self.geometry.y(span.node), x2 - x1, self.colours[span.node])
 
-    def _lane(self, node: int) -> str:
+    def _name(self, node: int) -> str:
         y = self.geometry.y(node)
         name = cut(self.scene.nodes[node], NAME_MAX)
         label = text_at(22, y + 4, name, font_weight="bold", font_size=12)
-        lane = line(self.geometry.left, y, LANE_END, y, stroke_opacity=0.55)
-        return circle(12.0, y, radius=5, fill=self.colours[node]) + label + lane
+        return circle(12.0, y, radius=5, fill=self.colours[node]) + label
+
+    def _lane(self, node: int) -> str:
+        y = self.geometry.y(node)
+        return self._name(node) + line(self.geometry.left, y, self.geometry.right, y, stroke_opacity=0.55)
 
     def _outage(self, span: Span) -> str:
         """Erase a node's lane while it is down, or make it dotted while it is paused."""
@@ -167,7 +170,7 @@ class ScenePicture:
         latest = next((moment for moment in reversed(self.scene.moments) if moment.node == span.node), None)
         never_recovers = latest is not None and latest.kind in ("crash", "pause") and latest.at <= span.start
         if never_recovers:
-            x2 = max(x2, LANE_END)
+            x2 = max(x2, self.geometry.right)
         dots = line(x1, y, x2, y, INK, width=2, stroke_dasharray="1 5") if span.kind == "paused" else ""
         return line(x1, y, x2, y, PAPER, width=5) + dots
 
@@ -178,7 +181,7 @@ class ScenePicture:
 
     def _styled_arrow(self, ends: ArrowEnds, message_type: str, colour: str, fate: str) -> str:
         """Draw a line that ends in a head if the message arrived, and in a cross if it was lost."""
-        dashes, is_hollow = self.line_styles[message_type]
+        dashes, is_hollow = self.line_styles.get(message_type, ("", False))
         if fate in ARRIVED:
             ends = _shortened(*ends)
         shaft = line(*ends, colour, self.arrow_width, stroke_dasharray=dashes)
@@ -188,8 +191,11 @@ class ScenePicture:
         if fate not in ARRIVED:  # still in flight
             return shaft
         if is_hollow:
-            return shaft + path(arrow_head(*ends), width=1.2, fill=PAPER, stroke=colour)
-        return shaft + path(arrow_head(*ends), width=0, fill=colour)
+            return shaft + path(arrow_head(*ends, self.head_length), width=1.2, fill=PAPER, stroke=colour)
+        return shaft + path(arrow_head(*ends, self.head_length), width=0, fill=colour)
+
+    def _loss(self, x: float, y: float) -> str:
+        return cross(x, y, half=3)
 
     def _event(self, moment: SceneEvent) -> str:
         """Draw an event's dot and its markers, such as a cross for a crash."""
@@ -199,13 +205,12 @@ class ScenePicture:
         dot = circle(*self.geometry.centre(moment), radius, self.colours[moment.node])
         return dot + "".join(SIGNS[mark](x, y) for mark, x, y in self.geometry.markers(moment))
 
-    def _legend(self) -> tuple[list[str], float]:
-        """Return the legend's elements, wrapped into rows, and the total height of the image."""
+    def _legend(self, y: float, width: float) -> tuple[list[str], float]:
+        """Return the legend's elements, in rows from the baseline `y` on, and the height of the image."""
         x = LEGEND_LEFT
-        y = self.bottom + 50.0
         parts = []
         for entry in self._legend_entries():
-            if x + entry.width > WIDTH:
+            if x + entry.width > width:
                 x = LEGEND_LEFT
                 y += LEGEND_ROW_HEIGHT
             parts.append(tag("g", [entry.symbol, entry.caption], transform=f"translate({x:.1f} {y:.1f})"))
@@ -215,26 +220,26 @@ class ScenePicture:
             parts.append(text_at(LEGEND_LEFT, self.bottom + 27, excerpt_size))
         return parts, y + 8
 
-    def _legend_entries(self) -> Iterator[_LegendEntry]:
+    def _legend_entries(self) -> Iterator[LegendEntry]:
         """Explain the message types (at most as many as there are dash patterns), and the symbols in use."""
         y = -4  # halfway up the caption
         for name in list(self.line_styles)[: len(DASHES)]:
             symbol = self._styled_arrow(ArrowEnds(0, y, 40, y), name, INK, "arrived")
-            yield _LegendEntry(symbol, text_at(42, 0, name), width=56 + LEGEND_CHARACTER_WIDTH * len(name))
+            yield LegendEntry(symbol, text_at(42, 0, name), width=56 + LEGEND_CHARACTER_WIDTH * len(name))
         if self.scene.leaders:
             colour = self.colours[self.scene.leaders[-1].node]
             symbol = _leader_highlight(0, y, 24, colour) + line(0, y, 24, y)
-            yield _LegendEntry(symbol, text_at(29, 0, "leads"), width=74)
+            yield LegendEntry(symbol, text_at(29, 0, "leads"), width=74)
         if any(arrow.fate == "lost" for arrow in self.scene.arrows):
-            symbol = line(0, y, 14, y) + cross(16, y, half=3)
-            yield _LegendEntry(symbol, text_at(25, 0, "lost"), width=58)
+            symbol = line(0, y, 14, y) + self._loss(16, y)
+            yield LegendEntry(symbol, text_at(26, 0, "lost"), width=58)
 
         used_marks = "".join(moment.marks for moment in self.scene.moments)  # a letter per marker
         for mark, draw_marker in SIGNS.items():
             if mark in used_marks and self.geometry.is_drawn(mark):
                 name = SIGN_NAMES[mark]
                 width = 36 + LEGEND_CHARACTER_WIDTH * len(name)
-                yield _LegendEntry(draw_marker(9, y), text_at(22, 0, name), width)
+                yield LegendEntry(draw_marker(9, y), text_at(22, 0, name), width)
 
 
 def _shortened(x1: float, y1: float, x2: float, y2: float) -> ArrowEnds:

@@ -65,6 +65,7 @@ class DiagramGeometry:
         longest_name = max((len(cut(name, NAME_MAX)) for name in scene.nodes), default=2)
         self.left = 24.0 + 8 * longest_name
         """The x coordinate at which the lanes begin, after the nodes' names."""
+        self.right = LANE_END
 
         room_for_markers = 56 if scene.unit == "step" else 52
         self.bottom = TOP + self._lane_spacing * (len(scene.nodes) - 1) + room_for_markers

@@ -22,16 +22,20 @@ from labkit.figures.diagrams.scene import (
     NO_MOMENT,
     TEXT_MAX,
     Arrow,
+    Labels,
     MarkerCode,
     Scene,
     SceneEvent,
     Span,
     arrow_type,
+    label_of,
 )
+from labkit.figures.diagrams.step_labels import step_labels
 from labkit.figures.diagrams.step_scene import scene_of_steps
 from labkit.nodes.history import Annotation
 from labkit.nodes.network_change import NetworkChange, read_network_change
-from labkit.nodes.trace import Event, Trace
+from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.trace import ENDS, KIND, Event, Trace
 from labkit.nodes.wording import Wording
 from labkit.reports.counterexample import Counterexample
 from labkit.state.text import cut, readable
@@ -43,17 +47,31 @@ TEXT_MAX_LONG = 140
 
 Notes = Callable[[Event], str | None]
 """Returns the text to write beside an event of a trace, if any."""
+Selection = Callable[[Event], object]
+"""Returns whether to draw the message of a "send" event."""
+CAPTION_MAX = 20
+"""The caption of an operation leaves out arguments or a result of more characters than this."""
 
 
 def scene_of(
-    source: Any, title: str | None = None, last: int | None = None, notes: Notes | None = None
+    source: Any,
+    title: str | None = None,
+    last: int | None = None,
+    notes: Notes | None = None,
+    *,
+    show: Selection | None = None,
+    timers: Notes | None = None,
+    labels: Labels | None = None,
 ) -> Scene:
     """Build the scene of a counterexample, a trace, or an object with a ``trace`` (such as a run).
 
-    `last` limits the number of a counterexample's steps. Raises TypeError for any other `source`.
+    ``spacetime`` describes the arguments. Raises TypeError for any other `source`.
     """
     if isinstance(source, Counterexample):
-        return scene_of_steps(source, title, last or len(source.steps))
+        scene = scene_of_steps(source, title, last or len(source.steps))
+        steps = [formatted.step for _, formatted in source.numbered(last or len(source.steps))]
+        _apply_options(scene, steps, notes, show, labels)
+        return scene
     trace = source if isinstance(source, Trace) else getattr(source, "trace", None)
     if not isinstance(trace, Trace):
         raise TypeError(
@@ -62,11 +80,37 @@ def scene_of(
 
     annotations = getattr(getattr(source, "history", None), "annotations", ())
     violation = getattr(source, "violation", None)
-    reader = _TraceReader(trace, notes)
+    reader = _TraceReader(trace, notes, show, timers, labels)
     reader.read(violated_at=getattr(violation, "at", None) if violation else None)
     if title is None:
         title = getattr(violation, "what", None) or "Space-time diagram"
     return reader.finish(title, annotations)
+
+
+def _apply_options(
+    scene: Scene,
+    steps: list[ScheduleStep],
+    notes: Notes | None,
+    show: Selection | None,
+    labels: Labels | None,
+) -> None:
+    """Label, select and annotate a counterexample's scene, which has a moment for each of the `steps`."""
+    for label in step_labels(scene):
+        scene.moments[label.moment_index].caption = "\n".join(label.versions[0])
+    for index, arrow in enumerate(scene.arrows):
+        step = steps[arrow.end]
+        is_selected = not show or bool(show(Event(None, "send", step.source or "", step.node, step.data)))
+        scene.arrows[index] = arrow._replace(label=label_of(step.data, labels), is_selected=is_selected)
+    if notes:
+        for moment, step in zip(scene.moments, steps, strict=True):
+            _annotate(moment, notes(Event(None, step.kind, step.node, step.source, step.data)))
+
+
+def _annotate(moment: SceneEvent, note: str | None) -> None:
+    if note:
+        moment.note = str(note)
+    elif note == "":
+        moment.caption = ""
 
 
 class _EventTexts:
@@ -88,26 +132,49 @@ class _EventTexts:
     def sentence(self, event: Event) -> str:
         return cut(self._wording.sentence(event), 2 * self._limit)
 
+    def caption(self, event: Event) -> str:
+        """Describe the invocation or the end of an operation in a few words."""
+        if event.kind == "invoke":
+            call = self._wording.call(event.data)
+            return call if len(call) <= CAPTION_MAX else f"{event.data[0]}(…)"
+        if event.kind != "ok":
+            return "fails" if event.kind == "fail" else "outcome unknown"
+        result = self.value(event.data)
+        return f"returns\n{result}" if event.data is not None and len(result) <= CAPTION_MAX else "returns"
+
 
 class _TraceReader:
     """Builds a scene in one pass over a trace, tracking each node's stored values and the messages sent."""
 
-    def __init__(self, trace: Trace, notes: Notes | None = None) -> None:
+    def __init__(
+        self,
+        trace: Trace,
+        notes: Notes | None,
+        show: Selection | None,
+        timers: Notes | None,
+        labels: Labels | None,
+    ) -> None:
         self.trace = trace
         self.notes = notes
+        self._show = show
+        self._timers = timers
+        self._labels = labels
+        self._is_scripted = all(row[KIND] in ("send", "deliver", "drop") for row in trace.rows)
         self._texts = _EventTexts(trace)
         self._node_indexes = {name: index for index, name in enumerate(trace.nodes)}
 
         # The scene so far.
         self.moments: list[SceneEvent] = []
         self.arrows: list[Arrow] = []
-        self.spans = SpanCollector(self._node_indexes)
+        self.spans = SpanCollector(self._node_indexes, self.moments)
+        self._waits: list[Span] = []
         self._network = NetworkSpans(self.spans)
 
         self._now = 0.0
         self._latest_moment: dict[str, int] = {}  # an index into `moments`, by node
         self._arrow_indexes: dict[tuple[str | None, int], int] = {}  # by (sender, message id)
         self._stored: dict[str, dict[str, str]] = {}  # the text of each value on disk, by node and name
+        self._timer_setters: dict[tuple[str, Any], int] = {}  # an index into `moments`, by (node, timer)
 
     def read(self, violated_at: int | None) -> None:
         """Read all events. `violated_at` is the index of the event that violated an invariant, if any."""
@@ -134,7 +201,9 @@ class _TraceReader:
         annotated = [_span_of(annotation, self._now) for annotation in annotations]
         if annotated:
             faults = [span for span in faults if span.node != NETWORK] + annotated
-        return Scene(title, "ms", self.trace.nodes, self.moments, self.arrows, faults, leaders)
+        return Scene(
+            title, "ms", self.trace.nodes, self.moments, self.arrows, faults, leaders, timers=self._waits
+        )
 
     def _advance_clock(self, event: Event) -> None:
         """Move to the event's time. In a trace without timestamps, the clock counts moments."""
@@ -147,20 +216,26 @@ class _TraceReader:
         """Attach the text that the `notes` function returns for this event to its node's latest moment."""
         if not self.notes or event.node not in self._latest_moment:
             return
-        if note := self.notes(event):
-            self.moments[self._latest_moment[event.node]].note = note
+        _annotate(self.moments[self._latest_moment[event.node]], self.notes(event))
 
     def _add_event(self, event: Event) -> None:
         if event.kind in _TOP_LEVEL:
             _TOP_LEVEL[event.kind](self, event)
             return
-        if event.node not in self._latest_moment:  # the event that triggered this effect is not in the trace
+        if self._lacks_cause(event):
             self._begin_moment(event)
         latest = self._latest_moment[event.node]
         if event.kind == "send":
             self._begin_arrow(event, latest)
         else:
             self._add_effect(event, self.moments[latest])
+
+    def _lacks_cause(self, effect: Event) -> bool:
+        """Whether the event that triggered `effect` is missing, as in a scripted or a filtered trace."""
+        latest = self._latest_moment.get(effect.node)
+        if latest is None:
+            return True
+        return self._is_scripted and self._now - self.moments[latest].at >= 1
 
     def _begin_moment(self, event: Event, marks: str = "") -> None:
         node_index = self._node_indexes.get(event.node, NETWORK)
@@ -169,13 +244,17 @@ class _TraceReader:
 
     def _add_effect(self, event: Event, moment: SceneEvent) -> None:
         moment.marks += _EFFECT_MARKS.get(event.kind, "")
+        if event.kind in ENDS:
+            moment.caption = f"{moment.caption}\n{self._texts.caption(event)}".lstrip()
         if event.kind == "save":
             stored = self._stored.setdefault(event.node, {})
             for name, value in event.data.items():
                 text = self._texts.value(value)
                 moment.changes.append((name, stored.get(name, "∅"), text))
                 stored[name] = text
-        elif event.kind not in ("set_timer", "cancel_timer"):
+        elif event.kind == "set_timer":
+            self._timer_setters[event.node, event.data[0]] = self._latest_moment[event.node]
+        elif event.kind != "cancel_timer":
             moment.effects.append(self._texts.sentence(event))
 
     def _begin_arrow(self, event: Event, start: int) -> None:
@@ -190,6 +269,8 @@ class _TraceReader:
             type=arrow_type(event.data),
             text=self._texts.message(event.data),
             fate="open",
+            label=label_of(event.data, self._labels),
+            is_selected=not self._show or bool(self._show(event)),
         )
         self.arrows.append(arrow)
 
@@ -212,16 +293,28 @@ class _TraceReader:
             duplicate_fate = "again" if fate == "arrived" else fate
             self.arrows.append(arrow._replace(end=end, received=self._now, fate=duplicate_fate))
 
+    def _on_invoke(self, event: Event) -> None:
+        self._begin_moment(event, MarkerCode.INVOKED)
+        self.moments[-1].caption = self._texts.caption(event)
+
+    def _on_timer(self, event: Event) -> None:
+        self._begin_moment(event, MarkerCode.TIMER)
+        if self._timers and (text := self._timers(event)):
+            setter = self._timer_setters.get((event.node, event.data))
+            extent = -0.5 if setter is None else setter, len(self.moments) - 1
+            start = self.moments[setter or 0].at
+            self._waits.append(Span("waits", self.moments[-1].node, start, self._now, str(text), extent))
+
     def _on_start(self, event: Event) -> None:
-        self.spans.end("down", event.node, self._now)
-        self.spans.end("paused", event.node, self._now)
         is_restart = event.id > 1  # a start's id is the node's incarnation
         self._begin_moment(event, MarkerCode.RESTART if is_restart else "")
+        self.spans.end("down", event.node, self._now)
+        self.spans.end("paused", event.node, self._now)
 
     def _on_crash(self, event: Event) -> None:
+        self._begin_moment(event, MarkerCode.CRASH)
         self.spans.end("paused", event.node, self._now)
         self.spans.end("leads", event.node, self._now)
-        self._begin_moment(event, MarkerCode.CRASH)
         self.spans.begin("down", event.node, self._now)
 
     def _on_pause(self, event: Event) -> None:
@@ -229,8 +322,8 @@ class _TraceReader:
         self.spans.begin("paused", event.node, self._now)
 
     def _on_resume(self, event: Event) -> None:
-        self.spans.end("paused", event.node, self._now)
         self._begin_moment(event, MarkerCode.NOTE)
+        self.spans.end("paused", event.node, self._now)
 
     def _set_leading(self, node: str, leads: bool) -> None:
         if leads:
@@ -260,8 +353,8 @@ _TOP_LEVEL: Mapping[str, Callable[[_TraceReader, Event], None]] = {
     "pause": _TraceReader._on_pause,
     "resume": _TraceReader._on_resume,
     "net": _TraceReader._on_network_change,
-    "timer": lambda reader, event: reader._begin_moment(event, MarkerCode.TIMER),
-    "invoke": lambda reader, event: reader._begin_moment(event, MarkerCode.INVOKED),
+    "timer": _TraceReader._on_timer,
+    "invoke": _TraceReader._on_invoke,
     "note": lambda reader, event: reader._begin_moment(event, MarkerCode.NOTE),
 }
 _EFFECT_MARKS = {
@@ -287,39 +380,50 @@ class SpanCollector:
     """Pairs the beginning and the end of each span, by its `kind` and `subject`.
 
     The subject of "down", "paused" and "leads" is a node. That of "cut" is the label of a network fault.
+    `moments` is the scene's growing list, from which the spans get their extents.
 
-    >>> spans = SpanCollector({"n1": 0})
+    >>> spans = SpanCollector({"n1": 0}, moments=[])
     >>> spans.begin("down", "n1", 5.0)
     >>> spans.end("down", "n1", 8.0)
-    >>> spans.finished
-    [Span(kind='down', node=0, start=5.0, end=8.0, text='n1 is down')]
+    >>> [(span.start, span.end, span.text) for span in spans.finished]
+    [(5.0, 8.0, 'n1 is down')]
     """
 
-    def __init__(self, node_indexes: Mapping[str, int]) -> None:
+    def __init__(self, node_indexes: Mapping[str, int], moments: list[SceneEvent]) -> None:
         self._node_indexes = node_indexes
-        self._start_times: dict[tuple[str, str], float] = {}  # of the open spans, by (kind, subject)
+        self._moments = moments
+        self._open: dict[tuple[str, str], tuple[Span, float]] = {}  # with its first index, by (kind, subject)
         self.finished: list[Span] = []
 
-    def begin(self, kind: str, subject: str, now: float) -> None:
+    def begin(self, kind: str, subject: str, now: float, links: Iterable[tuple[str, str]] = ()) -> None:
         """Open a span, unless it is already open."""
-        self._start_times.setdefault((kind, subject), now)
+        text = {"cut": subject, "leads": f"{subject} leads"}.get(kind, f"{subject} is {kind}")
+        span = Span(
+            kind, self._node_indexes.get(subject, NETWORK), now, now, text, links=tuple(sorted(links))
+        )
+        self._open.setdefault((kind, subject), (span, self._index(span)))
 
     def end(self, kind: str, subject: str, now: float) -> None:
         """Finish a span, if it is open."""
-        start = self._start_times.pop((kind, subject), None)
-        if start is not None:
-            text = {"cut": subject, "leads": f"{subject} leads"}.get(kind, f"{subject} is {kind}")
-            self.finished.append(Span(kind, self._node_indexes.get(subject, NETWORK), start, now, text))
+        if (kind, subject) in self._open:
+            span, first = self._open.pop((kind, subject))
+            self.finished.append(span._replace(end=now, extent=(first, self._index(span))))
 
     def end_all(self, now: float) -> None:
-        """Finish all open spans."""
-        for kind, subject in list(self._start_times):
-            self.end(kind, subject, now)
+        """Finish all open spans. They extend beyond the last moment."""
+        for span, first in self._open.values():
+            self.finished.append(span._replace(end=now, extent=(first, len(self._moments))))
+        self._open.clear()
 
     def discard_if_empty(self, kind: str, subject: str, now: float) -> None:
         """Forget an open span if it began just `now`."""
-        if self._start_times.get((kind, subject)) == now:
-            del self._start_times[kind, subject]
+        if (kind, subject) in self._open and self._open[kind, subject][0].start == now:
+            del self._open[kind, subject]
+
+    def _index(self, span: Span) -> float:
+        """Return the index of the latest moment if it is on the span's lane, or else the place after it."""
+        is_on_lane = self._moments and self._moments[-1].node == span.node != NETWORK
+        return len(self._moments) - (1 if is_on_lane else 0.5)
 
 
 class NetworkSpans:
@@ -350,7 +454,7 @@ class NetworkSpans:
             self._spans.discard_if_empty("cut", old_label, now)
         self._spans.end("cut", old_label, now)
         if new_label:
-            self._spans.begin("cut", new_label, now)
+            self._spans.begin("cut", new_label, now, {link for fault in self._faults for link in fault.links})
 
     def _label(self) -> str:
         return ", ".join(

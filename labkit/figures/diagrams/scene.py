@@ -6,14 +6,17 @@ static image, the text form and the interactive view are all rendered from the `
 
 from __future__ import annotations
 
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from labkit.nodes.plain_data.plain import is_message
 from labkit.nodes.plain_data.plain_text import counted
 
 Change = tuple[str, str, str]
 """A change to a node's state, formatted for display: (variable name, old value, new value)."""
+Labels = Mapping[str, str | Callable[[Any], str]]
+"""Labels by message type: a format string, such as "vote {0.term}", or a function of the message."""
 NETWORK = -1
 """The node index of an event or a fault that belongs to no node."""
 NO_MOMENT = -1
@@ -58,6 +61,7 @@ class SceneEvent:
     label: str = ""  # names the event in a diagram of steps, unless an arrow already does
     note: str = ""  # the text that a lab's author has attached to the event
     sent: list[Change] = field(default_factory=list)  # messages without an arrow, as ("→", "", text)
+    caption: str = ""  # a message diagram writes this beside an event without a note: a call or a result
 
 
 class Arrow(NamedTuple):
@@ -78,6 +82,19 @@ class Arrow(NamedTuple):
     type: str
     text: str
     fate: str
+    label: str = ""  # a message diagram writes this on the arrow, or else its type
+    is_selected: bool = True  # whether a message diagram draws it
+    repeats: int = 1  # the number of messages that it stands for
+
+
+def label_of(message: object, overrides: Labels | None = None) -> str:
+    """Return the label that `overrides` or the class's own ``__label__`` gives a message, or else ""."""
+    declared = (overrides or {}).get(arrow_type(message), vars(type(message)).get("__label__", ""))
+    try:
+        label = declared.format(message) if isinstance(declared, str) else declared(message)
+    except Exception:  # a wrong program may send values that the label does not expect
+        return ""
+    return label.strip()[:TEXT_MAX] if isinstance(label, str) else ""
 
 
 def arrow_type(message: object) -> str:
@@ -86,20 +103,45 @@ def arrow_type(message: object) -> str:
 
 
 class Span(NamedTuple):
-    """An interval in which a node is "down" or "paused" or "leads", or links are "cut" (node NETWORK)."""
+    """An interval in which a node is "down", "paused", "leads" or "waits", or links are "cut" (node NETWORK).
+
+    Several events may have the same time, so ``extent`` gives the ends as indexes into ``Scene.moments``, if
+    they are known. The index 2.5 is between the moments 2 and 3.
+    """
 
     kind: str
     node: int
     start: float
     end: float
     text: str
+    extent: tuple[float, float] | None = None
+    links: tuple[tuple[str, str], ...] = ()  # the (source, destination) of each link that is cut
+
+
+class Omitted(NamedTuple):
+    """The parts of a run that a message diagram leaves out.
+
+    >>> print(Omitted(messages=3, events=1, nodes=("n4",)))
+    Not shown: 3 messages, 1 local event, node n4.
+    """
+
+    messages: int = 0
+    events: int = 0
+    nodes: tuple[str, ...] = ()
+
+    def __str__(self) -> str:
+        counts = (self.messages, "message"), (self.events, "local event")
+        parts = [counted(count, noun) for count, noun in counts if count]
+        if self.nodes:
+            parts.append(f"node {self.nodes[0]}" if len(self.nodes) == 1 else f"{len(self.nodes)} nodes")
+        return f"Not shown: {', '.join(parts)}." if parts else ""
 
 
 @dataclass(slots=True)
 class Scene:
     """The contents of a space-time diagram, in chronological order.
 
-    ``unit`` is the unit of all its times: "ms" or "step".
+    ``unit`` is the unit of all its times: "ms", "step" or, in a result of ``in_columns``, "hop".
     """
 
     title: str
@@ -111,6 +153,12 @@ class Scene:
     leaders: list[Span] = field(default_factory=list)  # the spans of kind "leads"
     # An excerpt's steps are drawn at the times 1, 2, 3 and so on. This maps those times to their numbers.
     step_numbers: dict[float, int] = field(default_factory=dict)
+    timers: list[Span] = field(default_factory=list)  # the spans of kind "waits", which end in a timeout
+
+    # Only ``in_columns`` sets these.
+    omitted: Omitted = field(default_factory=Omitted)
+    ticks: list[tuple[float, str]] = field(default_factory=list)  # (column, its true time or step)
+    axis_caption: str = "time"
 
     @property
     def ends(self) -> tuple[float, float]:
@@ -134,7 +182,7 @@ class Scene:
 
         if self.unit == "step":
             parts.append(counted(len(self.moments), "step"))
-        else:
+        elif self.unit == "ms":
             first, last = self.ends
             parts.append(f"{first:.1f} to {last:.1f} ms")
         return ", ".join(parts)
@@ -161,4 +209,4 @@ class Scene:
 
 
 def _overlapping(spans: list[Span], start: float, end: float) -> list[Span]:
-    return [span for span in spans if span.end >= start and span.start <= end]
+    return [span._replace(extent=None) for span in spans if span.end >= start and span.start <= end]

@@ -2,23 +2,27 @@
 
 The layout is based on figure 1 of Lamport, "Time, clocks, and the ordering of events" (1978). A lost message
 ends in a cross, a crash is a gap in the node's line, a pause is dotted, and a partition is a grey band. An
-arrow's colour identifies the sender, and its dash pattern identifies the message type. A node's line is
-tinted while it leads.
+arrow's colour identifies the sender. A node's line is tinted while it leads.
 
-``scene_of`` first reduces the run to a ``Scene``.
+``scene_of`` first reduces the run to a ``Scene``. A short run opens as a ``MessageDiagram``, with the
+interactive player folded below it. A long run opens in the player, where dashes identify a message's type.
 """
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from functools import cached_property
 from typing import Any
 
 from labkit.figures.assets import DIAGRAM_SCRIPTS, themed_image
 from labkit.figures.diagrams.axis import Axis
+from labkit.figures.diagrams.columns import in_columns, is_short
 from labkit.figures.diagrams.labels import notes_of
 from labkit.figures.diagrams.lanes import as_text
+from labkit.figures.diagrams.message_diagram import MessageDiagram
 from labkit.figures.diagrams.picture import ScenePicture
-from labkit.figures.diagrams.reading import Notes, scene_of
-from labkit.figures.diagrams.scene import Arrow, MarkerCode, Scene, SceneEvent, Span
+from labkit.figures.diagrams.reading import Notes, Selection, scene_of
+from labkit.figures.diagrams.scene import Arrow, Labels, MarkerCode, Scene, SceneEvent, Span
 from labkit.figures.diagrams.step_labels import step_labels
 from labkit.figures.display import Figure, nothing_yet
 from labkit.figures.theme import message_lines, node_colours
@@ -41,18 +45,32 @@ class SpaceTime(Figure):
 
     scripts = DIAGRAM_SCRIPTS
 
-    def __init__(self, scene: Scene, nothing: str = "") -> None:
+    def __init__(
+        self, scene: Scene, nothing: str = "", *, nodes: Sequence[str] | None = None, to_scale: bool = False
+    ) -> None:
         self.scene = scene
         self.title = scene.title
         self.nothing = nothing
+        self._columns = in_columns(scene, None if nothing else nodes, to_scale=to_scale)
+
+    @cached_property
+    def _diagram(self) -> MessageDiagram | None:
+        """The message diagram, unless the run is too long for one."""
+        return MessageDiagram(self._columns) if is_short(self._columns) else None
 
     def text(self) -> str:
         return as_text(self.scene)
 
     def alt(self) -> str:
-        return f"{self.title}. Space-time diagram of {self.scene.summary()}."
+        summary = f"{self.title}. Space-time diagram of {self.scene.summary()}."
+        return f"{summary} {self._diagram.description()}".rstrip() if self._diagram else summary
+
+    def still(self) -> str:
+        return themed_image(self.svg(), self.alt()) if self._diagram else super().still()
 
     def svg(self) -> str:
+        if self._diagram:
+            return self._diagram.svg()
         return ScenePicture(_part_that_fits(self.scene), self.scene).svg()
 
     def data(self) -> dict[str, Any]:
@@ -107,21 +125,35 @@ def _interval(span: Span) -> tuple[float, float]:
 
 
 def spacetime(
-    source: Any, *, title: str | None = None, last: int | None = None, notes: Notes | None = None
+    source: Any,
+    *,
+    title: str | None = None,
+    last: int | None = None,
+    notes: Notes | None = None,
+    show: Selection | None = None,
+    timers: Notes | None = None,
+    labels: Labels | None = None,
+    nodes: Sequence[str] | None = None,
+    to_scale: bool = False,
 ) -> SpaceTime:
     """Draw a space-time diagram of a run, a trace or a counterexample.
 
     Each node is a horizontal line, and each message is an arrow. For a counterexample, `last` limits
     the diagram to the final `last` steps. Raises TypeError if `source` is of an unsupported type.
 
-    For a run or a trace, `notes` is a function from an event to a short text, or to None. The diagram
-    shows the text in bold beside that event.
+    A short run gets a column for each hop, or a linear time axis if `to_scale` is true. `nodes` selects its
+    lines and their order.
+
+    - `notes(event)` returns the text of a callout at that event, or None. "" hides an operation's caption.
+    - `show(event)` returns whether to draw the message of a "send" event. The others are counted.
+    - `timers(event)` returns the text of a bar that ends at a "timer" event of a run, or None.
+    - `labels` replaces the ``__label__`` of message classes, by name: ``{"Vote": "term {0.term}"}``.
     """
-    scene = scene_of(source, title, last, notes)
+    scene = scene_of(source, title, last, notes, show=show, timers=timers, labels=labels)
     trace = getattr(source, "trace", source)
     if isinstance(trace, Trace) and all(event.time_us is None for event in trace):
         scene.unit = "step"
-    return SpaceTime(scene, nothing_yet(source))
+    return SpaceTime(scene, nothing_yet(source), nodes=nodes, to_scale=to_scale)
 
 
 def counterexample_picture(source: Any, last: int = 12) -> str:

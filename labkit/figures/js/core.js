@@ -181,7 +181,8 @@ function mount(name, data, css, draw) {
   if (!document.getElementById(id)) element("style", { id }, document.head, css);
   for (const place of document.querySelectorAll(`.lk-figure[data-lk="${name}"]:not([data-live])`)) {
     place.dataset.live = "";
+    const picture = place.querySelector(":scope > .lk-picture");
     place.replaceChildren();
-    draw({ model: offlineModel({ data, chosen: -1 }), el: place });
+    draw({ model: offlineModel({ data, chosen: -1 }), el: place, picture });
   }
 }

@@ -274,8 +274,19 @@ class SpaceTime {
   }
 }
 
+/** Show a short run's `picture`, and build the player when the reader first unfolds it. */
+function renderFolded(model, el, picture) {
+  const root = element("div", { class: "lk lk-plain lk-diagram" }, el);
+  element("div", { class: "lk-diagram-picture", tabindex: 0, role: "group", "aria-label": "Diagram" }, root)
+    .append(picture);
+  const fold = element("details", { class: "lk-explore" }, root);
+  keepKeys(element("summary", {}, fold, "Explore this run"));
+  fold.addEventListener("toggle", () => render({ model, el: fold }), { once: true });
+}
+
 /** anywidget hook: render `model.get("data")` into `el`. Returns a cleanup function. */
-function render({ model, el }) {
+function render({ model, el, picture }) {
+  if (picture) return renderFolded(model, el, picture);
   const diagram = new SpaceTime(model, el);
   const chosen = () => {
     if (model.get("chosen") !== diagram.view.chosen) diagram.choose(model.get("chosen"));

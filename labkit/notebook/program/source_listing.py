@@ -32,6 +32,6 @@ def _listing(owner: str, things: Iterable[Any]) -> str:
     sources = [inspect.getsource(getattr(thing, "fget", thing)) for thing in things]
     if owner:
         return f"class {owner}:  # excerpt\n" + "\n".join(sources)
-    # ``__display__`` only tells reports how to show a node. It is not part of the protocol.
-    display_method = r"\n    def __display__\(.*\n(?: {8}.*\n)+"
-    return "\n\n".join(re.sub(display_method, "", source) for source in sources)
+    # ``__display__`` and ``__label__`` only tell figures what to show. They are not part of the protocol.
+    presentation = r"(?m)^\n?    (?:def __(?:display|label)__\(.*\n(?: {8}.*\n)+|__label__ = .*\"\n)"
+    return "\n\n".join(re.sub(presentation, "", source) for source in sources)

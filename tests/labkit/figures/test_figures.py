@@ -64,7 +64,7 @@ class TestSpaceTime:
     def test_a_counterexample_is_drawn_by_steps_with_their_differences(self) -> None:
         figure = spacetime(two_leaders())
         assert figure.title == "n1 voted twice"
-        assert {"1", "2", "3", "step", "voted_for = n2", "timer 'election' fires"} <= set(
+        assert {"1", "2", "3", "step →", "voted_for = n2", "timer 'election' fires"} <= set(
             svg_texts(figure.svg())
         )
         assert [(arrow.start, arrow.end) for arrow in figure.scene.arrows] == [(0, 1)]

@@ -3,19 +3,19 @@
 from __future__ import annotations
 
 import json
-import math
 import re
 import shutil
 import subprocess
 from itertools import combinations
 from typing import Any
-from xml.etree import ElementTree
 
 import pytest
 
 from labkit.figures import charts, history_figure, spacetime
 from labkit.figures.assets import module, stylesheet
 from labkit.figures.diagrams.bars import STRIPES
+from labkit.figures.diagrams.columns import in_columns
+from labkit.figures.diagrams.message_diagram import MessageDiagram
 from labkit.figures.display import Figure
 from labkit.figures.ring import ClusterFigure
 from labkit.figures.theme import (
@@ -232,17 +232,10 @@ def test_message_labels_do_not_overlap_state_changes() -> None:
     meanwhile = FormattedStep(ScheduleStep("timer", "n1", None, "beat"), changes)
     steps = asked, meanwhile, FormattedStep(ScheduleStep("deliver", "n1", "n2", ask))
     found = Counterexample("1.A", "once", "twice", steps, 40, "7", {})
-    along, beside = [], []
-    for word in ElementTree.fromstring(spacetime(found).svg()).iter("{http://www.w3.org/2000/svg}text"):
-        x, y, text = float(word.get("x", 0)), float(word.get("y", 0)) - 4, word.text or ""
-        if turn := re.match(r"rotate\((\S+)", word.get("transform", "")):
-            angle, half = math.radians(float(turn[1])), len(text) // 2
-            along += [(x + 6 * n * math.cos(angle), y + 6 * n * math.sin(angle)) for n in range(-half, half)]
-        elif " = " in text:
-            beside += [(x + 6 * n, y) for n in range(len(text))]
-    assert along
-    assert beside
-    assert min(math.dist(one, other) for one in along for other in beside) > 8
+    boxes = MessageDiagram(in_columns(spacetime(found).scene)).layout.boxes
+    (label,) = [box for box in boxes if box.lines == ["Put"]]
+    (beside,) = [box for box in boxes if any("espresso" in line for line in box.lines)]
+    assert not label.overlaps(beside)
 
 
 def test_a_snapshot_needs_no_cluster() -> None:

@@ -60,7 +60,7 @@ def test_a_pause_is_drawn_as_a_span() -> None:
     run = cluster()
     figure = spacetime(run.at(20, run.pause, "n2").at(60, run.resume, "n2").run(100))
     (span,) = (span for span in figure.scene.spans if span.kind == "paused")
-    assert span[1:] == (1, 20, 60, "n2 is paused")
+    assert span[1:5] == (1, 20, 60, "n2 is paused")
 
 
 def test_an_empty_chart_explains_why() -> None:

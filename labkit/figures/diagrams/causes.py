@@ -1,0 +1,30 @@
+"""Select the messages that a client's requests caused."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable
+
+from labkit.nodes.trace import ENDS, HANDLERS, Event
+
+
+def caused_by(trace: Iterable[Event], requests: Collection[Event]) -> Callable[[Event], bool]:
+    """Return a `show` function for the messages that follow from `requests`, which are "invoke" events.
+
+    These are the messages to and from a client while its request is pending, and those that a node sends on
+    receiving one of them, and so on. A server's timers are not followed, which leaves out heartbeats.
+    """
+    caused: set[tuple[str | None, int]] = set()  # (sender, message id)
+    pending: set[tuple[str, int]] = set()  # (client, operation id)
+    is_reacting: dict[str, bool] = {}
+    for event in trace:
+        if event.kind == "invoke" and event in requests:
+            pending.add((event.node, event.id))
+        clients = {client for client, _ in pending}
+        if event.kind in HANDLERS:
+            is_caused = event.kind == "deliver" and (event.peer, event.id) in caused
+            is_reacting[event.node] = is_caused or event.node in clients
+        elif event.kind in ENDS:
+            pending.discard((event.node, event.id))
+        elif event.kind == "send" and (is_reacting.get(event.node) or event.peer in clients):
+            caused.add((event.node, event.id))
+    return lambda send: (send.node, send.id) in caused

@@ -1,0 +1,389 @@
+"""Draw a short run so that it explains itself: in notebooks, reports, tours and the notes.
+
+The scene's times are columns, which come from ``in_columns`` or from a script. Arrows are solid, and labels
+are horizontal and never left out. Equal messages that are sent together share a label.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
+
+from labkit.figures import svg
+from labkit.figures.diagrams.labels import outward_direction, width_of
+from labkit.figures.diagrams.partitions import band_lanes, sides_of
+from labkit.figures.diagrams.picture import LegendEntry, ScenePicture
+from labkit.figures.diagrams.picture_geometry import ARRIVED, NAME_MAX, WIDTH, ArrowEnds, DiagramGeometry
+from labkit.figures.diagrams.scene import NETWORK, Arrow, MarkerCode, Scene, SceneEvent, Span
+from labkit.figures.diagrams.signs import SIGNS
+from labkit.figures.diagrams.text_boxes import Box, BoxLayout, Candidate, along, near_point, on_arrows
+from labkit.figures.theme import (
+    BAND,
+    FAINT,
+    HIGHLIGHT,
+    INK,
+    PAPER,
+    TIMER_BAR,
+    VIOLATION,
+    WASH,
+    clip,
+)
+from labkit.state.text import cut
+
+HEADING_HEIGHT = 30
+NOTE_MARGIN = 54
+"""The room for callouts above the first lane and below the last, in pixels."""
+BAND_ROOM = 30
+"""The extra distance between two lanes that a partition separates."""
+WIDTH_MAX = 960
+HOP_WIDTH = 72
+"""A picture grows up to WIDTH_MAX to give each column this many pixels."""
+HOP_WIDTH_MAX = 190
+Layer = tuple[float, str]
+"""The column at which a part of the picture is complete, and its markup."""
+
+_UNMARKED = (
+    MarkerCode.INVOKED,
+    MarkerCode.SUCCEEDED,
+    MarkerCode.FAILED,
+    MarkerCode.OUTCOME_UNKNOWN,
+    MarkerCode.FACT,
+)
+"""Operations have captions in place of markers, and facts matter only to the checks."""
+_TIMES = "\N{MULTIPLICATION SIGN}"
+
+
+class Frame(NamedTuple):
+    """The place of the lanes, in pixels. `left` and `right` are margins, and `top` is the first lane's y."""
+
+    width: int
+    left: float
+    right: float
+    top: float
+    lane_spacing: float
+
+    @classmethod
+    def of(cls, scene: Scene) -> Frame:
+        """Return a frame with room for the scene's title and the names of its nodes."""
+        left = 30 + 1.15 * max((width_of(cut(name, NAME_MAX)) for name in scene.nodes), default=0)
+        first, last = scene.ends
+        width = min(max(WIDTH, round(left + HOP_WIDTH * (last - first))), WIDTH_MAX)
+        spacing = max(56, min(104, 340 // max(1, len(scene.nodes) - 1)))
+        return cls(width, left, 12, NOTE_MARGIN + HEADING_HEIGHT * bool(scene.title), spacing)
+
+
+class _Geometry(DiagramGeometry):
+    def __init__(self, scene: Scene, frame: Frame) -> None:
+        super().__init__(scene, is_compact=False)
+        self._frame = frame
+        self.left = frame.left
+        self.right = frame.width - frame.right
+        self.bands = [(span, band_lanes(span, scene.nodes)) for span in scene.spans if span.kind == "cut"]
+        self._lanes_below_bands = {lane for _, lanes in self.bands for lane in lanes}
+
+        first, last = scene.ends
+        self._first = min(
+            [first, *(arrow.sent for arrow in scene.arrows), *(max(0, bar.start) for bar in scene.timers)]
+        )
+        self._padding = (self.right - self.left) / 24
+        room = self.right - self.left - 2 * self._padding
+        self._hop_width = min(HOP_WIDTH_MAX, room / max(last - self._first, 1))
+
+    def x(self, time: float) -> float:
+        x = self.left + self._padding + (time - self._first) * self._hop_width
+        return float(min(max(x, self.left), self.right))
+
+    def y(self, node: int) -> float:
+        bands_above = sum(lane <= node for lane in self._lanes_below_bands)
+        return float(self._frame.top + self._frame.lane_spacing * node + BAND_ROOM * bands_above)
+
+    def band_y(self, lane: int) -> float:
+        """Return the middle of the band above a lane."""
+        return (self.y(lane - 1) + self.y(lane)) / 2
+
+    def is_drawn(self, mark: str) -> bool:
+        return mark in SIGNS and mark not in _UNMARKED
+
+    def arrow_ends(self, arrow: Arrow) -> ArrowEnds:
+        """A lost message ends in the band that stops it, or else just before its destination."""
+        x1, y1, x2, y2 = (
+            self.x(arrow.sent),
+            self.y(arrow.source),
+            self.x(arrow.received),
+            self.y(arrow.destination),
+        )
+        if y1 == y2:  # the level part of a message to oneself
+            y = y1 + 18 * outward_direction(self.scene, arrow.source)
+            return ArrowEnds(x1 + (x2 - x1) / 6, y, x2 - (x2 - x1) / 6, y)
+        if arrow.fate in ARRIVED:
+            return ArrowEnds(x1, y1, x2, y2)
+
+        link = self.scene.nodes[arrow.source], self.scene.nodes[arrow.destination]
+        for span, lanes in self.bands:
+            is_during = span.start <= arrow.received and arrow.sent <= span.end
+            if lanes and arrow.fate == "lost" and is_during and link in map(tuple, span.links):
+                crossed = [y for y in map(self.band_y, lanes) if min(y1, y2) < y < max(y1, y2)]
+                x = min(
+                    max(self.x(min(arrow.received, arrow.sent + 0.5)), self.x(span.start) + 8),
+                    self.x(span.end),
+                )
+                return ArrowEnds(x1, y1, x, min(crossed) if y1 < y2 else max(crossed))
+        return ArrowEnds(x1, y1, x2, y2 - math.copysign(15, y2 - y1))
+
+
+class MessageDiagram(ScenePicture):
+    """Draws a short scene, with each arrow's ``label`` and each event's ``note`` or ``caption``.
+
+    ``svg`` returns the whole picture. ``parts`` and ``layers`` leave out the title, the nodes' names, the
+    axis and the legend, for a caller that draws around the `frame`. They end at the y coordinate ``bottom``.
+    """
+
+    geometry: _Geometry
+
+    def __init__(self, scene: Scene, frame: Frame | None = None) -> None:
+        super().__init__(scene, scene)
+        self.frame = frame or Frame.of(scene)
+        self.geometry = geometry = _Geometry(scene, self.frame)
+        self.arrow_width = 1.8
+        self.head_length = 10
+        self.line_styles = {}  # all arrows are solid, and the legend lists no message types
+        self._events = [event for event in scene.moments if event.node != NETWORK]
+        self._last_lane = geometry.y(len(scene.nodes) - 1)
+
+        shafts = [geometry.arrow_ends(arrow) for arrow in scene.arrows]
+        symbols = [along(shaft, 1) for shaft in shafts]
+        for event in self._events:
+            symbols += [geometry.centre(event), *((x, y) for _, x, y in geometry.markers(event))]
+        top_left = geometry.left, max(0, self.frame.top - NOTE_MARGIN) + 2
+        corners = top_left, (geometry.right, self._last_lane + NOTE_MARGIN)
+        self.layout = BoxLayout(
+            corners, shafts, symbols, [geometry.y(node) for node in range(len(scene.nodes))]
+        )
+        self._pointers: list[Layer] = []
+        self._texts = [*self._callouts(), *self._labels(), *self._span_labels(), *self._captions()]
+        self.bottom = round(
+            max([self._last_lane + 24, *(box.y + box.half_height + 4 for box in self.layout.boxes)])
+        )
+
+    def layers(self) -> list[Layer]:
+        """Return the drawing from back to front."""
+        scene = self.scene
+        return [
+            *((span.start, self._band(span, lanes)) for span, lanes in self.geometry.bands),
+            *((span.start, self._leadership(span)) for span in scene.leaders),
+            *((0, self._lane(node)) for node in range(len(scene.nodes))),
+            *((span.start, self._outage(span)) for span in scene.spans if span.kind != "cut"),
+            *((span.end, self._timer_bar(span)) for span in scene.timers),
+            *((arrow.received, self._arrow(arrow)) for arrow in scene.arrows),
+            *self._pointers,
+            *self._texts,
+            *((event.at, self._event(event)) for event in self._events),
+        ]
+
+    def parts(self) -> list[str]:
+        return [markup for _, markup in self.layers()]
+
+    def svg(self) -> str:
+        scene, width = self.scene, self.frame.width
+        caption = f"{scene.axis_caption} →"
+        y = self.bottom + (36.0 if scene.ticks else 14.0)
+        legend, height = self._legend(y, width - width_of(caption) - 12)
+        parts = [
+            svg.heading(scene.title, width),
+            *map(self._name, range(len(scene.nodes))),
+            *self.parts(),
+            *self._axis(),
+            *legend,
+            svg.text_at(width - 12, y, caption, "end"),
+        ]
+        if omitted := str(scene.omitted):
+            height += 18 if legend else 0
+            parts.append(svg.text_at(8, height - 8, clip(omitted, 80)))
+        return svg.picture(parts, width, height, scene.title, scene.summary())
+
+    def description(self) -> str:
+        """Tell the picture from left to right, for a reader who cannot see it."""
+        scene, names = self.scene, self.scene.nodes
+        told = [
+            (span.start, _fault_text(span) if span.kind == "cut" else span.text)
+            for span in scene.spans + scene.leaders
+        ]
+        told += [(span.end, f"{names[span.node]}: {span.text}") for span in scene.timers]
+        for event in self._events:
+            if text := event.note or event.caption:
+                told.append((event.at, f"{names[event.node]}: {text}"))
+        for arrow in scene.arrows:
+            fate = {"lost": " (lost)", "open": " (in flight)"}.get(arrow.fate, "")
+            told.append(
+                (arrow.sent, f"{names[arrow.source]} to {names[arrow.destination]}: {_text(arrow)}{fate}")
+            )
+        sentences = [f"{clip(text, 160)}." for _, text in sorted(told, key=lambda item: item[0])]
+        return " ".join([*sentences, str(scene.omitted)]).strip()
+
+    # -- Lines and shapes --
+
+    def _axis(self) -> list[str]:
+        """Draw the ticks that have room. Those of callouts come first, then those of sends."""
+        noted = {event.at for event in self._events if event.note or MarkerCode.VIOLATION in event.marks}
+        sends = {arrow.sent for arrow in self.scene.arrows}
+        boxes: list[Box] = []
+        parts = []
+        for column, text in sorted(
+            self.scene.ticks, key=lambda tick: (tick[0] not in noted, tick[0] not in sends)
+        ):
+            box = Box.around(text, padding=1).at(self._x(column), 0)
+            if not any(map(box.overlaps, boxes)):
+                boxes.append(box)
+                parts.append(svg.line(box.x, self.bottom, box.x, self.bottom + 4, FAINT))
+                parts.append(svg.text_at(box.x, self.bottom + 15, text, "middle", fill_opacity=0.7))
+        return parts
+
+    def _lane(self, node: int) -> str:
+        y = self.geometry.y(node)
+        return svg.line(self.geometry.left, y, self.geometry.right, y, stroke_opacity=0.4)
+
+    def _band(self, span: Span, lanes: list[int]) -> str:
+        """Draw a partition between its sides. Any other network fault shades all lanes."""
+        x1, x2 = self._x(span.start), self._x(span.end)
+        if not lanes:
+            return svg.rect(x1, self.frame.top - 22, x2 - x1 - 1, self._last_lane - self.frame.top + 40, WASH)
+        return "".join(
+            svg.rect(x1, y - 11, x2 - x1, 22, BAND) + svg.line(x1, y, x2, y, FAINT, stroke_dasharray="6 5")
+            for y in map(self.geometry.band_y, lanes)
+        )
+
+    def _timer_bar(self, span: Span) -> str:
+        x = self._x(span.start)
+        return svg.rect(x, self.geometry.y(span.node) - 4, self._x(span.end) - x, 8, TIMER_BAR, rx=3)
+
+    def _arrow(self, arrow: Arrow) -> str:
+        ends, colour = self.geometry.arrow_ends(arrow), self.colours[arrow.source]
+        loop = ""
+        if arrow.source == arrow.destination:
+            y = self.geometry.y(arrow.source)
+            loop = svg.line(self._x(arrow.sent), y, ends.x1, ends.y1, colour, self.arrow_width)
+            if arrow.fate in ARRIVED:
+                loop += svg.line(*ends, colour, self.arrow_width)
+                ends = ArrowEnds(ends.x2, ends.y2, self._x(arrow.received), y)
+        if arrow.fate == "lost":
+            return loop + svg.line(*ends, colour, 1.3) + self._loss(ends.x2, ends.y2)
+        if arrow.fate == "open":
+            return loop + _in_flight(ends, colour)
+        return loop + self._styled_arrow(ends, arrow.type, colour, arrow.fate)
+
+    def _loss(self, x: float, y: float) -> str:
+        return svg.circle(x, y, 6.5, INK) + svg.cross(x, y, half=2.8, width=1.6, stroke=PAPER)
+
+    def _legend_entries(self) -> Iterator[LegendEntry]:
+        yield from super()._legend_entries()
+        if any(arrow.fate == "open" for arrow in self.scene.arrows):
+            yield LegendEntry(
+                _in_flight(ArrowEnds(0, -4, 26, -4), INK), svg.text_at(31, 0, "still in flight"), 112
+            )
+        if any(arrow.repeats > 1 for arrow in self.scene.arrows):
+            yield LegendEntry("", svg.text_at(0, 0, f"{_TIMES}N: sent N times"), 110)
+
+    # -- Text --
+
+    def _labels(self) -> Iterator[Layer]:
+        groups = _sharing_a_label(self.scene.arrows)
+        # Short arrows have the fewest places for a label, so they choose first.
+        for arrows in sorted(
+            groups, key=lambda group: sum(abs(each.source - each.destination) for each in group)
+        ):
+            if text := _text(arrows[0]):
+                shafts = [self.geometry.arrow_ends(arrow) for arrow in arrows]
+                column = min(arrow.received for arrow in arrows)
+                candidates = on_arrows(Box.around(text, lines_max=6), shafts)
+                yield column, self._place(column, candidates, shafts).draw(PAPER)
+
+    def _callouts(self) -> Iterator[Layer]:
+        for event in self._events:
+            if event.note:
+                box = self._beside(event, Box.around(event.note, padding=3, lines_max=5, line_max=34))
+                is_violation = MarkerCode.VIOLATION in event.marks
+                yield event.at, box.draw(PAPER, VIOLATION) if is_violation else box.draw(HIGHLIGHT, FAINT)
+
+    def _captions(self) -> Iterator[Layer]:
+        for event in self._events:
+            if event.caption and not event.note:
+                yield (
+                    event.at,
+                    self._beside(event, Box.around(event.caption)).draw(PAPER, font_style="italic"),
+                )
+
+    def _beside(self, event: SceneEvent, box: Box) -> Box:
+        outward = outward_direction(self.scene, event.node)
+        return self._place(
+            event.at, near_point(box, *self.geometry.centre(event), outward, gaps=(11, 19, 26, 32, 44))
+        )
+
+    def _span_labels(self) -> Iterator[Layer]:
+        for span in self.scene.timers:
+            middle = (self._x(span.start) + self._x(span.end)) / 2, self.geometry.y(span.node)
+            outward = outward_direction(self.scene, span.node)
+            candidates = near_point(Box.around(span.text), *middle, outward, gaps=(7, 20))
+            yield span.end, self._place(span.end, candidates).draw(PAPER)
+        for span, lanes in self.geometry.bands:
+            separates_all = lanes and sum(map(len, sides_of(span, self.scene.nodes))) == len(self.scene.nodes)
+            box = Box.around("partition" if separates_all else _fault_text(span), lines_max=2, line_max=40)
+            y = self.geometry.band_y(lanes[0]) if lanes else self.frame.top - 22 - box.half_height
+            x1, x2 = self._x(span.start), self._x(span.end)
+            inset = min(box.half_width + 4, (x2 - x1) / 2)
+            points = [along(ArrowEnds(x2 - inset, y, x1 + inset, y), step / 20) for step in range(21)]
+            candidates = [Candidate(step / 10, box.at(*point), point) for step, point in enumerate(points)]
+            candidates += [
+                each._replace(cost=each.cost + 8) for each in near_point(box, *points[10], -1, (11,))
+            ]
+            yield span.start, self._place(span.start, candidates).draw(BAND if lanes else WASH)
+
+    def _place(self, column: float, candidates: list[Candidate], own: Iterable[ArrowEnds] = ()) -> Box:
+        """Reserve a box. If it is not next to its subject, connect them with a dotted line."""
+        _, box, anchor = self.layout.place(candidates, set(own))
+        if not box.covers(*anchor, margin=8):
+            pointer = svg.line(*anchor, *box.nearest(*anchor), INK, width=0.8, stroke_dasharray="2 2")
+            self._pointers.append((column, pointer))
+        return box
+
+
+def _in_flight(ends: ArrowEnds, colour: str) -> str:
+    head = svg.path(svg.arrow_head(*ends), 1.2, fill=PAPER, stroke=colour)
+    return svg.line(*ends, colour, 1.3, stroke_dasharray="4 4") + head
+
+
+def _fault_text(span: Span) -> str:
+    return f"cut: {span.text}" if span.links else span.text
+
+
+def _text(arrow: Arrow) -> str:
+    """Return an arrow's label, with its number of repeats."""
+    label = "\n".join(Box.around(arrow.label or arrow.type).lines)
+    if arrow.repeats > 1:
+        label += f" {_TIMES}{arrow.repeats}"
+    return f"{label}\n(duplicate)" if arrow.fate == "again" else label
+
+
+def _sharing_a_label(arrows: Iterable[Arrow]) -> Iterator[list[Arrow]]:
+    """Group the arrows that need only one label: an equal broadcast, or the equal replies to one.
+
+    A *wave* is the messages of one type that are sent at about the same column, upwards or downwards.
+    """
+    waves: list[list[Arrow]] = []
+    latest: dict[tuple[str, bool], list[Arrow]] = {}
+    for arrow in sorted(arrows, key=lambda arrow: arrow.sent):
+        key = arrow.type, arrow.source < arrow.destination
+        if key not in latest or arrow.sent - latest[key][0].sent > 0.3:
+            latest[key] = []
+            waves.append(latest[key])
+        latest[key].append(arrow)
+
+    for wave in waves:
+        groups = defaultdict(list)
+        is_uniform = len({_text(arrow) for arrow in wave}) == 1
+        first_arrival = min(arrow.received for arrow in wave)
+        for arrow in wave:
+            lateness = int(arrow.received - first_arrival + 0.05)  # a slow message gets its own label
+            groups[None if is_uniform else arrow.source, _text(arrow), lateness].append(arrow)
+        yield from groups.values()
