@@ -46,12 +46,17 @@ class FindSuccessor:
     key: int
     failed: frozenset[NodeId]
 
+    __label__ = "FindSuccessor\nkey {0.key}"
+
 
 @message
 class FindSuccessorReply:
     lookup_id: int
     next_hop: NodeId | None  # the sender's closest_preceding_node(key, failed)
     successors: tuple[NodeId, ...]  # its whole successor list, nearest first
+
+    def __label__(self) -> str:
+        return f"next hop: {self.next_hop}" if self.next_hop else f"successor: {self.successors[0]}"
 
 
 @dataclass

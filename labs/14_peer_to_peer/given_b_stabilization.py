@@ -23,12 +23,16 @@ class Request:
 
     purpose: str  # "join", "stabilize", "check_candidate", "check_predecessor"
 
+    __label__ = "Request\n{0.purpose}"
+
 
 @message
 class Reply:
     purpose: str
     predecessor: NodeId | None
     successors: tuple[NodeId, ...]
+
+    __label__ = "pred. {0.predecessor}\nsucc. {0.successors[0]}"
 
 
 @message

@@ -77,6 +77,8 @@ class Snapshot:
     pods: tuple[Pod, ...]
     machines: tuple[Machine, ...]
 
+    __label__ = "Snapshot\nversion {0.resource_version}"
+
     def short_form(self) -> str:
         """How reports show a snapshot: with its number of pods, and the least advanced of them."""
         pods = sorted(self.pods, key=lambda pod: (pod.machine is not None, pod.phase == "ready", -pod.uid))
@@ -98,6 +100,8 @@ class Write:
     term: int
     pod: Pod
 
+    __label__ = "Write\n{0.pod.phase}"
+
 
 @message
 class PodStatus:
@@ -105,6 +109,8 @@ class PodStatus:
 
     uid: int
     phase: str
+
+    __label__ = "PodStatus\n{0.phase}"
 
 
 @message

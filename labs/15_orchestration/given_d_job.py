@@ -79,12 +79,16 @@ class RunTask:
     reduces: int
     locations: tuple[str | None, ...]
 
+    __label__ = "RunTask\n{0.attempt.task}"
+
 
 @message
 class TaskDone:
     """The output of `attempt` is complete."""
 
     attempt: Attempt
+
+    __label__ = "TaskDone\n{0.attempt.task}"
 
 
 @message
@@ -100,6 +104,8 @@ class Fetch:
 
     map_index: int
     partition: int
+
+    __label__ = "Fetch\nmap-{0.map_index}"
 
 
 @message

@@ -122,6 +122,8 @@ class Block:
     header: BlockHeader
     transactions: tuple[Transaction, ...] = ()
 
+    __label__ = "block {0.header.height}"
+
     @property
     def hash(self) -> str:
         """The block's identifier, which is the hash of its header."""

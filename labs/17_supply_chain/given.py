@@ -193,6 +193,8 @@ class CommitStatus:
     code: str
     height: int
 
+    __label__ = "CommitStatus\n{0.code}"
+
 
 def signed_proposal(proposal: Proposal, min_height: int = 0) -> SignedProposal:
     """Sign a proposal in the name of its creator."""

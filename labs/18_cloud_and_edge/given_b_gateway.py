@@ -42,6 +42,8 @@ class Reading:
     value: float
     alarm: bool = False
 
+    __label__ = "Reading\n{0.sensor}"
+
 
 @message
 class Record:
@@ -99,6 +101,9 @@ class RoofCommand:
     """Gateway to greenhouse: open or close the roof."""
 
     open: bool
+
+    def __label__(self) -> str:
+        return "open the roof" if self.open else "close the roof"
 
 
 SUMMER_RULES = (Rule("temperature", 15.0, 60.0), Rule("wind", 0.0, 14.0))

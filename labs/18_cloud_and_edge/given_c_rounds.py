@@ -40,6 +40,8 @@ class Train:
     round: int
     model: tuple[float, ...]
 
+    __label__ = "Train\nround {0.round}"
+
 
 @message
 class Report:
@@ -47,6 +49,8 @@ class Report:
 
     round: int
     update: ModelUpdate
+
+    __label__ = "Report\nround {0.round}"
 
 
 class FedAvg:

@@ -20,7 +20,8 @@ HOP_MS = 5
 def _sketch(name: str, **fields: Any) -> Any:
     """Return a message for drawing, with only the fields that are worth showing."""
     annotations = {field: type(value) for field, value in fields.items()}
-    sketch: Any = message(type(name, (), {"__annotations__": annotations}))
+    label = "\n".join([name, *(f"{field} = {{0.{field}}}" for field in fields)])
+    sketch: Any = message(type(name, (), {"__annotations__": annotations, "__label__": label}))
     return sketch(**fields)
 
 

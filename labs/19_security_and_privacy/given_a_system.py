@@ -55,6 +55,8 @@ class Ack:
     term: int
     number: int
 
+    __label__ = "Ack({0.term}, {0.number})"
+
 
 @message
 class Encrypted:

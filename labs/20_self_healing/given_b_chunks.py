@@ -46,6 +46,9 @@ class Heartbeat:
 
     replicas: tuple[tuple[int, int], ...]
 
+    def __label__(self) -> str:
+        return f"Heartbeat\nchunks {[chunk for chunk, _ in self.replicas]}"
+
 
 @message
 class CloneChunk:
@@ -55,6 +58,8 @@ class CloneChunk:
     target: NodeId
     replica_id: int
 
+    __label__ = "CloneChunk {0.chunk}\nto {0.target}"
+
 
 @message
 class ChunkData:
@@ -62,6 +67,8 @@ class ChunkData:
 
     chunk: int
     replica_id: int
+
+    __label__ = "ChunkData {0.chunk}"
 
 
 @message

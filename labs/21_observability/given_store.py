@@ -17,6 +17,8 @@ HEARTBEAT_MS, ELECTION_MS, RETRY_MS, DEADLINE_MS = 100, (300, 480), 200, 1000
 class RequestVote:
     term: int
 
+    __label__ = "RequestVote\nterm {0.term}"
+
 
 @message
 class Vote:
@@ -34,21 +36,29 @@ class Replicate:
     term: int
     index: int
 
+    __label__ = "Replicate {0.index}"
+
 
 @message
 class Ack:
     term: int
     index: int
 
+    __label__ = "Ack {0.index}"
+
 
 @message
 class Write:
     number: int
 
+    __label__ = "Write {0.number}"
+
 
 @message
 class Done:
     number: int
+
+    __label__ = "Done {0.number}"
 
 
 class Replica(Node):

@@ -16,6 +16,8 @@ class Request:
     key: Any
     value: Any
 
+    __label__ = "{0.f}"
+
 
 @message
 class Reply:

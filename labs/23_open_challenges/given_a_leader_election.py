@@ -12,6 +12,8 @@ from labkit import Client, NodeId, Operation, message
 class CirculatingId:
     node: NodeId
 
+    __label__ = "{0.node}"
+
 
 class FifoRingNode(Client):
     """Sends its ID around the ring, then elects the highest that it saw."""

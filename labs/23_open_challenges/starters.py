@@ -15,6 +15,10 @@ class Update:
     key: Any
     value: Any
 
+    def __label__(self) -> str:
+        value = set(self.value) if isinstance(self.value, frozenset) else self.value
+        return f"Update\n{value}" if self.key is None else f"Update\n{self.key}: {value}"
+
 
 class ClockIds(Node):
     """Combines the local clock with the node's number."""

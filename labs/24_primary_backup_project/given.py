@@ -97,6 +97,8 @@ class Request:
     sequence: int
     command: Command
 
+    __label__ = "Request {0.sequence}\n{0.command.f} {0.command.key}"
+
 
 @message
 class Reply:
@@ -104,6 +106,8 @@ class Reply:
 
     sequence: int
     result: str | int | None
+
+    __label__ = "Reply {0.sequence}\nresult {0.result!r}"
 
 
 # -- messages of the view service ------------------------------------------------------------------
@@ -150,6 +154,8 @@ class ViewReply:
     """The current view, in response to a Ping or a GetView."""
 
     view: View
+
+    __label__ = "view {0.view.number}"
 
 
 # -- the view service ------------------------------------------------------------------------------

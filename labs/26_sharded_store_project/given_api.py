@@ -44,6 +44,8 @@ class Config:
     shards: tuple[str | None, ...] = (None,) * SHARDS
     groups: tuple[str, ...] = ()
 
+    __label__ = "Config {0.number}"
+
     def short_form(self) -> str:
         return f"Config({self.number}: {' '.join(owner or '-' for owner in self.shards)})"
 

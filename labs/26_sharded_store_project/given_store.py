@@ -18,6 +18,8 @@ class ShardData:
     version: int = 0
     items: tuple[tuple[str, str], ...] = ()
 
+    __label__ = "ShardData\nshard {0.shard}"
+
     def short_form(self) -> str:
         return f"shard {self.shard} v{self.version}"
 

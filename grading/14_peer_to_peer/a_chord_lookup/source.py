@@ -165,7 +165,9 @@ assert 1 < factor < 1.5
 # n8 also queries n56, because only a reply shows that n56 is still alive.
 
 # %% run
-spacetime(demos.normal_lookup(), title="n8 looks up key 54")
+spacetime(demos.normal_lookup(), title="n8 looks up key 54",
+          notes=lambda event: "n56 is alive: done"
+          if (event.kind, event.peer) == ("deliver", "n56") else None)
 
 # %% [markdown]
 # Nodes crash, and their addresses stay in other nodes' tables for a while.

@@ -60,7 +60,7 @@ predict("18.1", "How long does a write take with one follower in Sydney?",
 # %% run
 run = simulate_write("Oslo", "London", ("London", "Paris", "Sydney"))
 latency_ms = measured_latency_ms(run)
-display(spacetime(run))
+display(spacetime(run, to_scale=True))
 reveal("distant_follower",
        "same" if latency_ms < 50 else
        "between" if latency_ms < 250 else "slowest",

@@ -38,7 +38,8 @@ def elect(ring, **options):
 
 table = elect([f"n{number}" for number in range(10, 42)], delay_ms=(50, 50))
 print(len(table.trace.of_kind("send")), "messages for 32 nodes")
-spacetime(elect(["n12", "n31", "n25"], delay_ms=(50, 50)))
+spacetime(elect(["n12", "n31", "n25"], delay_ms=(50, 50)),
+          notes=lambda event: "starts" if event.kind == "invoke" else None)
 
 # %% claim
 assert len(table.trace.of_kind("send")) == 1024

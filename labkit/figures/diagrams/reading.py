@@ -159,7 +159,7 @@ class _TraceReader:
         self._show = show
         self._timers = timers
         self._labels = labels
-        self._is_scripted = all(row[KIND] in ("send", "deliver", "drop") for row in trace.rows)
+        self._is_scripted = all(row[KIND] in ("send", "deliver", "drop", "crash") for row in trace.rows)
         self._texts = _EventTexts(trace)
         self._node_indexes = {name: index for index, name in enumerate(trace.nodes)}
 

@@ -26,16 +26,22 @@ from labkit.notebook.demonstrations import scripted
 class Prepare:
     key: str
 
+    __label__ = "Prepare {0.key}"
+
 
 @message
 class VoteYes:
     value: str
+
+    __label__ = "VoteYes\n{0.value}"
 
 
 @message
 class Commit:
     key: str
     value: str
+
+    __label__ = "Commit\n{0.key} = {0.value}"
 
 
 @message
