@@ -90,7 +90,7 @@ async def play(
         pages.mkdir(parents=True, exist_ok=True)
         (pages / f"{tour.name}.html").write_text(f'<meta charset="utf-8">{slides.html()}', encoding="utf-8")
     if record:
-        save_tour(live, tour.path_in(lab.lab))
+        save_tour(live, tour.path_in(lab.lab), is_project=is_project(lab))
     return live.passed
 
 

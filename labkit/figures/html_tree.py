@@ -30,9 +30,9 @@ def markup(part: Element | str) -> str:
     """Return the HTML of an element or a text."""
     if isinstance(part, str):
         return clean(part)
-    attributes = "".join(f' {name}="{clean(value)}"' for name, value in part.attributes.items())
-    content = "".join(map(markup, part.children))
-    return f"<{part.name}{attributes}>{content}</{part.name}>"
+    tag, attributes, children = part  # a list, if it was read from JSON
+    opening = tag + "".join(f' {name}="{clean(value)}"' for name, value in attributes.items())
+    return f"<{opening}>{''.join(map(markup, children))}</{tag}>"
 
 
 def folded(summary: str, html: str, *, is_open: bool = False) -> str:

@@ -136,12 +136,16 @@ class PanelView(Linked):
 
 
 class TourView(PanelView):
-    """The widget of a live tour. ``diagram`` is the data of a space-time diagram to show, if any."""
+    """The widget of a live tour. ``slides`` has the guide and the picture of each step so far.
+
+    ``diagram`` is the data of a space-time diagram to show, if any.
+    """
 
     # The diagram's scripts and the tour's both define ``render``, so the former get a scope of their own.
     _esm = f"const renderDiagram = (() => {{\n{module(DIAGRAM_SCRIPTS)}\nreturn render;\n}})();\n"
     _esm += source(TOUR_SCRIPTS)
     _css = stylesheet() + "".join(map(stylesheet, TOUR_STYLES))
+    slides: traitlets.List[dict[str, Any]] = traitlets.List().tag(sync=True)
     diagram = traitlets.Dict().tag(sync=True)
     from_code = "To play the tour from code, run <code>await tour.play(); tour</code> in a new cell."
 

@@ -24,6 +24,12 @@ INK = "#222222"
 """The colour of text and lines."""
 FAINT = "#8A8A8A"
 """The grey of minor details."""
+SOFT = "#57606A"
+"""The grey of secondary text."""
+CHANGED = "#FFF0C7"
+SUCCEEDED = "#E1F5EF"
+WRONG = "#FDE7E5"
+"""The backgrounds of a changed value, a successful request and a wrong state."""
 PAPER = "#FFFFFF"
 """The colour of the background."""
 BAND = "#E4E4E4"
@@ -51,6 +57,10 @@ _COLOURS_OF_UNNUMBERED = ("#8A8A00", *_PALETTE[len(NODE_COLOURS) :])
 _NODE_SALT = 182
 _MESSAGE_SALT = 3634
 _ON_DARK = {
+    SOFT: "#A9B3BE",
+    CHANGED: "#54410F",
+    SUCCEEDED: "#12312B",
+    WRONG: "#3F1C1B",
     PAPER: "#14171B",
     INK: "#E9EDF1",
     VIOLATION: "#FF8D85",

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from typing import Any
 
-from labkit.figures.assets import NO_MATH, TOUR_SCRIPTS, TOUR_STYLES
+from labkit.figures.assets import NO_MATH, TOUR_SCRIPTS, TOUR_STYLES, image
+from labkit.figures.cards import Card
 from labkit.figures.display import Figure
+from labkit.figures.html_tree import markup
 from labkit.figures.ring import ClusterFigure, ring
-from labkit.figures.theme import clean
+from labkit.figures.step_picture import StepPicture, members_svg
+from labkit.figures.theme import clean, on_dark
 
 
 class Slides(Figure):
@@ -22,10 +26,13 @@ class Slides(Figure):
         self._narration = narration
 
     def svg(self) -> str:
-        return ring(self._snapshots[-1])
+        return self._transcript().svg()
 
     def still(self) -> str:
-        return Transcript(self._snapshots[-1], self._narration).still()
+        return self._transcript().still()
+
+    def _transcript(self) -> Transcript:
+        return Transcript(self._snapshots[-1], self._narration, self._snapshots)
 
     def text(self) -> str:
         return self._narration
@@ -35,17 +42,53 @@ class Slides(Figure):
 
 
 class Transcript(ClusterFigure):
-    """A tour's `narration` so far, above a picture of the cluster's `state`."""
+    """A tour's `narration` so far, and the pictures of its `slides`, or else of the cluster's `state`."""
 
-    def __init__(self, state: dict[str, Any], narration: str) -> None:
+    def __init__(self, state: dict[str, Any], narration: str, slides: Sequence[dict[str, Any]] = ()) -> None:
         super().__init__(state)
         self._narration = narration
+        self._pictures = [slide["picture"] for slide in slides[1:] if slide.get("picture")]
 
     def text(self) -> str:
         return self._narration
 
+    def svg(self) -> str:
+        images = [svg for picture in self._pictures for svg in picture["images"]]
+        return images[-1] if images else super().svg()
+
     def still(self) -> str:
-        return narration_html(self._narration) + super().still()
+        steps = []
+        for number, picture in enumerate(self._pictures, 1):
+            steps.append(f"<p><b>Step {number}</b> {clean(picture['caption'])}</p>")
+            steps += [image(svg, f"The picture of step {number}") for svg in picture["images"]]
+            steps.append(markup(picture["tables"] or ""))
+        return narration_html(self._narration) + ("".join(steps) or super().still())
+
+
+def picture_of(snapshot: dict[str, Any]) -> dict[str, Any] | None:
+    """Draw a snapshot of a tour, for js/tour.js. The snapshots of earlier releases have no picture."""
+    shows = snapshot.get("shows")
+    if not shows:
+        return None
+    images = []
+    caption = ""
+    if "members" in shows:
+        images.append(members_svg([Card.from_encoded(card) for card in snapshot["members"]]))
+    if "messages" in shows:
+        step = StepPicture.from_encoded(snapshot["step"])
+        images.append(step.svg())
+        caption = step.caption
+    if "ring" in shows:
+        images.append(ring(snapshot["panel"]))
+    tables = snapshot["panel"]["replicas"] if "tables" in shows else None
+    return {"images": [_with_dark_theme(svg) for svg in images], "tables": tables, "caption": caption}
+
+
+def _with_dark_theme(svg: str) -> str:
+    """Make an SVG element follow the theme of the tour around it."""
+    colours = sorted(set(re.findall(r' (fill|stroke)="(#[0-9A-F]{6})"', svg)))
+    rules = (f'.lk-step [{name}="{rgb}"]{{{name}:light-dark({rgb},{on_dark(rgb)})}}' for name, rgb in colours)
+    return f"{svg.removesuffix('</svg>')}<style>{''.join(rules)}</style></svg>"
 
 
 def narration_html(narration: str) -> str:

@@ -17,6 +17,8 @@ class Hello:
 
     captain: NodeId
 
+    __label__ = "heartbeat:\n{0.captain} leads"
+
 
 class Crew(Node):
     """Follows the lowest-numbered node that it does not suspect of having crashed.

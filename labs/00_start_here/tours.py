@@ -6,12 +6,15 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from labkit import Link, System, Tour
-from labkit.notebook.tour import Run, duration
+from labkit.nodes.trace import Event
+from labkit.notebook.tour import Run, duration, one_per_link
 from labkit.state.declaration import Show
 
 NODES = ("n1", "n2", "n3", "n4", "n5")
 LEFT, RIGHT = NODES[:2], NODES[2:]
 WATCH_MS = 1000
+ROUND_MS = 150
+"""In this time, every node sends a heartbeat."""
 
 
 def show_crew(_id: str, state: Mapping[str, Any], show: Show) -> None:
@@ -20,14 +23,19 @@ def show_crew(_id: str, state: Mapping[str, Any], show: Show) -> None:
     show.leads(state["role"] == "captain")
 
 
+def card(id: str, state: Mapping[str, Any]) -> dict[str, str]:
+    return {"captain": "leader" if state["captain"] == id else f"follows {state['captain']}"}
+
+
 naive_election = Tour(
     "naive_election_tour",
     "Five nodes choose a leader",
-    "Each circle is a process, labelled with its process id (pid), and each line is a network link. "
-    "The leader is labelled “captain”.",
+    "Each box is a node, which runs as a process on your machine. "
+    "Every step draws the messages between them, with time running from left to right.",
     System.of(NODES, "Crew"),
     link=Link(delay_ms=(2, 12)),
     display=show_crew,
+    card=card,
     heading="Nodes",
     shows_flaw=True,
 )
@@ -45,11 +53,26 @@ def detection_time(run: Run, observers: Sequence[str], suspects: Sequence[str]) 
     return duration(max((run.ms_until(event, since=fault) for event in timeouts), default=0))
 
 
+def claims(run: Run, id: str) -> list[Event]:
+    """Return the heartbeats in which a node names itself as the leader."""
+    return [event for event in run.sent("Hello") if event.node == event.data.captain == id]
+
+
+async def draw_takeover(run: Run, new: str, observers: Sequence[str]) -> None:
+    """Draw the heartbeats of n1, the timeouts of the `observers`, and the first heartbeat of the `new` leader."""
+    await run.sleep(ROUND_MS)
+    run.draw([*claims(run, "n1"), *one_per_link(claims(run, new))])
+    for id in observers:
+        run.timer(run.first("timer", "n1", at=id), "no heartbeat from n1")
+
+
 @naive_election.step("Watch the heartbeats")
 async def watch(run: Run) -> str:
     await run.sleep(WATCH_MS)
     heartbeats = sum(run.ms_until(event) <= WATCH_MS for event in run.sent("Hello"))
     await run.until(lambda: all_follow(run, "n1"), "all nodes to follow n1")
+    run.draw(one_per_link(claims(run, "n1")))
+    run.draw(one_per_link([event for event in run.sent("Hello") if event.node == "n4"][len(NODES) - 1 :]))
     return (
         f"The nodes sent {heartbeats} heartbeats in {duration(WATCH_MS)}. "
         "All five follow n1, the lowest-numbered node."
@@ -58,8 +81,10 @@ async def watch(run: Run) -> str:
 
 @naive_election.step("Kill n1")
 async def kill(run: Run) -> str:
+    await run.until(lambda: run.first("deliver", peer="n1") and claims(run, "n1"), "a heartbeat from n1")
     run.cluster.crash("n1")
     await run.until(lambda: all_follow(run, "n2", NODES[1:]), "the others to follow n2")
+    await draw_takeover(run, "n2", NODES[1:])
     run.reveal("after_crash", "timeout")
     delay = detection_time(run, NODES[1:], ["n1"])
     return (
@@ -72,6 +97,8 @@ async def kill(run: Run) -> str:
 async def restart(run: Run) -> str:
     run.cluster.restart("n1")
     await run.until(lambda: all_follow(run, "n1"), "all nodes to follow n1")
+    run.draw(one_per_link(claims(run, "n1")))
+    run.note(run.first("deliver", at="n2", peer="n1"), "n1 is back: steps down")
     return (
         f"n1 is back as process {run.pid('n1')}, and its heartbeats made it the leader again. "
         "So far, the protocol seems to work."
@@ -80,10 +107,13 @@ async def restart(run: Run) -> str:
 
 @naive_election.step("Partition the network")
 async def partition(run: Run) -> str:
+    await run.until(lambda: claims(run, "n1"), "a heartbeat from n1")
     run.cluster.partition(LEFT, RIGHT)
     await run.until(
         lambda: all_follow(run, "n1", LEFT) and all_follow(run, "n3", RIGHT), "each side to settle"
     )
+    await draw_takeover(run, "n3", RIGHT)
+    run.flaw("two leaders", "n1", "n3")
     run.reveal("leaders_in_partition", "two")
     delay = detection_time(run, RIGHT, LEFT)
     return (
@@ -96,6 +126,10 @@ async def partition(run: Run) -> str:
 async def heal(run: Run) -> str:
     run.cluster.heal()
     await run.until(lambda: all_follow(run, "n1"), "all nodes to follow n1")
+    if heard := run.first("deliver", at="n3", peer="n1"):
+        sent_us = {event.time_us for event in claims(run, "n1") if event.id == heard.id}
+        run.draw(event for event in claims(run, "n1") if event.time_us in sent_us)
+        run.note(heard, "hears n1 again")
     return (
         "The network has healed, and all five nodes follow n1 again. "
         "But the protocol is wrong: during the partition, it broke the rule “at most one leader”."

@@ -17,6 +17,11 @@ ATTEMPTS = 3
 LATE_MS = (10, 10)
 """The delay of one reply to each reader: Ana gets the newer value last, and Ben gets it first."""
 
+
+def card(id: str, state: Any) -> dict[str, str]:
+    return {"value": state["value"] or "no value", "tag": f"tag {state['tag'][0]}"} if id in REPLICAS else {}
+
+
 register = Tour(
     "register_tour",
     "The ABD register on real processes",
@@ -27,6 +32,7 @@ register = Tour(
     link=Link(delay_ms=(1, 2)),
     time_scale=SLOW_MOTION,
     shown=(*REPLICAS, *CLIENTS),
+    card=card,
     monitor_reads_disks=True,
     example=("read", None, None),
 )
@@ -71,6 +77,12 @@ async def read_with_late_reply(run: Run, client: str, late: str) -> Any:
     return read
 
 
+def draw_read(run: Run, client: str, lanes: tuple[str, ...]) -> None:
+    run.draw(lanes=lanes, labels={"Update": "write back\n{0.value}"})
+    if update := run.first("send", "Update", at=client):
+        run.note(update, f"2 of 3 replies:\ntag {update.data.tag[0]} wins")
+
+
 def has_acknowledged(run: Run, replica: str, read: Any) -> bool:
     """Whether a replica's acknowledgement of the write-back arrived before the read returned."""
     replies = [event for event in run.events("deliver") if (event.peer, event.node) == (replica, read.client)]
@@ -85,6 +97,7 @@ async def write(run: Run) -> str:
         lambda: all(state_of(run, id).get("value") == "platform 9" for id in REPLICAS),
         "all three replicas to store 'platform 9'",
     )
+    run.draw(lanes=("n1", "box", "n2", "n3"))
     return (
         f"The signal box's write took {duration(run.latency_ms(done))} for its query and update phases. "
         f"All three replicas store 'platform 9' with the tag {state_of(run, 'n1')['tag']}."
@@ -106,6 +119,9 @@ async def interrupt(run: Run) -> str:
             checks=["5.8"],
         )
         if state_of(run, "n1")["value"] == "platform 4":
+            updates = run.sent("Update")[: len(REPLICAS)]
+            run.draw([*updates, *run.sent("UpdateReply")[:1]], lanes=("n1", "box", "n2", "n3"))
+            run.note(run.first("deliver", "UpdateReply"), "1 of 3 is no majority")
             return (
                 "The signal box lost its links to n2 and n3 during a write, so only n1 stores 'platform 4', "
                 f"with the tag {state_of(run, 'n1')['tag']}. After {duration(run.latency_ms(operation))}, "
@@ -127,6 +143,8 @@ async def write_back(run: Run) -> str:
         checks=["5.7", "5.9"],
     )
     run.read_by_ana = newest
+    draw_read(run, "ana", lanes=("n1", "ana", "n2", "n3"))
+    run.note(run.first("save", at="n2"), f"saves {read.result}")
     if first["tag"] == second["tag"]:  # the learner has sent requests too
         return f"Ana read {read.result!r}. After your own requests, n1 and n2 already had the same tag."
     run.expect(
@@ -162,6 +180,7 @@ async def kill(run: Run) -> str:
         f"{run.read_by_ana['value']!r}. That is a stale read, so the register is not linearizable.",
         marks=[Mark("n2", "value"), Mark("n3", "value")],
     )
+    draw_read(run, "ben", lanes=("n1", "n2", "ben", "n3"))
     return (
         f"You killed n1 (process {run.pid('n1')}), the only replica that the interrupted write reached. "
         f"Ben read {read.result!r} from n2 and n3 in {duration(run.latency_ms(read))}, with no failover: "
@@ -181,6 +200,7 @@ async def check_history(run: Run) -> str:
         marks=[Mark("n1", "tag"), Mark("n1", "value")],
         checks=["5.6"],
     )
+    run.note(run.first("start", at="n1"), f"reads {state['value']} from its disk")
     history = run.cluster.history
     run.expect(check_linearizable(history, Register()), "The clients' history is not linearizable.")
     return (

@@ -53,6 +53,8 @@ class RequestVote:
     last_log_index: int
     last_log_term: int
 
+    __label__ = "vote for me\nterm {0.term}"
+
 
 @message
 class RequestVoteReply:
@@ -60,6 +62,9 @@ class RequestVoteReply:
 
     term: int
     vote_granted: bool
+
+    def __label__(self) -> str:
+        return "yes" if self.vote_granted else "no"
 
 
 @message
@@ -72,6 +77,14 @@ class AppendEntries:
     prev_log_term: int = 0
     entries: tuple[LogEntry, ...] = ()
     leader_commit: int = 0
+
+    def __label__(self) -> str:
+        if not self.entries:
+            return f"heartbeat\nterm {self.term}"
+        if len(self.entries) <= 2 and all(isinstance(entry.command, str) for entry in self.entries):
+            return "append\n" + ", ".join(str(entry.command) for entry in self.entries)
+        first, last = self.prev_log_index + 1, self.prev_log_index + len(self.entries)
+        return f"append\nentry {first}" if first == last else f"append\nentries {first} to {last}"
 
 
 @message
@@ -89,6 +102,9 @@ class AppendEntriesReply:
     match_index: int = 0
     conflict_index: int = 0
     conflict_term: int = 0
+
+    def __label__(self) -> str:
+        return "ok" if self.success else "rejected"
 
 
 class Raft(Node):
@@ -266,6 +282,8 @@ class Submit:
     number: int
     command: str | tuple
 
+    __label__ = "{0.command}"
+
 
 @message
 class SubmitReply:
@@ -277,6 +295,9 @@ class SubmitReply:
     number: int
     index: int | None
     leader_id: NodeId | None = None
+
+    def __label__(self) -> str:
+        return f"done, index {self.index}" if self.index else "retry"
 
 
 # -- part LOG: one log on many nodes ---------------------------------------------------------------

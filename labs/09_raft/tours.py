@@ -10,7 +10,7 @@ from tour_monitor import MAJORITY, Votes, votes_cast
 from labkit import Link, Operation, System, Tour
 from labkit.nodes.facts import Violation
 from labkit.nodes.trace import Event
-from labkit.notebook.tour import Batch, Run, StepFailed, counted, duration, listed
+from labkit.notebook.tour import Batch, Run, StepFailed, counted, duration, listed, one_per_link
 from labkit.state.conflicts import Mark
 from labkit.state.declaration import Show
 
@@ -68,17 +68,62 @@ def explain(run: Run, violation: Violation) -> StepFailed | None:
     )
 
 
+# -- pictures --------------------------------------------------------------------------------------
+
+
+def card(_id: str, state: Mapping[str, Any]) -> dict[str, str]:
+    role = state["role"].value if "role" in state else ""  # a crashed node has only its disk
+    return {"role": role, "current_term": f"term {state['current_term']}"}
+
+
+def draw_campaign(run: Run, candidate: str, term: int, events: Sequence[Event] = ()) -> None:
+    """Draw a candidate's timeout, its requests, the votes, and its first heartbeats if it won."""
+    events = events or run.events("send", "timer", "fact")
+    sends = [event for event in events if event.kind == "send" and getattr(event.data, "term", 0) == term]
+    requests, replies, heartbeats = (
+        [send for send in sends if type(send.data).__name__ == name]
+        for name in ("RequestVote", "RequestVoteReply", "AppendEntries")
+    )
+    requests = one_per_link(send for send in requests if send.node == candidate)
+    run.draw(requests)
+    run.draw(one_per_link(send for send in replies if send.peer == candidate))
+    run.draw(one_per_link(send for send in heartbeats if send.node == candidate))
+    for event in events:
+        if event.kind == "timer" and any(
+            (event.node, event.time_us) == (candidate, one.time_us) for one in requests
+        ):
+            run.timer(event, "election timeout")
+    for won_term, winner, won in victories(events):
+        if (winner, won_term) == (candidate, term):
+            run.note(won, "a majority: leads")
+
+
+def draw_commit(run: Run, operation: Operation) -> None:
+    """Draw a command's way from its client to the followers, and back."""
+    index = operation.result
+    appends = [send for send in run.sent("AppendEntries") if send.data.prev_log_index < index]
+    run.draw(
+        one_per_link(send for send in appends if send.data.prev_log_index + len(send.data.entries) >= index)
+    )
+    run.draw(one_per_link(send for send in run.sent("AppendEntriesReply") if send.data.match_index >= index))
+    run.draw([send for send in run.sent("Submit") if send.data.command == operation.value][-1:])
+    for reply in [send for send in run.sent("SubmitReply") if send.data.index == index][:1]:
+        run.draw([reply])
+        run.note(reply, "a majority has it: commits")
+
+
 # -- part a: election ------------------------------------------------------------------------------
 
 election = Tour(
     "election_tour",
     "Leader election on real processes",
-    "Five processes run Raft. Each circle shows a node's role and term, and the leader has a thick border.",
+    "Five processes run Raft. Each box shows a node's role and term, and the leader has a thick border.",
     System.of(NODES, "Raft"),
     needs=ELECTION,
     derive=[votes_cast],
     link=LINK,
     explain=explain,
+    card=card,
 )
 
 
@@ -109,6 +154,7 @@ async def find(run: Run) -> str:
     await elected(run)
     term, leader, _ = victories(run.cluster.trace)[-1]
     voters = run.votes.voters(leader, term)
+    draw_campaign(run, leader, term, run.cluster.trace)
     return (
         f"{leader} (process {run.pid(leader)}) won term {term} with the votes of {listed(voters)}. "
         "Its heartbeats keep resetting the election timers of the other four."
@@ -123,6 +169,7 @@ async def kill_leader(run: Run) -> str:
     run.cluster.crash(run.old)
     await elected(run, others(run.old))
     term, winner, won = victories(run.events("fact"))[0]
+    draw_campaign(run, winner, term)
     failover_ms = max(0, (won.time_us or 0) / 1000 - killed_ms)
     run.reveal("failover_time", "fast" if failover_ms < 50 else "timeout" if failover_ms < 1_000 else "slow")
     return (
@@ -147,6 +194,10 @@ async def restart(run: Run) -> str:
     )
     run.cluster.restart(run.old)
     leader = await elected(run)
+    if heartbeat := run.first("deliver", "AppendEntries", at=run.old):
+        run.draw(send for send in run.sent() if (send.node, send.id) == (heartbeat.peer, heartbeat.id))
+        run.draw(one_per_link(send for send in run.sent() if send.node == run.old))
+        run.note(heartbeat, f"follows {heartbeat.peer} in term {heartbeat.data.term}")
     outcome = "won another election" if leader == run.old else f"learned from a heartbeat that {leader} leads"
     return (
         f"{run.old} is now process {run.pid(run.old)}, and it started as a follower with term {saved_term} from "
@@ -175,6 +226,11 @@ async def compete(run: Run) -> str:
         run.cluster.cut(old, id)
     request = await run.until(lambda: second_request(run), "two candidates to ask for the same vote")
     voter, term = request.node, request.data.term
+    await run.sleep(SPLIT_DELAY_MS + 50)  # the refusal is still in flight
+    lanes = (vote_of(run, voter, term), voter, request.peer)
+    votes = [send for send in run.sent("RequestVote", "RequestVoteReply") if send.data.term == term]
+    run.draw((send for send in votes if voter in (send.node, send.peer)), lanes=lanes)
+    run.note(request, f"has already voted for {lanes[0]}")
     return (
         f"Messages from {old} are now lost, and all others take {SPLIT_DELAY_MS} ms, so several nodes become "
         f"candidates at once. In term {term}, {voter} voted for {vote_of(run, voter, term)} and refused "
@@ -201,6 +257,14 @@ async def kill_majority(run: Run) -> str:
         run.cluster.crash(id)
     first_term = max(run.cluster.storage(id).get("current_term", 0) for id in NODES)
     terms = await run.until(failed_terms, "the two survivors to start three elections")
+    votes = run.sent("RequestVote", "RequestVoteReply")
+    run.draw(
+        (send for send in votes if first_term < send.data.term <= first_term + 2),
+        lanes=(*survivors, *run.killed),
+    )
+    for reply in run.events("deliver"):
+        if getattr(reply.data, "vote_granted", False) and reply.data.term == first_term + 2:
+            run.note(reply, "2 of 5 votes: no majority")
     return (
         f"{listed(run.killed)} are dead, and {listed(survivors)} went through {terms} terms "
         "without electing a leader. Two votes are not a majority of five, "
@@ -213,6 +277,7 @@ async def check_election_safety(run: Run) -> str:
     for id in run.killed:
         run.cluster.restart(id)
     leader = await elected(run)
+    draw_campaign(run, leader, term_of(run, leader))
     won = {(term, winner) for term, winner, _ in victories(run.cluster.trace)}
     return (
         f"With a majority back, {leader} leads term {term_of(run, leader)}. "
@@ -242,6 +307,7 @@ replication = Tour(
     time_scale=SLOW_MOTION,
     shown=(*NODES, "tea"),
     display=show_log,
+    card=card,
     example=("submit", None, "scone"),
 )
 
@@ -337,9 +403,11 @@ async def submit(run: Run) -> str:
     done = await acknowledged(run, order(run, "tea", 1, first=leader), order(run, "jam", 1, first=leader))
     log = await run.until(lambda: common_log(run), "all five nodes to apply the same log")
     expect_majority_commits(run)
+    draw_commit(run, done[0])
+    run.draw(lanes=("tea", leader, *others(leader)))
     return (
         f"Both commands were acknowledged within {duration(max(map(run.latency_ms, done)))}. "
-        f"All five logs hold the same {len(log)} entries, which are underlined because they are committed."
+        f"All five logs hold the same {len(log)} entries, and all are committed."
     )
 
 
@@ -351,8 +419,13 @@ async def partition(run: Run) -> str:
     await run.until(lambda: "tea 2" in commands_of(run, run.old), f"{run.old} to append 'tea 2'")
     run.index = 1 + commands_of(run, run.old).index("tea 2")
     await run.until(lambda: agreed_leader(run, others(run.old)), "the majority to elect a leader")
-    _, new, won = victories(run.events("fact"))[-1]
+    term, new, won = victories(run.events("fact"))[-1]
     expect_stranded(run)
+    draw_campaign(run, new, term)
+    appends = [send for send in run.sent("AppendEntries") if send.node == run.old and send.data.entries]
+    followers = [id for id in others(run.old) if id != new]
+    run.draw([*run.sent("Submit")[:1], *one_per_link(appends)], lanes=("tea", run.old, new, *followers))
+    run.note(run.first("deliver", "Submit", at=run.old), "appends, but only 1 of 5 has it")
     return (
         f"{run.old} (process {run.pid(run.old)}) and the client tea are cut off: {run.old} appended 'tea 2' "
         f"at index {run.index} and will append every retry, but cannot commit them. "
@@ -367,6 +440,8 @@ async def diverge(run: Run) -> str:
     done = await acknowledged(run, order(run, "jam", 2, 3, first=leader))
     log = await run.until(lambda: common_log(run, majority), "the majority to apply the same log")
     expect_stranded(run)
+    draw_commit(run, done[-1])
+    run.draw(lanes=("jam", leader, *(id for id in majority if id != leader), run.old))
     return (
         f"The majority committed 'jam 2' and 'jam 3', each within {duration(max(map(run.latency_ms, done)))}, "
         f"while 'tea 2' is still unacknowledged. The logs have diverged: at index {run.index}, {run.old} has 'tea 2' "
@@ -420,11 +495,30 @@ async def stale_candidate(run: Run) -> str:
             continues=True,
         )
     term, refusers = await run.until(lambda: refusals(run), f"two nodes to refuse {run.old}")
+    await run.sleep(SLOW_MOTION * 2 * LINK.delay_ms[1])  # the refusals are still in flight
+    draw_campaign(run, run.old, term)
+    run.draw(lanes=(voters[0], run.old, *voters[1:]))
+    for reply in run.sent("RequestVoteReply"):
+        if (reply.node, reply.peer, reply.data.term) == (refusers[0], run.old, term):
+            run.note(reply, f"its log is newer than {run.old}'s")
     return (
         f"Now the only working links between nodes join {run.old} to {listed(voters)}, so only {run.old} can reach a "
         f"majority. It stepped down and asked for votes in term {term}, but {listed(refusers)} refused, because "
         "its log ends in an older term than theirs."
     )
+
+
+def draw_repair(run: Run) -> None:
+    """Draw the exchange in which a leader replaces the stale entries."""
+    exchange = [
+        send for send in run.sent("AppendEntries", "AppendEntriesReply") if run.old in (send.node, send.peer)
+    ]
+    for count, send in enumerate(exchange, 1):
+        if send.node == run.old and getattr(send.data, "match_index", 0) >= run.index and send.data.success:
+            run.draw(exchange[:count][-6:], lanes=("tea", str(send.peer), run.old))
+            run.draw(reply for reply in run.sent("SubmitReply") if reply.data.index)
+            run.note(send, "replaces its uncommitted entries")
+            return
 
 
 @replication.step("Heal the network", checks=["9.1", "9.5", "9.7", "9.9"])
@@ -435,6 +529,7 @@ async def heal(run: Run) -> str:
     (retried,) = await acknowledged(run, order(run, "tea", 2) if has_given_up else run.stranded)
     await expect_no_lost_write(run)
     log = await run.until(lambda: common_log(run), "all five nodes to apply the same log")
+    draw_repair(run)
     return (
         f"The leader repaired the stale log, so {run.old} now has {log[run.index - 1].command!r} at index "
         f"{run.index}, like the others. The client's retry committed 'tea 2' at index {retried.result}, "
@@ -442,7 +537,7 @@ async def heal(run: Run) -> str:
     )
 
 
-@replication.step("Check the history")
+@replication.step("Check the history", shows=["tables"])
 async def check_history(run: Run) -> str:
     done = await expect_no_lost_write(run)
     log = await run.until(lambda: common_log(run), "all five nodes to apply the same log")

@@ -61,6 +61,8 @@ class RequestVote:
     last_log_index: int
     last_log_term: int
 
+    __label__ = "vote for me\nterm {0.term}"
+
 
 @message
 class RequestVoteReply:
@@ -68,6 +70,9 @@ class RequestVoteReply:
 
     term: int
     vote_granted: bool
+
+    def __label__(self) -> str:
+        return "yes" if self.vote_granted else "no"
 
 
 @message
@@ -84,6 +89,12 @@ class AppendEntries:
     entries: tuple[LogEntry, ...]
     leader_commit: int
     request_id: int = 0
+
+    def __label__(self) -> str:
+        if not self.entries:
+            return f"heartbeat\nterm {self.term}"
+        first, last = self.prev_log_index + 1, self.prev_log_index + len(self.entries)
+        return f"entry {first}" if first == last else f"entries {first} to {last}"
 
 
 @message
@@ -106,6 +117,9 @@ class AppendEntriesReply:
     last_log_index: int = 0
     request_id: int = 0
 
+    def __label__(self) -> str:
+        return "ok" if self.success else "rejected"
+
 
 @message
 class InstallSnapshot:
@@ -123,6 +137,8 @@ class InstallSnapshot:
     done: bool = True
     request_id: int = 0
 
+    __label__ = "snapshot\nup to {0.last_included_index}"
+
 
 @message
 class InstallSnapshotReply:
@@ -137,6 +153,8 @@ class InstallSnapshotReply:
     offset: int = 0
     request_id: int = 0
 
+    __label__ = "has up to {0.match_index}"
+
 
 # -- messages between clients and servers ----------------------------------------------------------
 
@@ -147,6 +165,10 @@ class ClientRequest:
 
     command: Command
 
+    def __label__(self) -> str:
+        parts = self.command.f, self.command.key, self.command.value
+        return " ".join(str(part) for part in parts if part is not None)
+
 
 @message
 class ClientReply:
@@ -155,6 +177,9 @@ class ClientReply:
     sequence: int
     result: Result = None
 
+    def __label__(self) -> str:
+        return "done" if self.result is None else f"result {self.result}"
+
 
 @message
 class NotLeader:
@@ -162,6 +187,8 @@ class NotLeader:
 
     sequence: int
     leader_id: NodeId | None = None
+
+    __label__ = "not the leader"
 
 
 # -- the state machine -----------------------------------------------------------------------------

@@ -5,15 +5,17 @@ docs/lab_reference.md explains how to write one.
 
 - A *tour* is a narrated run, and its *script* is the lab author's declaration of it.
 - A tour's *step* is an ``async`` function that one click runs. It may span many steps of the nodes.
-- The *guide* is the bar with the narration and the button, in the cluster panel.
+- The *guide* is the bar with the narration and the button.
+- A step's *picture* shows its messages between *cards*, which have each member's state before and after it.
 - *Free play* is the learner's own actions between steps, such as killing a node.
 
 Read ``script`` and ``run``, which authors use, then ``start``, ``live``, ``step_runner`` and ``recording``.
+``capture`` makes a picture, with the help of ``selection`` and ``cards``.
 """
 
 from labkit.figures.guide import counted, duration, listed
 from labkit.notebook.tour.failure import StepFailed
-from labkit.notebook.tour.run import Batch, Run
+from labkit.notebook.tour.run import Batch, Run, one_per_link
 from labkit.notebook.tour.start import Tour
 
-__all__ = ["Batch", "Run", "StepFailed", "Tour", "counted", "duration", "listed"]
+__all__ = ["Batch", "Run", "StepFailed", "Tour", "counted", "duration", "listed", "one_per_link"]

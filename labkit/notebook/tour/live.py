@@ -16,6 +16,7 @@ import asyncio
 import time
 from bisect import bisect_left
 from collections.abc import Callable
+from dataclasses import asdict
 from enum import Enum, auto
 from operator import itemgetter
 from typing import Any
@@ -25,24 +26,26 @@ from labkit.cluster.processes.idle import when_idle
 from labkit.cluster.waiting import waiting
 from labkit.figures.diagrams.spacetime import SpaceTime, spacetime
 from labkit.figures.guide import Narration
-from labkit.figures.tour import Transcript
+from labkit.figures.tour import Transcript, picture_of
 from labkit.loading.bundle import Bundle
 from labkit.nodes import stops
-from labkit.nodes.facts import Violation
-from labkit.nodes.trace import KIND, NODE, TIME, Trace
+from labkit.nodes.program import LocalProgram
+from labkit.nodes.trace import TIME
 from labkit.notebook.display.shell import notebook_shell
 from labkit.notebook.start_cluster import replace_cluster
+from labkit.notebook.tour.capture import excerpt
+from labkit.notebook.tour.cards import state_cards
 from labkit.notebook.tour.panel import TourPanel
 from labkit.notebook.tour.recording import RecordedTour
 from labkit.notebook.tour.script import Script
 from labkit.notebook.tour.step_runner import StepRunner
 
-FREE_PLAY = "You can now play freely: click a node to kill its process, or a link to cut it."
+FREE_PLAY = "Now break things yourself, below: click a node to kill its process, or a link to cut it."
 EDITED_BEFORE_START = "You have edited your code, so the button first starts new processes."
 EDITED_SINCE_START = (
     "This run has your code from before your latest edit. Run this cell again for the new code."
 )
-EVENTS_MAX = 500
+EVENTS_MAX = 2000
 
 
 class TourPhase(Enum):
@@ -92,8 +95,28 @@ class LiveTour(TourPanel):
         self._shows_recording = False  # after ``play``, the finished run is displayed as slides
         self._runner = StepRunner(script, self, self._guide)
         self.clear_failures()
-        self.snapshots: list[dict[str, Any]] = [{"panel": self.snapshot(), "caveat": caveat}]
+        self._slides: list[dict[str, Any]] = []
+        self.snapshots: list[dict[str, Any]] = []
         """The slides for a ``RecordedTour``: one before the first step, and one after each step."""
+        replicas = self.public_replicas()
+        cards = state_cards(script, replicas, replicas)
+        members = [asdict(cards[member][1]) for member in self.nodes]
+        self._add_slide(
+            {"panel": self.snapshot(), "caveat": caveat, "shows": ["members"], "members": members}
+        )
+
+    def _add_slide(self, snapshot: dict[str, Any]) -> None:
+        self.snapshots.append(snapshot)
+        self._slides = [*self._slides, {"guide": self._guide.bar(), "picture": picture_of(snapshot)}]
+
+    def public_snapshots(self) -> list[dict[str, Any]]:
+        """Return the snapshots without the timers, the disk writes and the program's own message classes."""
+        given_classes = LocalProgram(self.cluster.bundle.without_answers().load().namespace).classes
+        introduction, *steps = self.snapshots
+        return [introduction] + [
+            snapshot | {"step": snapshot["step"] and capture.picture(given_classes).encoded()}
+            for snapshot, capture in zip(steps, self._runner.captures, strict=True)
+        ]
 
     @property
     def _phase(self) -> TourPhase:
@@ -133,12 +156,21 @@ class LiveTour(TourPanel):
             self._shows_recording = True
             self.close()
 
-    def diagram(self) -> SpaceTime:
-        """Draw the events that led to a violation, or else the beginning of the latest step."""
-        if self.known_violation:
-            return before_violation(self.cluster.trace, self.known_violation)
-        began_us = self._runner.step_began_ms * 1000 * self.cluster.time_scale  # on the trace's clock
-        return start_of_step(self.cluster.trace, began_us)
+    def diagram(self, step: int | None = None) -> SpaceTime:
+        """Draw the beginning of a `step`, by default the latest, or the events that led to its violation."""
+        captures = self._runner.captures[:step]
+        trace = self.cluster.trace
+        start_us = captures[-1].began_us if captures else 0
+        end = bisect_left(trace.rows, start_us, key=itemgetter(TIME)) + EVENTS_MAX
+        title = f"The first {EVENTS_MAX} events of the step"
+        if self.known_violation and captures == self._runner.captures:
+            end = self.known_violation.at + 1
+            start_us = trace[max(0, end - EVENTS_MAX)].time_us or 0
+            title = "The events before the violation"
+        elif captures and captures[-1].end <= end:
+            end = captures[-1].end
+            title = "The events of the step"
+        return spacetime(excerpt(trace, start_us, end), title=title, to_scale=True)
 
     def close(self) -> None:
         """Stop the processes."""
@@ -163,7 +195,9 @@ class LiveTour(TourPanel):
             return
 
         if name == "diagram":
-            self._widget.diagram = {} if self._widget.diagram else self.diagram().data()
+            self._widget.diagram = (
+                {} if self._widget.diagram else self.diagram(*command.get("given", ())).data()
+            )
         elif name == "tour":
             is_stale_click = command.get("given") != [self._stage]  # the tour has advanced since
             if not is_stale_click:
@@ -188,7 +222,7 @@ class LiveTour(TourPanel):
             await self._restart()
         if self._guide.has_next:  # after a failed restart, there is no next step
             snapshot = await self._runner.run_next(on_begin=self._update_widget, on_end=self._update_caveat)
-            self.snapshots.append(snapshot)
+            self._add_slide(snapshot)
 
     # -- starting and stopping the cluster ------------------------------------------------------
 
@@ -239,12 +273,11 @@ class LiveTour(TourPanel):
             state = super().look()
         self.cluster.used_at = used_at  # a refresh does not postpone the idle timeout
 
-        has_failed = guide.shown.tone == "failed" and bool(self.steps)
-        extra_buttons = [("Show the run's diagram", "diagram")] if has_failed or self.known_violation else []
         return state | {
             "link": self.slider_values(),
             "caption": "Live, on Ray" if self.cluster.is_on_ray else "Live, on plain processes",
-            "guide": guide.bar(others=extra_buttons, invitation=self._free_play_invitation()),
+            "guide": guide.bar(invitation=self._free_play_invitation()),
+            "hasEnded": bool(self.steps) and not guide.has_next,
             "stage": self._stage,
             "isRunning": guide.is_running,
         }
@@ -282,17 +315,21 @@ class LiveTour(TourPanel):
         """Send the current state to the widget, and update the static output that the notebook saves."""
         if self._widget is not None:
             picture = self._picture()
-            self._widget.state = picture.state
+            with self._widget.hold_sync():
+                self._widget.slides = self._slides
+                self._widget.state = picture.state
             static_html = picture.still()
             self._widget.save_as(static_html, picture._repr_mimebundle_())
 
     def _picture(self) -> Transcript:
-        return Transcript(self.look(), repr(self))
+        return Transcript(self.look(), repr(self), self._slides)
 
     def _new_widget(self) -> Any:
         from labkit.figures.live import TourView, panel_view
 
-        return panel_view(self, TourView)
+        widget = panel_view(self, TourView)
+        widget.set_trait("slides", self._slides)
+        return widget
 
     def _recorded(self) -> RecordedTour:
         notice = "This is a recording of the run that this cell made."
@@ -325,38 +362,3 @@ def _start_cluster(script: Script, bundle: Bundle) -> Cluster:
 def _cells_run() -> int:
     shell = notebook_shell()
     return int(shell.execution_count) if shell else 0
-
-
-# -- drawing an excerpt of the trace as a space-time diagram ---------------------------------------
-
-
-def before_violation(trace: Trace, violation: Violation) -> SpaceTime:
-    """Draw the events that led to a violation."""
-    violation_index = violation.at
-    end = violation_index + 1
-    return _excerpt(trace, max(0, end - EVENTS_MAX), end, "The events before the violation")
-
-
-def start_of_step(trace: Trace, began_us: float) -> SpaceTime:
-    """Draw the first events of the latest step, which began at `began_us` on the trace's clock."""
-    start = bisect_left(trace.rows, began_us, key=itemgetter(TIME))
-    return _excerpt(trace, start, start + EVENTS_MAX, "The beginning of the latest step")
-
-
-def _excerpt(trace: Trace, start: int, end: int, title: str) -> SpaceTime:
-    """Draw the events from index `start` to `end`, with the earlier faults that still affect them."""
-    rows = trace.rows[start:end]
-    earlier_faults = _lasting_faults(trace.rows[:start])
-    if rows and earlier_faults:
-        left_edge = rows[0][TIME]
-        rows = [(left_edge, *fields) for _time, *fields in earlier_faults] + rows
-        title += " (earlier faults are drawn at the left edge)"
-    return spacetime(Trace(trace.nodes, rows), title=title)
-
-
-def _lasting_faults(rows: list[tuple[Any, ...]]) -> list[tuple[Any, ...]]:
-    """Return the link changes among `rows`, and the crashes and pauses that have not been undone."""
-    latest = {row[NODE]: row for row in rows if row[KIND] in ("start", "crash", "pause", "resume")}
-    stopped = [row for row in latest.values() if row[KIND] in ("crash", "pause")]
-    link_changes = [row for row in rows if row[KIND] == "net"]
-    return link_changes + stopped

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
+from copy import deepcopy
 from dataclasses import asdict
 from typing import Any
 
@@ -24,7 +25,7 @@ from labkit.figures.html_tree import Element
 from labkit.nodes import stops
 from labkit.nodes.message import NodeId
 from labkit.notebook.tour.run import State
-from labkit.notebook.tour.script import Script
+from labkit.notebook.tour.script import STATE_ERRORS, Script
 from labkit.state.conflicts import Conflict, Mark, Moment, evidence_for
 from labkit.state.declaration import Show, Snapshot
 from labkit.state.replica_rows import Replica
@@ -41,12 +42,14 @@ class TourPanel(Panel):
     def clear_failures(self) -> None:
         """Undo all calls of ``show_failure``."""
         self._has_failed_step = False
-        self._marked_cells: list[Conflict] = []
+        self.marked_cells: list[Conflict] = []
+        self.latest_marks: list[Mark] = []
 
     def show_failure(self, marks: Iterable[Mark]) -> None:
         """Note that a step has failed, and highlight the wrong values, which `marks` name."""
         self._has_failed_step = True
-        self._marked_cells += marked_cells(marks, self._replicas())
+        self.latest_marks = list(marks)
+        self.marked_cells += marked_cells(self.latest_marks, self._replicas())
 
     def states(self, ids: Iterable[NodeId] = ()) -> dict[NodeId, State]:
         """Return the state of those `ids` (by default, all shown) that are up, from the monitor if any."""
@@ -65,20 +68,22 @@ class TourPanel(Panel):
         return {"delay_ms": sum(link["delay_ms"]) / 2, "loss": link["loss"]}
 
     def snapshot(self) -> dict[str, Any]:
-        """Return the panel's state for a recording, without the event log and the animations.
+        """Return the panel's state for a recording, without the event log and the animations."""
+        with stops.ignored():  # the tour itself reports an unwritten exercise
+            frame = self._next_state(self.public_replicas())
+        return frame | {"lines": [], "flights": [], "actions": [], "link": {**self.link}, "isOver": False}
+
+    def public_replicas(self) -> dict[str, Replica]:
+        """Return the members' state for cards and recordings.
 
         With a monitor, the nodes' own attributes are left out, as they could reveal a project's solution.
         """
-        with stops.ignored():  # the tour itself reports an unwritten exercise
-            replicas = self._replicas() if self._script.monitor is None else self._monitor_replicas()
-            frame = self._next_state(replicas)
-        return frame | {"lines": [], "flights": [], "actions": [], "link": {**self.link}, "isOver": False}
-
-    def _monitor_replicas(self) -> dict[str, Replica]:
-        """Return replicas that have only the monitor's state."""
-        self._read_trace()  # updates ``self.status``
-        empty = {node_id: Replica(attributes={}, status=self.status[node_id]) for node_id in self.nodes}
-        return apply_script(empty, self._script, self.cluster)
+        with stops.ignored():
+            if self._script.monitor is None:
+                return self._replicas()
+            self._read_trace()  # updates ``self.status``
+            empty = {node_id: Replica(attributes={}, status=self.status[node_id]) for node_id in self.nodes}
+            return deepcopy(apply_script(empty, self._script, self.cluster))  # a monitor reuses its objects
 
     # To refresh, Panel reads ``_replicas()``, and passes them to ``_next_state``. That builds a *frame*, the
     # JSON object that the widget draws, with the help of ``_tables``. A tour adjusts all three.
@@ -90,7 +95,7 @@ class TourPanel(Panel):
     def _tables(self, replicas: dict[str, Replica]) -> Element | None:
         if self._script.monitor_reads_disks:
             replicas = {node_id: labelled_as_disk(replica) for node_id, replica in replicas.items()}
-        return state_tables(replicas, self.members, self._script.heading, self._marked_cells)
+        return state_tables(replicas, self.members, self._script.heading, self.marked_cells)
 
     def _next_state(self, replicas: dict[str, Replica]) -> dict[str, Any]:
         frame = super()._next_state(replicas)
@@ -134,8 +139,7 @@ def with_display(
 ) -> Replica:
     """Return the replica with the fields to show that a script's function chooses."""
     show = Show()
-    # A node that is down or still starting lacks attributes, and a wrong program may have any value in them.
-    with suppress(LookupError, AttributeError, TypeError, ValueError):
+    with suppress(*STATE_ERRORS):
         choose_fields(id, {**replica.storage, **replica.attributes}, show)
     chosen = show.display()
     dict_names = [field.name for field in chosen.fields.values() if field.is_dict]

@@ -3,7 +3,7 @@
 If an exercise is unanswered, or processes are unavailable, the learner sees a recording of the reference
 solution instead.
 
-Each slide has a picture of the cluster panel, and the guide.
+A recording stores the contents of each picture, which is drawn when the recording is shown.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from typing import Any
 from labkit.cluster.merge import ENDS as OPERATION_OUTCOMES
 from labkit.cluster.recording import load_recording
 from labkit.figures.guide import Guide, Narration
-from labkit.figures.tour import Slides
+from labkit.figures.tour import Slides, picture_of
 from labkit.nodes.trace import Trace
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.recorded_cluster import Recorded
@@ -36,8 +36,11 @@ def load_tour(script: Script, path: Path, reason: str) -> RecordedTour:
     return RecordedTour(script, recording.snapshots, Recorded(recording), notice)
 
 
-def save_tour(tour: Any, path: Path) -> None:
-    """Save a ``LiveTour`` that has passed. The file has no answers, messages, timers or storage."""
+def save_tour(tour: Any, path: Path, *, is_project: bool = True) -> None:
+    """Save a ``LiveTour`` that has passed. The file has no answers, and of messages only their labels.
+
+    A project's pictures also have no timers or disk writes, and only messages of the given classes.
+    """
     if not tour.passed:
         raise CourseError(f"{path.name} was not recorded, because the tour failed:\n{tour!r}")
     recording = tour.cluster.recording()
@@ -47,7 +50,7 @@ def save_tour(tour: Any, path: Path) -> None:
         bundle=recording.bundle.without_answers(),
         trace=trace,
         observations={},
-        snapshots=tour.snapshots,
+        snapshots=tour.public_snapshots() if is_project else tour.snapshots,
     )
     path.parent.mkdir(exist_ok=True)
     stripped.save(path)
@@ -62,6 +65,7 @@ class RecordedTour(Slides):
         {"panel": {...}, "text": "n2 leads now.", "tone": "passed", "reveals": [("failover", "yes")]}
 
     - "caveat" is a warning about the code that ran, for example that it has failed a check.
+    - "shows" names the views of the slide, and "step" or "members" has the contents of its picture.
     - "tone" selects the guide's colour.
     - "reveals" has the outcomes of questions that the learner was asked to predict.
     """
@@ -79,6 +83,8 @@ class RecordedTour(Slides):
             {**snapshots[slide_number]["panel"], **recording_fields, "guide": bar, "stage": slide_number}
             for slide_number, bar in enumerate(_replay_narration(guide, steps=snapshots[1:]))
         ]
+        for slide, snapshot in zip(slides, snapshots, strict=True):
+            slide["picture"] = picture_of(snapshot)
 
         self.steps = guide.steps  # the narration of each step
         self.passed = guide.shown.tone == "passed"
@@ -91,12 +97,11 @@ class RecordedTour(Slides):
 def _replay_narration(guide: Guide, steps: Sequence[dict[str, Any]]) -> Iterator[object]:
     """Take a new guide through the recorded steps. Yield its bar for the introduction and after each step."""
     restart_caption = "Replay the recording"  # on the main button, after the last step
-    back_button = ("Back", "back")  # (caption, command)
-    yield guide.bar(restart=restart_caption, others=[])
+    yield guide.bar(restart=restart_caption)
     for number, step in enumerate(steps, 1):
         guide.begin()
         guide.finish(step["text"], step["tone"], revealed(step["reveals"]), continues=number < len(steps))
-        yield guide.bar(restart=restart_caption, others=[back_button])
+        yield guide.bar(restart=restart_caption)
 
 
 def revealed(reveals: Iterable[Sequence[Any]]) -> list[str]:

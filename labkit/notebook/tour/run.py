@@ -17,6 +17,7 @@ import asyncio
 import os
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
 from typing import Any, Protocol, TypeVar
 
 from labkit.figures.guide import duration
@@ -43,10 +44,32 @@ SLOWDOWN_MAX = 8
 class _RunningTour(Protocol):
     """The part of ``StepRunner`` that a ``Run`` uses, declared here to avoid a circular import."""
 
+    drawing: Drawing
+
     def states(self, ids: Iterable[NodeId]) -> dict[NodeId, State]: ...
     def leaders(self) -> list[NodeId]: ...
     def require_healthy(self) -> None: ...
     def report_wait(self, what: str, waited_s: float) -> None: ...
+
+
+EventKey = tuple[int, NodeId, str, int]
+
+
+def event_key(event: Event) -> EventKey:
+    """Identify an event. The id of an operation is left out, as it depends on how the event was read."""
+    return event.time_us or 0, event.node, event.kind, event.id if event.peer else 0
+
+
+@dataclass
+class Drawing:
+    """What a step has declared about its picture, with ``Run.draw``, ``note``, ``timer`` and ``flaw``."""
+
+    sends: set[EventKey] | None = None
+    lanes: Sequence[NodeId] = ()
+    labels: dict[str, Any] = field(default_factory=dict)
+    notes: dict[EventKey, str] = field(default_factory=dict)
+    timers: dict[EventKey, str] = field(default_factory=dict)
+    flaws: dict[NodeId, str] = field(default_factory=dict)
 
 
 class Batch:
@@ -191,6 +214,49 @@ class Run:
         operations = await self.finish(batch)
         return operations[0]
 
+    # -- drawing --------------------------------------------------------------------------------
+
+    def draw(
+        self,
+        sends: Iterable[Event] | None = None,
+        *,
+        lanes: Sequence[NodeId] = (),
+        labels: Mapping[str, Any] | None = None,
+    ) -> None:
+        """Choose the messages of this step's picture, by their "send" events. Several calls add up.
+
+        `lanes` lists the members to draw, from the top. `labels` replaces labels, by the name of the class.
+        """
+        drawing = self._tour.drawing
+        if sends is not None:
+            drawing.sends = {*(drawing.sends or ()), *map(event_key, sends)}
+        if unknown := set(lanes) - dict(self.cluster.system.members).keys():
+            raise ValueError(f"there is no node or client {unknown.pop()!r}")
+        drawing.lanes = tuple(dict.fromkeys(lanes)) or drawing.lanes
+        drawing.labels.update(labels or {})
+
+    def first(self, kind: str, name: str = "", *, at: NodeId = "", peer: NodeId = "") -> Event | None:
+        """Return this step's first event of a `kind`, or None. `name` names a message class or a timer."""
+        for event in self.events(kind):
+            is_named = name in ("", type(event.data).__name__, event.data)
+            if is_named and at in ("", event.node) and peer in ("", event.peer):
+                return event
+        return None
+
+    def note(self, event: Event | None, text: str) -> None:
+        """Attach a callout to an event of this step, if there is one."""
+        if event:
+            self._tour.drawing.notes[event_key(event)] = text
+
+    def timer(self, event: Event | None, text: str) -> None:
+        """Draw a "timer" event, if there is one, as a labelled bar from where the timer was set."""
+        if event:
+            self._tour.drawing.timers[event_key(event)] = text
+
+    def flaw(self, text: str, *ids: NodeId) -> None:
+        """Draw these members' cards in red, with `text`. This is for a protocol that is wrong on purpose."""
+        self._tour.drawing.flaws.update(dict.fromkeys(ids, text))
+
     # -- waiting and judging --------------------------------------------------------------------
 
     async def until(self, condition: Callable[[], T | None], what: str, *, timeout_s: float = TIMEOUT_S) -> T:
@@ -240,6 +306,14 @@ class Run:
         self._step_start_monotonic_s = time.monotonic()
         self._reveals = []
         return self._reveals
+
+
+def one_per_link(sends: Iterable[Event]) -> list[Event]:
+    """Keep the first message from each sender to each receiver, for ``Run.draw``."""
+    first: dict[tuple[NodeId, NodeId | None], Event] = {}
+    for send in sends:
+        first.setdefault((send.node, send.peer), send)
+    return list(first.values())
 
 
 def _operations_of(cluster: Any, client: NodeId) -> list[Operation]:

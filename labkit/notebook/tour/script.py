@@ -22,6 +22,9 @@ from labkit.runs.network import Link
 from labkit.state.declaration import Show
 
 Action = Callable[[Run], Awaitable[str]]
+VIEWS = ("messages", "tables", "ring")
+STATE_ERRORS = (LookupError, AttributeError, TypeError, ValueError)
+"""A node that is down or still starting lacks attributes, and a wrong program may have any value in them."""
 
 
 class TourStep(NamedTuple):
@@ -31,6 +34,7 @@ class TourStep(NamedTuple):
     action: Action
     expects_violation: bool
     checks: Sequence[str] = ()
+    shows: Sequence[str] = ("messages",)
 
 
 @dataclass(eq=False)
@@ -53,6 +57,7 @@ class Script:
     # The contents of the panel that shows the cluster.
     shown: Sequence[NodeId] = ()  # the nodes and clients to draw; by default, all nodes
     display: Callable[[NodeId, State, Show], None] | None = None  # replaces the nodes' ``__display__``
+    card: Callable[[NodeId, State], Mapping[str, object]] | None = None  # the texts on a member's card
     monitor: Callable[[Any], Mapping[NodeId, State]] | None = None  # derives node states from the messages
     example: Call | None = None  # the operation that prefills the client form
     heading: str = "Replicas"  # the title of the state tables
@@ -63,16 +68,24 @@ class Script:
     steps: list[TourStep] = field(default_factory=list, init=False)
 
     def step(
-        self, title: str, *, expects_violation: bool = False, checks: Sequence[str] = ()
+        self,
+        title: str,
+        *,
+        expects_violation: bool = False,
+        checks: Sequence[str] = (),
+        shows: Sequence[str] = ("messages",),
     ) -> Callable[[Action], Action]:
         """Add a step: an ``async`` function that acts on a ``Run``, and returns two sentences of narration.
 
         A violated invariant ends the tour, unless this step or an earlier one `expects_violation`. If the
         step fails, the tour suggests running the checks whose ids are in `checks`, or else ``check_ids``.
+        The step `shows` one or more of "messages", "tables" and "ring".
         """
+        if not shows or not set(shows) <= set(VIEWS):
+            raise ValueError(f"shows must list one or more of {VIEWS}, but it is {shows!r}")
 
         def add(action: Action) -> Action:
-            self.steps.append(TourStep(title, action, expects_violation, checks))
+            self.steps.append(TourStep(title, action, expects_violation, checks, shows))
             return action
 
         return add

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
 from typing import Any
@@ -14,6 +15,7 @@ from typing import Any
 from labkit.cluster.processes.interrupts import interruptible
 from labkit.cluster.waiting import waiting
 from labkit.figures.guide import listed
+from labkit.figures.tour import narration_html
 from labkit.loading.bundle import Bundle
 from labkit.notebook.course.cell_answers import written_in
 from labkit.notebook.course.cell_kinds import Cell
@@ -21,6 +23,7 @@ from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import current_lab_id, lab_of, load_lab
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.strict import is_strict, is_under_nbgrader
+from labkit.notebook.display.shell import notebook_shell
 from labkit.notebook.program import reference_solutions
 from labkit.notebook.program.cell_recorder import recorder
 from labkit.notebook.program.check_history import Standing, standing
@@ -47,6 +50,8 @@ class Tour(Script):
     - `link`, `time_scale`, `seed`, `derive`: as for ``Cluster``.
     - `shown`: the nodes and clients to draw. By default, these are all nodes.
     - `display`: a function of (id, state, show) that replaces the nodes' ``__display__``.
+    - `card`: a function of (id, state) that returns the texts on a member's card, by the name of their field.
+      The first is the headline. By default, a card has three of the displayed fields.
     - `monitor`: a function from the cluster to a state for each id, derived from the messages. It replaces
       the nodes' own state in the script and the recording. A project's tour must have one.
     - `example`: the operation with which the panel's client form is filled in.
@@ -88,15 +93,31 @@ class Tour(Script):
 
         warn = partial(caveat, lab, exercises=self.check_ids)
         was_edited = partial(is_outdated, lab, exercises=self.check_ids)
-        with interruptible():
+        with interruptible(), self._introduction_shown():
             tour = LiveTour(self, lambda: current_program(lab).bundle(), caveat=warn, is_outdated=was_edited)
 
         is_recording = os.environ.get("LABKIT_RECORD") == "1"
         if is_strict() or is_recording:  # an automated run, in which nobody clicks
             await tour.play()
         if is_recording:
-            save_tour(tour, self.path_in(lab))
+            save_tour(tour, self.path_in(lab), is_project=current_program(lab).code is not None)
         return tour
+
+    @contextmanager
+    def _introduction_shown(self) -> Iterator[None]:
+        """Give the learner something to read while the processes start."""
+        if is_strict() or notebook_shell() is None:
+            yield
+            return
+        from IPython.display import DisplayHandle
+
+        text = f"{self.title}\n{self.introduction}\nStarting the processes…"
+        output: Any = DisplayHandle()
+        output.display({"text/html": narration_html(text), "text/plain": text}, raw=True)
+        try:
+            yield
+        finally:
+            output.update({"text/html": "", "text/plain": ""}, raw=True)
 
     def recorded(self, lab: Lab, reason: str = "") -> RecordedTour:
         """Return the recording of the reference solution's run. `reason` says why it is shown."""

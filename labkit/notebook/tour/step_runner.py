@@ -14,12 +14,14 @@ from typing import Any, NamedTuple
 
 from labkit.cluster import Cluster, ClusterError
 from labkit.figures.guide import Guide, Narration, listed
+from labkit.nodes import stops
 from labkit.nodes.facts import RAISED, STORM, UNWRITTEN
 from labkit.nodes.message import NodeId
+from labkit.notebook.tour.capture import StepCapture
 from labkit.notebook.tour.failure import ClusterStopped, StepFailed, advice, raised, violated
 from labkit.notebook.tour.panel import TourPanel
 from labkit.notebook.tour.recording import revealed
-from labkit.notebook.tour.run import Run, State
+from labkit.notebook.tour.run import Drawing, Run, State
 from labkit.notebook.tour.script import Script, TourStep
 from labkit.runs.network import Link
 
@@ -45,8 +47,9 @@ class StepRunner:
         self._first_failure: StepFailed | None = None
         self._expects_violation = False
         self.free_play = FreePlay(panel, guide, self._faults)
-        self.step_began_ms = 0.0
-        """When the latest step began, on the cluster's clock."""
+        self.drawing = Drawing()
+        self.captures: list[StepCapture] = []
+        """The events and states of each step so far."""
 
     async def run_next(self, on_begin: Callable[[], None], on_end: Callable[[], None]) -> dict[str, Any]:
         """Run the next step between the two callbacks, and return a snapshot for the recording."""
@@ -54,7 +57,7 @@ class StepRunner:
         step = self._script.steps[finished_count]
         self.guide.begin()
         self._expects_violation |= step.expects_violation
-        self.step_began_ms = self._panel.cluster.now_ms
+        self.drawing = Drawing()
 
         on_begin()
         reveals = await self._execute(step)
@@ -62,7 +65,15 @@ class StepRunner:
 
         self.free_play.step_ended()
         narration = self.guide.shown
+        has_failed = narration.tone == "failed"
+        capture = self.captures[-1]
+        with stops.ignored():  # the tour itself reports an unwritten exercise
+            # The author's choices assume correct code.
+            capture.finish(Drawing() if self._first_failure else self.drawing, has_failed=has_failed)
+        shows = sorted({*step.shows, "messages"}) if has_failed else list(step.shows)
         return {
+            "shows": shows,
+            "step": capture.picture().encoded() if "messages" in shows else None,
             "panel": self._panel.snapshot(),
             "text": narration.text,
             "tone": narration.tone,
@@ -73,9 +84,11 @@ class StepRunner:
         """Undo the faults that the learner has injected, run `step`, and narrate its outcome."""
         notes: list[str] = []
         reveals: Reveals = []
+        self.captures.append(StepCapture(self._script, self._panel))
         try:
             if undone := self._faults.undo_learner_changes():
                 notes.append(f"Before this step, the tour {listed(undone)}.")
+                self.captures[-1] = StepCapture(self._script, self._panel)
             reveals = self._run.begin_step()  # the step appends to this list
             with self._faults.recording_link_changes():
                 self.require_healthy()

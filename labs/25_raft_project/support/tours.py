@@ -8,9 +8,10 @@ from checks.limits import KeyValueModel
 
 from labkit import Link, NodeId, Operation, System, Tour, check_linearizable
 from labkit.nodes.facts import Violation
-from labkit.notebook.tour import Run, StepFailed, counted, duration, listed
+from labkit.notebook.tour import Run, StepFailed, counted, duration, listed, one_per_link
 from labkit.state.conflicts import Mark
 from support.tour_monitor import APPLIED, KEY, applied_commands, command_of, display, servers_of, states
+from support.tour_pictures import card, draw_election, draw_refusal, draw_replication, draw_request
 
 SERVERS = ("n1", "n2", "n3")
 QUARTER_SPEED_PPM = -750_000
@@ -47,6 +48,7 @@ raft = Tour(
     heading="Servers",
     monitor=states,
     display=display,
+    card=card,
     example=("get", KEY, None),
 )
 
@@ -134,10 +136,14 @@ async def append(run: Run) -> str:
     await find_leader(run)
     operation = await run.call("c1", "append", KEY, "a")
     index = await applied(run, "append a")
+    leader = await find_leader(run)
+    draw_request(run, "c1", "a majority has it: commits")
+    draw_replication(run, leader, index)
+    run.draw(lanes=("c1", leader, *SERVERS))
     return (
-        f"The servers elected {await find_leader(run)}, and c1's 'append a' took "
+        f"The servers elected {leader}, and c1's 'append a' took "
         f"{duration(run.latency_ms(operation))}. All three hold it at index {index}, "
-        "where it is underlined because it is committed."
+        "and it is committed."
     )
 
 
@@ -153,6 +159,13 @@ async def partition(run: Run) -> str:
     await run.until(lambda: any(event.peer == "c1" for event in run.events("deliver")), f"c1 to reach {old}")
     expect_stranded(run)
     index = servers_of(run.cluster)[old].index_of("append b")
+    draw_election(run, new, servers_of(run.cluster)[new].term)
+    draw_request(run, "c2", "2 of 3: commits")
+    draw_replication(run, new, run.committed_index)
+    draw_replication(run, old, index)
+    run.draw(one_per_link(send for send in run.sent() if (send.node, send.peer) == ("c1", old)))
+    run.draw(lanes=("c1", old, *(id for id in run.majority if id != new), new, "c2"))
+    run.note(run.first("deliver", at=old, peer="c1"), "1 of 3: cannot commit")
     fate = f"put it at index {index} but cannot commit it" if index else "cannot commit it"
     return (
         f"{old} is cut off with c1, which keeps retrying 'append b': {old} {fate}. The other two servers "
@@ -167,6 +180,10 @@ async def kill(run: Run) -> str:
     run.cluster.heal()
     await run.finish(run.stranded)
     index = await applied(run, "append b", run.majority)
+    leader = await find_leader(run, run.majority)
+    draw_request(run, "c1", "commits the retry")
+    draw_replication(run, leader, index)
+    run.draw(lanes=("c1", leader, *run.majority, run.old))
     run.stale_index = servers_of(run.cluster)[run.old].index_of("append b")
     return (
         f"{run.old} (process {run.pid(run.old)}) was killed with SIGKILL, and c1's retry reached the "
@@ -188,6 +205,10 @@ async def restart(run: Run) -> str:
     run.cluster.restart(follower)
     await applied(run, "append c")
     await applied(run, "append b")
+    draw_refusal(run, run.old, voter)
+    draw_election(run, voter, servers_of(run.cluster)[voter].term)
+    draw_replication(run, voter, run.committed_index)
+    run.draw(lanes=(run.old, voter))
     repair = "has applied all three appends"
     if run.stale_index:
         entry = servers_of(run.cluster)[run.old].log[run.stale_index]
@@ -204,6 +225,7 @@ async def power_failure(run: Run) -> str:
     run.last_leader = await find_leader(run)
     for id in SERVERS:
         run.cluster.crash(id)
+    run.draw([])
     return (
         f"Processes {listed(map(run.pid, SERVERS))} were killed, and every state machine was lost with them. "
         "Only the data that the servers saved to stable storage is left."
@@ -219,6 +241,10 @@ async def check_history(run: Run) -> str:
     history = run.cluster.history
     run.cluster.restart(run.last_leader)
     await applied(run, "append b")
+    leader = await find_leader(run)
+    draw_election(run, leader, servers_of(run.cluster)[leader].term)
+    draw_request(run, "c2", "has recovered every append")
+    run.draw(lanes=("c2", leader, *followers, run.last_leader))
     return (
         f"The former followers, {listed(followers)}, restarted first, and with only their own storage they "
         f"answered a get of x with {read.result!r}. The history of {counted(len(history), 'operation')} is "

@@ -1,0 +1,111 @@
+"""The picture of a tour's step: a message diagram between each member's cards, before and after the step."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import asdict
+from typing import Any, NamedTuple
+
+from labkit.figures import svg
+from labkit.figures.cards import Card, CardColumn, Value, cell
+from labkit.figures.diagrams.message_diagram import Frame, MessageDiagram
+from labkit.figures.diagrams.scene import Arrow, Scene, SceneEvent, Span
+from labkit.figures.guide import counted, listed
+from labkit.figures.theme import SOFT
+
+WIDTH = 840
+LANES_WIDTH_MIN = 520
+LANES_HEIGHT = 290
+"""The distance from the first lane to the last, unless the cards need more."""
+MARGIN = 2
+
+
+class StepPicture(NamedTuple):
+    """The contents of the picture. `scene` is a result of ``in_columns``, and `cards` has a pair per lane."""
+
+    scene: Scene
+    cards: Sequence[tuple[Card, Card]]
+    sent: int  # the number of messages in the whole step
+    folded: Sequence[str]  # the members without a lane
+
+    def encoded(self) -> dict[str, Any]:
+        """Return JSON values. They have only what is drawn: no whole messages, and no saved values."""
+        scene = self.scene
+        return {
+            "events": [(one.at, one.node, one.marks, one.note, one.caption) for one in scene.moments],
+            "arrows": [arrow._replace(text="")._asdict() for arrow in scene.arrows],
+            "faults": [span._asdict() for span in scene.spans],
+            "timers": [span._asdict() for span in scene.timers],
+            "cards": [(asdict(before), asdict(after)) for before, after in self.cards],
+            "sent": self.sent,
+            "folded": self.folded,
+        }
+
+    @classmethod
+    def from_encoded(cls, raw: Mapping[str, Any]) -> StepPicture:
+        """Reverse ``encoded``."""
+        cards = [(Card.from_encoded(before), Card.from_encoded(after)) for before, after in raw["cards"]]
+        scene = Scene("", "hop", tuple(card.name for card, _ in cards))
+        for at, node, marks, note, caption in raw["events"]:
+            scene.moments.append(SceneEvent(at, node, "", "", marks, note=note, caption=caption))
+        scene.arrows = [Arrow(**arrow) for arrow in raw["arrows"]]
+        scene.spans = [Span(**span | {"links": tuple(map(tuple, span["links"]))}) for span in raw["faults"]]
+        scene.timers = [Span(**span | {"links": ()}) for span in raw["timers"]]
+        return cls(scene, cards, raw["sent"], raw["folded"])
+
+    @property
+    def caption(self) -> str:
+        """Say what the picture leaves out."""
+        shown = sum(arrow.repeats for arrow in self.scene.arrows if arrow.fate != "again")
+        messages = f"Showing {shown} of {counted(self.sent, 'message')}." if self.sent else "No messages."
+        return f"{messages} Not drawn: {listed(self.folded)}." if self.folded else messages
+
+    def svg(self) -> str:
+        """Draw the picture. js/tour.js reveals its groups in the order of their ``data-column``."""
+        before, after = (CardColumn(cards) for cards in zip(*self.cards, strict=True))
+        tallest = max(card.height for pair in self.cards for card in pair)
+        width = max(WIDTH, before.width + LANES_WIDTH_MIN + after.width)
+        spacing = max(tallest + 12, min(104, LANES_HEIGHT // max(1, len(self.cards) - 1)))
+        frame = Frame(width, MARGIN + before.width, MARGIN + after.width, 30 + tallest / 2, spacing)
+        diagram = MessageDiagram(self.scene, frame)
+        centres = [diagram.geometry.y(lane) for lane in range(len(self.cards))]
+        right = width - frame.right
+        height = round(max(diagram.bottom, centres[-1] + tallest / 2 + 4)) + 22
+
+        layers = [*diagram.layers(), (self.scene.ends[1] + 1, after.draw(right, centres))]
+        parts = [
+            svg.text_at(MARGIN, 12, "before", fill=SOFT, font_size=12),
+            svg.text_at(right, 12, "after", fill=SOFT, font_size=12),
+            *(svg.tag("g", part, data_column=column) if column > 0 else part for column, part in layers),
+            before.draw(MARGIN, centres),
+            svg.text_at(frame.left, height - 6, "time, not to scale →", fill=SOFT),
+            *self._legend(width, height - 6),
+        ]
+        states = " ".join(f"Before: {first}. After: {second}." for first, second in self.cards)
+        return svg.picture(parts, width, height, "The step's messages", f"{diagram.description()} {states}")
+
+    def _legend(self, right: float, baseline: float) -> Iterator[str]:
+        values = [value for pair in self.cards for card in pair for value in card.values]
+        samples = {}
+        if any(value.is_changed for value in values):
+            samples["changed"] = Value(" ", is_changed=True)
+        if any(value.is_uncommitted for value in values):
+            samples["not committed"] = Value(" ", is_uncommitted=True)
+        for text, sample in samples.items():
+            right -= 36 + 6 * len(text)
+            yield cell(sample, right, baseline - 13, 18) + svg.text_at(right + 23, baseline, text, fill=SOFT)
+
+
+def members_svg(cards: Sequence[Card]) -> str:
+    """Draw the members' cards in centred rows, for a tour's introduction."""
+    column = CardColumn(cards)
+    step_x, step_y = column.width + 16, max(card.height for card in cards) + 16
+    row_count = math.ceil(len(cards) / (WIDTH // step_x))
+    per_row = math.ceil(len(cards) / row_count)
+    parts = []
+    for index, card in enumerate(cards):
+        row, place = divmod(index, per_row)
+        left = (WIDTH - step_x * min(per_row, len(cards) - row * per_row)) / 2
+        parts.append(column.draw_card(card, left + step_x * place, 16 + step_y * row))
+    return svg.picture(parts, WIDTH, 16 + step_y * row_count, "The processes", "; ".join(map(str, cards)))

@@ -1,0 +1,212 @@
+"""``StepCapture``: the events and states of one step, from which its picture is made."""
+
+from __future__ import annotations
+
+import sys
+from bisect import bisect_left
+from collections import Counter
+from collections.abc import Collection, Iterator, Sequence
+from operator import itemgetter
+from typing import Any
+
+from labkit.figures.cards import Value
+from labkit.figures.diagrams.columns import in_columns
+from labkit.figures.diagrams.reading import scene_of
+from labkit.figures.diagrams.scene import MarkerCode, Scene, Span, arrow_type
+from labkit.figures.guide import counted
+from labkit.figures.step_picture import StepPicture
+from labkit.nodes.message import NodeId
+from labkit.nodes.trace import KIND, NODE, TIME, Event, Trace
+from labkit.notebook.tour.cards import add_requests, state_cards
+from labkit.notebook.tour.panel import TourPanel
+from labkit.notebook.tour.run import Drawing, event_key
+from labkit.notebook.tour.script import Script
+from labkit.notebook.tour.selection import Message, messages_in, ranked, without_repeats, without_routine
+
+ARROWS_MAX = 24
+COLUMNS_MAX = 10
+LANES_MAX = 5
+"""Idle servers are drawn only if the picture then has at most this many lanes."""
+ROUTINE_US = 1_000_000
+"""How far before a step to look for routine messages, at a time scale of 1."""
+EVENTS_MAX = 20_000
+"""Of a longer step, such as a message storm, only the end is drawn."""
+
+
+class StepCapture:
+    """Create it just before a step, and call ``finish`` just after it."""
+
+    def __init__(self, script: Script, panel: TourPanel) -> None:
+        self._script = script
+        self._panel = panel
+        self._before = panel.public_replicas()
+        self._cuts = panel.cuts
+        self.began_us = panel.cluster.now_ms * 1000 * script.time_scale
+        """When the step began, on the trace's clock."""
+        self.end = sys.maxsize
+        """The length of the trace after the step."""
+
+    def finish(self, drawing: Drawing, *, has_failed: bool) -> None:
+        """Read the step's outcome. `drawing` has the choices of its author."""
+        panel = self._panel
+        self._drawing = drawing
+        self._suspects = {mark.node for mark in panel.latest_marks} if has_failed else None
+        after = panel.public_replicas()
+        self._cuts = panel.cuts or self._cuts
+
+        earliest_us = min((key[0] for key in self._drawing.sends or ()), default=self.began_us)
+        if earliest_us < self.began_us:  # the state at that time is unknown
+            self.began_us = earliest_us
+            self._before = {}
+        self._read_trace(panel.cluster.trace)
+        self._cards = state_cards(self._script, self._before, after, panel.marked_cells)
+        self._annotate_cards()
+
+    def _read_trace(self, trace: Trace) -> None:
+        def index_at(time_us: float) -> int:
+            return bisect_left(trace.rows, time_us, key=itemgetter(TIME))
+
+        self._sent = sum(row[KIND] == "send" for row in trace.rows[index_at(self.began_us) :])
+        if len(trace) > EVENTS_MAX:
+            self.began_us = max(self.began_us, trace[-EVENTS_MAX].time_us or 0)
+        start = index_at(self.began_us)
+        self.end = len(trace)
+        self._trace = excerpt(trace, self.began_us, self.end)
+        violation = self._panel.known_violation
+        self._violating = trace[violation.at] if violation and start <= violation.at < len(trace) else None
+        recent = trace.rows[index_at(self.began_us - ROUTINE_US * self._script.time_scale) :]
+        messages = messages_in(Trace(trace.nodes, recent), self._violating)
+        self._earlier = [message for message in messages if (message.send.time_us or 0) < self.began_us]
+        self._messages = messages[len(self._earlier) :]
+
+    def _annotate_cards(self) -> None:
+        history = self._panel.cluster.history
+        operations = [one for one in history if one.returned_us is None or one.returned_us >= self.began_us]
+        self._requests = Counter(operation.client for operation in operations)
+        for member, (before, after) in self._cards.items():
+            if member in self._requests:
+                add_requests(before, after, [one for one in operations if one.client == member])
+            if self._suspects is not None:  # a result is not shown as a success
+                after.tone = "wrong" if member in self._suspects or after.tone == "wrong" else ""
+            if flaw := self._drawing.flaws.get(member):
+                after.tone = "wrong"
+                after.lines.append(Value(f"✗ {flaw}", is_wrong=True))
+
+    def picture(self, given_classes: Collection[str] | None = None) -> StepPicture:
+        """Return the picture. With `given_classes`, it has no other messages, timers or disk writes."""
+        is_public = given_classes is not None
+        candidates = self._candidates()
+        if given_classes is not None:
+            candidates = [one for one in candidates if arrow_type(one.send.data) in given_classes]
+        for selection in self._selections(candidates):
+            scene = self._scene(selection, is_public)
+            if len(scene.arrows) <= ARROWS_MAX and scene.ends[1] <= COLUMNS_MAX:
+                break
+        folded = [member for member in self._panel.nodes if member not in scene.nodes]
+        return StepPicture(scene, [self._cards[member] for member in scene.nodes], self._sent, folded)
+
+    def _candidates(self) -> list[Message]:
+        sends = self._drawing.sends
+        everyone = self._trace.nodes if sends is not None else {*self._panel.nodes, *self._requests}
+        members = self._drawing.lanes or everyone
+        messages = [one for one in self._messages if one.send.node in members and one.send.peer in members]
+        if sends is not None:
+            return [message for message in messages if event_key(message.send) in sends]
+        if self._violating and self._suspects is not None:
+            messages = [one for one in messages if (one.send.time_us or 0) <= (self._violating.time_us or 0)]
+        return without_routine(messages, self._earlier)
+
+    def _selections(self, candidates: list[Message]) -> Iterator[list[Message]]:
+        """Yield ever smaller selections of the candidates."""
+        yield candidates
+        groups = ranked(without_repeats(candidates), self._suspects)
+        for count in range(min(len(groups), ARROWS_MAX), 0, -1):
+            selection = [message for group in groups[:count] for message in group]
+            if len(selection) <= ARROWS_MAX or count == 1:
+                yield selection
+
+    def _scene(self, messages: Sequence[Message], is_public: bool) -> Scene:
+        shown = {event_key(message.send) for message in messages}
+        failure = (
+            "raises an exception" if self._violating and self._violating.kind == "error" else "violation"
+        )
+
+        def note(event: Event) -> str | None:
+            if is_public and event.kind in ("timer", "set_timer", "save", "sync"):
+                return None
+            return self._drawing.notes.get(event_key(event), failure if event == self._violating else None)
+
+        scene = scene_of(
+            self._trace,
+            notes=note,
+            show=lambda send: event_key(send) in shown,
+            timers=lambda timer: None if is_public else self._drawing.timers.get(event_key(timer)),
+            labels=self._drawing.labels,
+        )
+        for moment in scene.moments:
+            # The cards have the state, and a timer that matters has a bar.
+            moment.marks = moment.marks.replace(MarkerCode.TIMER, "").replace(MarkerCode.DISK_WRITE, "")
+            moment.changes = []
+            if self._violating and moment.note == note(self._violating):
+                moment.marks += MarkerCode.VIOLATION
+        lanes = self._drawing.lanes or self._lanes(messages)
+        scene.spans = _faults_among(lanes, scene, self.began_us)
+        columns = in_columns(scene, lanes)
+        for moment in columns.moments:
+            if self._requests[columns.nodes[moment.node]] == 1:  # the cards have its call and result
+                moment.caption = ""
+        return columns
+
+    def _lanes(self, messages: Sequence[Message]) -> list[NodeId]:
+        """Choose the members to draw. The sides of a partition stay together, with their clients outside."""
+        active = {end for message in messages for end in (message.send.node, message.send.peer)}
+        active |= self._requests.keys() | {key[1] for key in (*self._drawing.notes, *self._drawing.timers)}
+        for member, (before, after) in self._cards.items():
+            if after.tone or before.status != after.status or any(one.is_changed for one in after.values):
+                active.add(member)
+        if self._violating:
+            active.add(self._violating.node)
+        servers = self._script.system.node_ids
+        with_idle = active | {member for member in self._panel.nodes if member in servers}
+        drawn = with_idle if len(with_idle) <= LANES_MAX or not active else active
+        members = [member for member in dict.fromkeys((*self._panel.nodes, *self._cards)) if member in drawn]
+
+        sides: list[list[NodeId]] = []
+        for member in members:
+            reachable = (side for side in sides if any((member, other) not in self._cuts for other in side))
+            if side := next(reachable, None):
+                side.append(member)
+            else:
+                sides.append([member])
+        sides.sort(key=len)
+        top_client = [member for side in sides[:1] for member in side if member not in servers][:1]
+        return top_client + [member for side in sides for member in side if member not in top_client]
+
+
+def _faults_among(lanes: Collection[NodeId], scene: Scene, began_us: float) -> list[Span]:
+    """Return the faults, with only the cut links between `lanes`. Earlier faults start at the edge."""
+    faults = [span for span in scene.spans if not span.links]
+    for span in scene.spans:
+        links = tuple(link for link in span.links if link[0] in lanes and link[1] in lanes)
+        if not links or not span.extent or span.start == span.end:
+            continue
+        first, last = span.extent
+        if faults and (faults[-1].links, faults[-1].end) == (links, span.start):
+            previous = faults.pop()
+            first, _ = previous.extent or span.extent
+        elif span.start * 1000 < began_us:
+            first = -0.5
+        text = f"{counted(len(set(map(frozenset, links))), 'link')} cut"
+        faults.append(span._replace(links=links, extent=(first, last), text=text))
+    return faults
+
+
+def excerpt(trace: Trace, start_us: float, end: int) -> Trace:
+    """Return the events from `start_us` to the index `end`, after the faults that may still affect them."""
+    start = bisect_left(trace.rows, start_us, key=itemgetter(TIME))
+    earlier = trace.rows[:start]
+    latest = {row[NODE]: row for row in earlier if row[KIND] in ("start", "crash", "pause", "resume")}
+    faults = [row for row in earlier if row[KIND] == "net"]
+    faults += [row for row in latest.values() if row[KIND] in ("crash", "pause")]
+    moved: list[Any] = [(int(start_us) - 1, *fields) for _time, *fields in faults]
+    return Trace(trace.nodes, moved + trace.rows[start:end])

@@ -1,0 +1,177 @@
+"""Choose what the cards of a step say: each member's state before and after it, and the clients' requests."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from typing import Any
+
+from labkit.figures.cards import Card, Value
+from labkit.figures.cluster_panel.node_summary import node_summary
+from labkit.figures.theme import clip
+from labkit.nodes.history import Operation
+from labkit.nodes.message import NodeId
+from labkit.notebook.tour.script import STATE_ERRORS, Script
+from labkit.state.cell_notation import Cell
+from labkit.state.conflicts import Conflict
+from labkit.state.declaration import LOG, TABLE, Field
+from labkit.state.keyed_table import entry_cell, sorted_keys
+from labkit.state.replica_rows import Replica, rows_of
+from labkit.state.text import brief
+
+FIELDS_MAX = 3
+"""Without ``Tour(card=...)``, a card shows this many of the declared fields."""
+CELLS_MAX = 4
+LINE_MAX = 26
+CELL_MAX = 10
+"""The lengths of a line and of a log entry, in characters."""
+OUTCOMES = {"fail": "✗ failed", "info": "? unknown"}
+
+
+class _State:
+    """The texts of one member at one moment: its `fields` by name, and the entries of its first `log`."""
+
+    def __init__(self, script: Script, member: NodeId, replica: Replica, wrong: Sequence[Conflict]) -> None:
+        self.status = replica.status
+        self.leads = node_summary(member, replica)["leads"]
+        self.wrong = {conflict.field for conflict in wrong if conflict.node == member}
+        self.fields: dict[str, str] = {}
+        self.log: dict[Any, Cell] = {}
+        self.log_field = next((field for field in replica.display.fields.values() if field.kind == LOG), None)
+        for field in replica.display.fields.values():
+            for row in rows_of(field, {member: replica}, wrong):
+                if field is self.log_field:
+                    self.log = {index: entry_cell(index, row) for index in (*row.entries, *row.conflicts)}
+                else:
+                    self.fields[field.name] = _field_text(field, row.value)
+        if script.card:
+            marked = {name: text for name, text in self.fields.items() if name in self.wrong}
+            chosen: Mapping[str, object] = {}
+            with suppress(*STATE_ERRORS):
+                chosen = script.card(member, {**replica.storage, **replica.attributes})
+            self.fields = {name: str(text) for name, text in chosen.items() if text != ""}
+            self.fields |= {name: text for name, text in marked.items() if name not in self.fields}
+
+    def entry(self, index: Any) -> tuple[str, str]:
+        cell = self.log.get(index, Cell())
+        return cell.tag, cell.text
+
+
+def _field_text(field: Field, value: Any) -> str:
+    if field.kind in (TABLE, LOG):
+        entries = [f"{brief(key)}: {brief(entry)}" for key, entry in field.entries(value).items()]
+        return ", ".join(entries) or f"{field.label}: none"
+    is_collection = type(value) in (tuple, list)
+    text = ", ".join(map(brief, value)) or "none" if is_collection else brief(value)
+    return text if field.label == "role" else f"{field.label} {text}"
+
+
+def state_cards(
+    script: Script,
+    before: Mapping[NodeId, Replica],
+    after: Mapping[NodeId, Replica],
+    wrong: Sequence[Conflict] = (),
+) -> dict[NodeId, tuple[Card, Card]]:
+    """Return the two cards of every member. The second marks the changes, and the `wrong` values."""
+    pairs = {
+        member: (
+            _State(script, member, before.get(member, Replica({})), ()),
+            _State(script, member, after.get(member, Replica({})), wrong),
+        )
+        for member, _ in script.system.members
+    }
+    indexes = _log_indexes(list(pairs.values()))
+    # Unless an entry was replaced, the second card also tells what the log was before.
+    was_replaced = any(
+        new.log and index in old.log and old.entry(index) != new.entry(index)
+        for old, new in pairs.values()
+        for index in indexes
+    )
+    cards = {}
+    for member, (old, new) in pairs.items():
+        names = list(new.fields | old.fields) if script.card else _field_names(old, new)
+        cards[member] = (
+            _card(member, old, old, names, indexes if was_replaced else []),
+            _card(member, new, old, names, indexes),
+        )
+        for card in cards[member]:
+            card.is_client = member in script.system.client_ids
+    return cards
+
+
+def _field_names(old: _State, new: _State) -> list[str]:
+    """Choose the fields that fit a card: wrong ones, then changed ones. They keep their order."""
+    names = list(new.fields | old.fields)
+    ranked = sorted(
+        names, key=lambda name: (name not in new.wrong, old.fields.get(name) == new.fields.get(name))
+    )
+    return [name for name in names if name in ranked[:FIELDS_MAX]]
+
+
+def _log_indexes(pairs: Sequence[tuple[_State, _State]]) -> list[Any]:
+    """Choose consecutive indexes: around the first wrong or disputed entry, or else the last ones."""
+    states = [state for pair in pairs for state in pair]
+    indexes = sorted_keys(index for state in states for index in state.log)
+    wrong, disputed = [], []
+    for position, index in enumerate(indexes):
+        holders = [state for state in states if index in state.log]
+        if any(state.log[index].is_conflict for state in holders):
+            wrong.append(position)
+        if len({state.entry(index) for state in holders}) > 1:
+            disputed.append(position)
+    focus, *_ = *wrong, *disputed, len(indexes)
+    first = max(0, min(focus - 1, len(indexes) - CELLS_MAX))
+    return indexes[first : first + CELLS_MAX]
+
+
+def _card(member: NodeId, state: _State, old: _State, names: Sequence[str], indexes: Sequence[Any]) -> Card:
+    card = Card(member, status=state.status, leads=state.leads, tone="wrong" if state.wrong else "")
+    if state.status != "up":
+        card.beside.append(Value(state.status, is_changed=state.status != old.status))
+    for name in names:
+        if text := state.fields.get(name):
+            is_wrong = name in state.wrong
+            shown = clip(f"✗ {text}" if is_wrong else text, LINE_MAX)
+            card.lines.append(Value(shown, text != old.fields.get(name), is_wrong))
+    if state.log_field:
+        card.log = {brief(index): _entry(state, old, index) for index in indexes}
+        if indexes and any(index not in indexes for index in sorted_keys([indexes[-1], *state.log])[-1:]):
+            card.log["…"] = Value("…")
+
+    # Move fields up beside the name while they fit. The headline stays, unless the log takes its place.
+    first = 0 if card.log else 1
+    while len(card.lines) > first:
+        length = len(member) + sum(len(value.text) + 1 for value in (*card.beside, card.lines[first]))
+        if length > LINE_MAX - 6 * first:
+            break
+        card.beside.append(card.lines.pop(first))
+    return card
+
+
+def _entry(state: _State, old: _State, index: Any) -> Value:
+    cell = state.log.get(index, Cell())
+    has_commit_index = state.log_field is not None and state.log_field.commit_index is not None
+    return Value(
+        clip(cell.text, CELL_MAX),
+        is_changed=state.entry(index) != old.entry(index),
+        is_wrong=cell.is_conflict,
+        is_uncommitted=has_commit_index and not cell.is_committed,
+    )
+
+
+def add_requests(before: Card, after: Card, operations: Sequence[Operation]) -> None:
+    """Put a client's last operation on its first card, and the outcome on its second."""
+    last = operations[-1]
+    arguments = ", ".join(brief(part) for part in (last.key, last.value) if part is not None)
+    before.lines[:0] = [Value(clip(arguments, LINE_MAX - 8) or last.f), *before.beside]
+    before.beside = [Value(clip(last.f, LINE_MAX))] if arguments else []
+    if last.returned_us is None:
+        outcome = "… no reply yet"
+    elif last.outcome == "ok":
+        outcome = "done" if last.result is None else f"got {brief(last.result)}"
+        after.tone = after.tone or "ok"
+    else:
+        outcome = OUTCOMES[str(last.outcome)]
+    after.lines.insert(0, Value(clip(outcome, LINE_MAX)))
+    if len(operations) > 1:
+        after.beside.append(Value(f"last of {len(operations)}"))

@@ -1,0 +1,110 @@
+"""Rank the messages of a step for its picture, without knowing the protocol.
+
+Two messages have the same *signature* if they agree in their link, label and fate, in the message that caused
+them, and in the messages that they cause. A message is *routine* if no request caused it, and its signature
+also occurred shortly before the step, as a heartbeat's does.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+
+from labkit.figures.diagrams.scene import arrow_type, label_of
+from labkit.nodes.message import NodeId
+from labkit.nodes.trace import ENDS, HANDLERS, Event
+
+
+@dataclass(eq=False)
+class Message:
+    """A message, with its cause and its consequences."""
+
+    send: Event
+    label: str
+    cause: Message | None  # the message whose handler sent this one
+    request: int | None  # the id of the operation that led to it
+    fate: str = ""  # "deliver" or "drop", or "" while it is in flight
+    consequences: set[str] = field(default_factory=set)
+    is_decisive: bool = False  # it led to the result of an operation
+    is_guilty: bool = False  # it led to the violation
+
+    @property
+    def signature(self) -> Hashable:
+        """What this message shares with its repeats."""
+        link = self.send.node, self.send.peer
+        cause = self.cause.label if self.cause else None
+        return link, self.label, self.fate, self.request, cause, frozenset(self.consequences)
+
+
+def messages_in(events: Iterable[Event], violating: Event | None) -> list[Message]:
+    """Return the messages that were sent in `events`, of which one may be `violating` an invariant."""
+    messages: dict[tuple[NodeId | None, int], Message] = {}
+    handling: dict[NodeId, Message | None] = {}
+    pending: dict[NodeId, int] = {}  # the open operation of each client
+    for event in events:
+        if event.kind in HANDLERS:
+            handling[event.node] = messages.get((event.peer, event.id)) if event.kind == "deliver" else None
+        cause = handling.get(event.node)
+        if event.kind in ("deliver", "drop") and (event.peer, event.id) in messages:
+            messages[event.peer, event.id].fate = event.kind
+        elif event.kind == "invoke":
+            pending[event.node] = event.id
+        elif event.kind in ENDS:
+            pending.pop(event.node, None)
+            for message in _chain(cause):
+                message.is_decisive = True
+        elif event.kind == "send":
+            label = label_of(event.data) or arrow_type(event.data)
+            request = pending.get(event.node, cause.request if cause else None)
+            messages[event.node, event.id] = Message(event, label, cause, request)
+            if cause:
+                cause.consequences.add(label)
+        if event == violating:
+            for message in _chain(messages[event.node, event.id] if event.kind == "send" else cause):
+                message.is_guilty = True
+    return list(messages.values())
+
+
+def _chain(message: Message | None) -> Iterator[Message]:
+    while message:
+        yield message
+        message = message.cause
+
+
+def without_routine(messages: Sequence[Message], earlier: Iterable[Message]) -> list[Message]:
+    """Leave out the routine messages, and those still in flight. If no others remain, keep one of each."""
+    routine = {message.signature for message in earlier if message.request is None}
+    ended = [message for message in messages if message.fate or message.is_guilty]
+    notable = [one for one in ended if one.signature not in routine or one.is_decisive or one.is_guilty]
+    return notable or without_repeats(ended)
+
+
+def without_repeats(messages: Iterable[Message]) -> list[Message]:
+    """Keep the first message with each signature, and those that led to a result or the violation."""
+    first: dict[Hashable, Message] = {}
+    return [
+        message
+        for message in messages
+        if first.setdefault(message.signature, message) is message or message.is_decisive or message.is_guilty
+    ]
+
+
+def ranked(messages: Sequence[Message], suspects: Collection[NodeId] | None) -> list[list[Message]]:
+    """Group the messages of each broadcast, and put the groups that matter most first.
+
+    These are the earliest messages of requests. In a failed step, which has a collection of `suspects`, they
+    are the causes of the violation, and then the suspects' latest messages.
+    """
+    broadcasts: dict[Hashable, list[Message]] = {}
+    for message in messages:
+        broadcasts.setdefault((message.send.node, message.send.time_us, message.label), []).append(message)
+
+    def importance(group: list[Message]) -> tuple[bool, ...]:
+        is_requested = any(one.request is not None or one.is_decisive for one in group)
+        if suspects is None:
+            return (is_requested,)
+        is_suspect = any(one.send.node in suspects or one.send.peer in suspects for one in group)
+        return any(one.is_guilty for one in group), is_suspect
+
+    groups = list(broadcasts.values())
+    return sorted(groups if suspects is None else groups[::-1], key=importance, reverse=True)

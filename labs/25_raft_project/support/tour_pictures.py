@@ -1,0 +1,57 @@
+"""Choose the messages that the tour's steps draw. Only the given message classes are assumed."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from labkit import NodeId
+from labkit.notebook.tour import Run, one_per_link
+
+
+def card(_id: NodeId, state: Any) -> dict[str, str]:
+    """Return the texts on a server's card."""
+    return {"role": state["role"], "term": f"term {state['term']}"}
+
+
+def draw_election(run: Run, candidate: NodeId, term: int) -> None:
+    """Draw a candidate's requests for votes in one term, and the replies."""
+    votes = [send for send in run.sent("RequestVote", "RequestVoteReply") if send.data.term == term]
+    requests = [send for send in votes if hasattr(send.data, "candidate_id")]
+    run.draw(one_per_link(send for send in requests if send.node == candidate))
+    run.draw(one_per_link(send for send in votes if send.peer == candidate and send not in requests))
+
+
+def draw_replication(run: Run, leader: NodeId, index: int | None) -> None:
+    """Draw the first messages in which `leader` sends the entry at `index`, and their acknowledgements."""
+    if index is None:
+        return
+    appends = [send for send in run.sent("AppendEntries") if send.node == leader]
+    replies = [send for send in run.sent("AppendEntriesReply") if send.peer == leader and send.data.success]
+    run.draw(
+        one_per_link(
+            send for send in appends if 0 < index - send.data.prev_log_index <= len(send.data.entries)
+        )
+    )
+    run.draw(one_per_link(send for send in replies if send.data.match_index >= index))
+
+
+def draw_request(run: Run, client: NodeId, note: str) -> None:
+    """Draw a client's reply with a `note`, and its last request that had reached that server."""
+    if reply := run.first("send", "ClientReply", peer=client):
+        events = run.events("deliver", "send")
+        arrivals = [
+            event.id
+            for event in events[: events.index(reply)]
+            if (event.peer, event.node) == (client, reply.node)
+        ]
+        run.draw([reply, *(send for send in run.sent() if send.node == client and send.id in arrivals[-1:])])
+        run.note(reply, note)
+
+
+def draw_refusal(run: Run, stale: NodeId, voter: NodeId) -> None:
+    """Draw the last election in which `voter` refused the `stale` server, if it started one."""
+    terms = {send.data.term for send in run.sent("RequestVote") if send.node == stale}
+    replies = [send for send in run.sent("RequestVoteReply") if (send.node, send.peer) == (voter, stale)]
+    for refusal in [send for send in replies if send.data.term in terms and not send.data.vote_granted][-1:]:
+        draw_election(run, stale, refusal.data.term)
+        run.note(refusal, f"its log is newer than {stale}'s")
