@@ -145,9 +145,9 @@ def cell(entry: Value, x: float, top: float, width: float) -> str:
         return ""
     unchanged = PAPER if entry.is_uncommitted else HIGHLIGHT
     look = {
-        "stroke": VIOLATION if entry.is_wrong else SOFT,
-        "stroke_width": 2 if entry.is_wrong else 1,
-        "stroke_dasharray": "3 2" if entry.is_uncommitted else "",
+        "stroke": VIOLATION if entry.is_wrong else INK if entry.is_uncommitted else FAINT,
+        "stroke_width": 1.6 if entry.is_wrong or entry.is_uncommitted else 1,
+        "stroke_dasharray": "4 3" if entry.is_uncommitted else "",
     }
     box = svg.rect(x, top, width, ROW_HEIGHT, CHANGED if entry.is_changed else unchanged, **look)
     ink = VIOLATION if entry.is_wrong else INK

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from typing import Any, NamedTuple
 
 from labkit.figures import svg
@@ -15,7 +15,7 @@ from labkit.figures.guide import counted, listed
 from labkit.figures.theme import SOFT
 
 WIDTH = 840
-LANES_WIDTH_MIN = 520
+LANES_WIDTH_MIN = 460
 LANES_HEIGHT = 290
 """The distance from the first lane to the last, unless the cards need more."""
 MARGIN = 2
@@ -66,14 +66,16 @@ class StepPicture(NamedTuple):
         before, after = (CardColumn(cards) for cards in zip(*self.cards, strict=True))
         tallest = max(card.height for pair in self.cards for card in pair)
         width = max(WIDTH, before.width + LANES_WIDTH_MIN + after.width)
-        spacing = max(tallest + 12, min(104, LANES_HEIGHT // max(1, len(self.cards) - 1)))
+        spacing = max(tallest + 14, min(104, LANES_HEIGHT // max(1, len(self.cards) - 1)))
         frame = Frame(width, MARGIN + before.width, MARGIN + after.width, 30 + tallest / 2, spacing)
-        diagram = MessageDiagram(self.scene, frame)
+        last = self.scene.ends[1]
+        faults = [span._replace(end=math.inf) if span.end >= last + 1 else span for span in self.scene.spans]
+        diagram = MessageDiagram(replace(self.scene, spans=faults), frame)
         centres = [diagram.geometry.y(lane) for lane in range(len(self.cards))]
         right = width - frame.right
         height = round(max(diagram.bottom, centres[-1] + tallest / 2 + 4)) + 22
 
-        layers = [*diagram.layers(), (self.scene.ends[1] + 1, after.draw(right, centres))]
+        layers = [*diagram.layers(), (last + 1, after.draw(right, centres))]
         parts = [
             svg.text_at(MARGIN, 12, "before", fill=SOFT, font_size=12),
             svg.text_at(right, 12, "after", fill=SOFT, font_size=12),

@@ -124,11 +124,11 @@ async def partition(run: Run) -> str:
 
 @naive_election.step("Heal, and check")
 async def heal(run: Run) -> str:
+    await run.until(lambda: claims(run, "n1"), "a heartbeat from n1")
     run.cluster.heal()
     await run.until(lambda: all_follow(run, "n1"), "all nodes to follow n1")
     if heard := run.first("deliver", at="n3", peer="n1"):
-        sent_us = {event.time_us for event in claims(run, "n1") if event.id == heard.id}
-        run.draw(event for event in claims(run, "n1") if event.time_us in sent_us)
+        run.draw(event for event in claims(run, "n1") if event.id <= heard.id + len(RIGHT) - 1)
         run.note(heard, "hears n1 again")
     return (
         "The network has healed, and all five nodes follow n1 again. "

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from itertools import takewhile
 from typing import Any
 
 from tour_monitor import MAJORITY, Votes, votes_cast
@@ -88,11 +89,10 @@ def draw_campaign(run: Run, candidate: str, term: int, events: Sequence[Event] =
     run.draw(requests)
     run.draw(one_per_link(send for send in replies if send.peer == candidate))
     run.draw(one_per_link(send for send in heartbeats if send.node == candidate))
-    for event in events:
-        if event.kind == "timer" and any(
-            (event.node, event.time_us) == (candidate, one.time_us) for one in requests
-        ):
-            run.timer(event, "election timeout")
+    if requests:
+        before = takewhile(lambda event: event != requests[0], events)
+        for timeout in [event for event in before if (event.kind, event.node) == ("timer", candidate)][-1:]:
+            run.timer(timeout, "election timeout")
     for won_term, winner, won in victories(events):
         if (winner, won_term) == (candidate, term):
             run.note(won, "a majority: leads")
@@ -170,6 +170,8 @@ async def kill_leader(run: Run) -> str:
     await elected(run, others(run.old))
     term, winner, won = victories(run.events("fact"))[0]
     draw_campaign(run, winner, term)
+    rest = [id for id in others(run.old) if id != winner]
+    run.draw(lanes=(run.old, rest[0], winner, *rest[1:]))
     failover_ms = max(0, (won.time_us or 0) / 1000 - killed_ms)
     run.reveal("failover_time", "fast" if failover_ms < 50 else "timeout" if failover_ms < 1_000 else "slow")
     return (
@@ -307,6 +309,7 @@ replication = Tour(
     time_scale=SLOW_MOTION,
     shown=(*NODES, "tea"),
     display=show_log,
+    request=lambda operation: (f"submit {operation.value}", f"done, index {operation.result}"),
     card=card,
     example=("submit", None, "scone"),
 )

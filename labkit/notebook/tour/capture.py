@@ -4,31 +4,33 @@ from __future__ import annotations
 
 import sys
 from bisect import bisect_left
-from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
+from copy import copy, deepcopy
 from operator import itemgetter
 from typing import Any
 
-from labkit.figures.cards import Value
+from labkit.figures.cards import Card, Value
 from labkit.figures.diagrams.columns import in_columns
+from labkit.figures.diagrams.partitions import band_lanes
 from labkit.figures.diagrams.reading import scene_of
 from labkit.figures.diagrams.scene import MarkerCode, Scene, Span, arrow_type
-from labkit.figures.guide import counted
 from labkit.figures.step_picture import StepPicture
+from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import KIND, NODE, TIME, Event, Trace
-from labkit.notebook.tour.cards import add_requests, state_cards
+from labkit.notebook.tour.cards import add_request, state_cards
 from labkit.notebook.tour.panel import TourPanel
 from labkit.notebook.tour.run import Drawing, event_key
 from labkit.notebook.tour.script import Script
 from labkit.notebook.tour.selection import Message, messages_in, ranked, without_repeats, without_routine
 
 ARROWS_MAX = 24
-COLUMNS_MAX = 10
+COLUMNS_MAX = 12
 LANES_MAX = 5
 """Idle servers are drawn only if the picture then has at most this many lanes."""
 ROUTINE_US = 1_000_000
 """How far before a step to look for routine messages, at a time scale of 1."""
+FAULT_CAPTIONS = {MarkerCode.CRASH: "killed", MarkerCode.RESTART: "restarts"}
 EVENTS_MAX = 20_000
 """Of a longer step, such as a message storm, only the end is drawn."""
 
@@ -54,13 +56,18 @@ class StepCapture:
         after = panel.public_replicas()
         self._cuts = panel.cuts or self._cuts
 
-        earliest_us = min((key[0] for key in self._drawing.sends or ()), default=self.began_us)
+        earliest_us = min(
+            (key[0] for key in (*(drawing.sends or ()), *drawing.timers)), default=self.began_us
+        )
         if earliest_us < self.began_us:  # the state at that time is unknown
             self.began_us = earliest_us
             self._before = {}
         self._read_trace(panel.cluster.trace)
         self._cards = state_cards(self._script, self._before, after, panel.marked_cells)
-        self._annotate_cards()
+        self._requests: dict[NodeId, list[Operation]] = {}
+        for operation in panel.cluster.history:
+            if operation.returned_us is None or operation.returned_us >= self.began_us:
+                self._requests.setdefault(operation.client, []).append(copy(operation))
 
     def _read_trace(self, trace: Trace) -> None:
         def index_at(time_us: float) -> int:
@@ -79,19 +86,6 @@ class StepCapture:
         self._earlier = [message for message in messages if (message.send.time_us or 0) < self.began_us]
         self._messages = messages[len(self._earlier) :]
 
-    def _annotate_cards(self) -> None:
-        history = self._panel.cluster.history
-        operations = [one for one in history if one.returned_us is None or one.returned_us >= self.began_us]
-        self._requests = Counter(operation.client for operation in operations)
-        for member, (before, after) in self._cards.items():
-            if member in self._requests:
-                add_requests(before, after, [one for one in operations if one.client == member])
-            if self._suspects is not None:  # a result is not shown as a success
-                after.tone = "wrong" if member in self._suspects or after.tone == "wrong" else ""
-            if flaw := self._drawing.flaws.get(member):
-                after.tone = "wrong"
-                after.lines.append(Value(f"✗ {flaw}", is_wrong=True))
-
     def picture(self, given_classes: Collection[str] | None = None) -> StepPicture:
         """Return the picture. With `given_classes`, it has no other messages, timers or disk writes."""
         is_public = given_classes is not None
@@ -103,7 +97,26 @@ class StepCapture:
             if len(scene.arrows) <= ARROWS_MAX and scene.ends[1] <= COLUMNS_MAX:
                 break
         folded = [member for member in self._panel.nodes if member not in scene.nodes]
-        return StepPicture(scene, [self._cards[member] for member in scene.nodes], self._sent, folded)
+        cards = [self._cards_of(member, selection) for member in scene.nodes]
+        return StepPicture(scene, cards, self._sent, folded)
+
+    def _cards_of(self, member: NodeId, messages: Sequence[Message]) -> tuple[Card, Card]:
+        before, after = deepcopy(self._cards[member])
+        if requests := self._requests.get(member):
+            last = (self._drawn_requests(member, messages) or requests)[-1]
+            add_request(self._script, before, after, last)
+            if len(requests) > 1:
+                after.beside.append(Value(f"request {requests.index(last) + 1} of {len(requests)}"))
+        if self._suspects is not None:  # a result is not shown as a success
+            after.tone = "wrong" if member in self._suspects or after.tone == "wrong" else ""
+        if flaw := self._drawing.flaws.get(member):
+            after.tone = "wrong"
+            after.lines.append(Value(f"✗ {flaw}", is_wrong=True))
+        return before, after
+
+    def _drawn_requests(self, client: NodeId, messages: Sequence[Message]) -> list[Operation]:
+        ids = {one.request for one in messages if client in (one.send.node, one.send.peer)}
+        return [operation for operation in self._requests.get(client, ()) if operation.id in ids]
 
     def _candidates(self) -> list[Message]:
         sends = self._drawing.sends
@@ -144,23 +157,28 @@ class StepCapture:
             labels=self._drawing.labels,
         )
         for moment in scene.moments:
-            # The cards have the state, and a timer that matters has a bar.
-            moment.marks = moment.marks.replace(MarkerCode.TIMER, "").replace(MarkerCode.DISK_WRITE, "")
-            moment.changes = []
+            if moment.at * 1000 < self.began_us:  # an earlier fault
+                moment.marks = ""
             if self._violating and moment.note == note(self._violating):
                 moment.marks += MarkerCode.VIOLATION
         lanes = self._drawing.lanes or self._lanes(messages)
         scene.spans = _faults_among(lanes, scene, self.began_us)
+        scene.spans = [span for span in scene.spans if not span.links or _explains(span, messages, lanes)]
         columns = in_columns(scene, lanes)
         for moment in columns.moments:
-            if self._requests[columns.nodes[moment.node]] == 1:  # the cards have its call and result
-                moment.caption = ""
+            # The cards have the state, and a timer that matters has a bar.
+            moment.marks = moment.marks.replace(MarkerCode.TIMER, "").replace(MarkerCode.DISK_WRITE, "")
+            if len(self._drawn_requests(columns.nodes[moment.node], messages)) <= 1:
+                moment.caption = ""  # the cards have the call and the result
+            if moment.marks:
+                moment.caption = FAULT_CAPTIONS.get(moment.marks[0], moment.caption)
         return columns
 
     def _lanes(self, messages: Sequence[Message]) -> list[NodeId]:
         """Choose the members to draw. The sides of a partition stay together, with their clients outside."""
         active = {end for message in messages for end in (message.send.node, message.send.peer)}
         active |= self._requests.keys() | {key[1] for key in (*self._drawing.notes, *self._drawing.timers)}
+        active |= {*self._drawing.flaws, *(self._suspects or ())}
         for member, (before, after) in self._cards.items():
             if after.tone or before.status != after.status or any(one.is_changed for one in after.values):
                 active.add(member)
@@ -185,20 +203,36 @@ class StepCapture:
 
 def _faults_among(lanes: Collection[NodeId], scene: Scene, began_us: float) -> list[Span]:
     """Return the faults, with only the cut links between `lanes`. Earlier faults start at the edge."""
-    faults = [span for span in scene.spans if not span.links]
-    for span in scene.spans:
+    faults: list[Span] = []
+    for span in sorted(scene.spans, key=lambda span: bool(span.links)):
         links = tuple(link for link in span.links if link[0] in lanes and link[1] in lanes)
-        if not links or not span.extent or span.start == span.end:
+        if (span.links and not links) or not span.extent:
             continue
-        first, last = span.extent
-        if faults and (faults[-1].links, faults[-1].end) == (links, span.start):
+        start, (first, last) = span.start, span.extent
+        if links and faults and (faults[-1].links, faults[-1].end) == (links, start):
             previous = faults.pop()
-            first, _ = previous.extent or span.extent
-        elif span.start * 1000 < began_us:
+            start, (first, _) = previous.start, previous.extent or span.extent
+        elif start * 1000 < began_us:
             first = -0.5
-        text = f"{counted(len(set(map(frozenset, links))), 'link')} cut"
-        faults.append(span._replace(links=links, extent=(first, last), text=text))
+        text = _links_text(links) if links else span.text
+        faults.append(span._replace(start=start, links=links, extent=(first, last), text=text))
     return faults
+
+
+def _links_text(links: Collection[tuple[NodeId, NodeId]]) -> str:
+    one_way = [f"{a} → {b}" for a, b in links if (b, a) not in links]
+    texts = one_way + [f"{a} ↔ {b}" for a, b in links if a < b and (b, a) in links]
+    return ", ".join(texts) if len(texts) <= 2 else f"{len(texts)} links"
+
+
+def _explains(cut: Span, messages: Sequence[Message], lanes: Sequence[NodeId]) -> bool:
+    """Whether a cut stops one of the messages, or is a partition during any of them."""
+    during = [
+        one for one in messages if cut.start <= (one.ended_us or one.send.time_us or 0) / 1000 <= cut.end
+    ]
+    if band_lanes(cut, lanes):
+        return bool(during) or not messages
+    return any(one.fate == "drop" and (one.send.node, one.send.peer) in cut.links for one in during)
 
 
 def excerpt(trace: Trace, start_us: float, end: int) -> Trace:

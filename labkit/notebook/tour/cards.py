@@ -13,8 +13,9 @@ from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.notebook.tour.script import STATE_ERRORS, Script
 from labkit.state.cell_notation import Cell
+from labkit.state.cells import ReplicaRow
 from labkit.state.conflicts import Conflict
-from labkit.state.declaration import LOG, TABLE, Field
+from labkit.state.declaration import LOG, TABLE
 from labkit.state.keyed_table import entry_cell, sorted_keys
 from labkit.state.replica_rows import Replica, rows_of
 from labkit.state.text import brief
@@ -22,9 +23,13 @@ from labkit.state.text import brief
 FIELDS_MAX = 3
 """Without ``Tour(card=...)``, a card shows this many of the declared fields."""
 CELLS_MAX = 4
+NARROW_CELL = 6
+"""A log with an entry of more characters than this gets one cell less."""
 LINE_MAX = 26
 CELL_MAX = 10
 """The lengths of a line and of a log entry, in characters."""
+CALL_MAX = 12
+"""A longer call takes two lines."""
 OUTCOMES = {"fail": "✗ failed", "info": "? unknown"}
 
 
@@ -34,16 +39,20 @@ class _State:
     def __init__(self, script: Script, member: NodeId, replica: Replica, wrong: Sequence[Conflict]) -> None:
         self.status = replica.status
         self.leads = node_summary(member, replica)["leads"]
-        self.wrong = {conflict.field for conflict in wrong if conflict.node == member}
+        self.wrong: set[str] = set()
         self.fields: dict[str, str] = {}
         self.log: dict[Any, Cell] = {}
         self.log_field = next((field for field in replica.display.fields.values() if field.kind == LOG), None)
         for field in replica.display.fields.values():
             for row in rows_of(field, {member: replica}, wrong):
+                if row.is_conflict(None, row.value) or any(
+                    entry_cell(key, row).is_conflict for key in row.conflicts
+                ):
+                    self.wrong.add(field.name)
                 if field is self.log_field:
                     self.log = {index: entry_cell(index, row) for index in (*row.entries, *row.conflicts)}
                 else:
-                    self.fields[field.name] = _field_text(field, row.value)
+                    self.fields[field.name] = _field_text(row)
         if script.card:
             marked = {name: text for name, text in self.fields.items() if name in self.wrong}
             chosen: Mapping[str, object] = {}
@@ -51,16 +60,24 @@ class _State:
                 chosen = script.card(member, {**replica.storage, **replica.attributes})
             self.fields = {name: str(text) for name, text in chosen.items() if text != ""}
             self.fields |= {name: text for name, text in marked.items() if name not in self.fields}
+        if self.status == "down":
+            self.fields.pop("role", None)  # a monitor still has the last one
 
     def entry(self, index: Any) -> tuple[str, str]:
         cell = self.log.get(index, Cell())
         return cell.tag, cell.text
 
 
-def _field_text(field: Field, value: Any) -> str:
+def _field_text(row: ReplicaRow) -> str:
+    """Format a field. Of a table, keep the marked entries, or else the last ones that fit."""
+    field, value = row.field, row.value
     if field.kind in (TABLE, LOG):
-        entries = [f"{brief(key)}: {brief(entry)}" for key, entry in field.entries(value).items()]
-        return ", ".join(entries) or f"{field.label}: none"
+        keys = [key for key in row.conflicts if key is not None] or row.entries
+        entries = [f"{brief(key)}: {entry_cell(key, row).text}" for key in keys]
+        while len(entries) > 1 and len(", ".join(entries)) > LINE_MAX - 2:
+            del entries[0]
+        ellipsis = "… " if len(entries) < len(row.entries) else ""
+        return ellipsis + ", ".join(entries) or f"{field.label}: none"
     is_collection = type(value) in (tuple, list)
     text = ", ".join(map(brief, value)) or "none" if is_collection else brief(value)
     return text if field.label == "role" else f"{field.label} {text}"
@@ -89,7 +106,7 @@ def state_cards(
     )
     cards = {}
     for member, (old, new) in pairs.items():
-        names = list(new.fields | old.fields) if script.card else _field_names(old, new)
+        names = _field_names(old, new, limit=None if script.card else FIELDS_MAX)
         cards[member] = (
             _card(member, old, old, names, indexes if was_replaced else []),
             _card(member, new, old, names, indexes),
@@ -99,13 +116,13 @@ def state_cards(
     return cards
 
 
-def _field_names(old: _State, new: _State) -> list[str]:
+def _field_names(old: _State, new: _State, limit: int | None) -> list[str]:
     """Choose the fields that fit a card: wrong ones, then changed ones. They keep their order."""
-    names = list(new.fields | old.fields)
+    names = list(new.fields | old.fields if len(new.fields) >= len(old.fields) else old.fields | new.fields)
     ranked = sorted(
         names, key=lambda name: (name not in new.wrong, old.fields.get(name) == new.fields.get(name))
     )
-    return [name for name in names if name in ranked[:FIELDS_MAX]]
+    return [name for name in names if name in ranked[:limit]]
 
 
 def _log_indexes(pairs: Sequence[tuple[_State, _State]]) -> list[Any]:
@@ -120,8 +137,10 @@ def _log_indexes(pairs: Sequence[tuple[_State, _State]]) -> list[Any]:
         if len({state.entry(index) for state in holders}) > 1:
             disputed.append(position)
     focus, *_ = *wrong, *disputed, len(indexes)
-    first = max(0, min(focus - 1, len(indexes) - CELLS_MAX))
-    return indexes[first : first + CELLS_MAX]
+    is_wide = any(len(cell.text) > NARROW_CELL for state in states for cell in state.log.values())
+    count = CELLS_MAX - is_wide
+    first = max(0, min(focus - (not is_wide), len(indexes) - count))
+    return indexes[first : first + count]
 
 
 def _card(member: NodeId, state: _State, old: _State, names: Sequence[str], indexes: Sequence[Any]) -> Card:
@@ -159,19 +178,23 @@ def _entry(state: _State, old: _State, index: Any) -> Value:
     )
 
 
-def add_requests(before: Card, after: Card, operations: Sequence[Operation]) -> None:
-    """Put a client's last operation on its first card, and the outcome on its second."""
-    last = operations[-1]
-    arguments = ", ".join(brief(part) for part in (last.key, last.value) if part is not None)
-    before.lines[:0] = [Value(clip(arguments, LINE_MAX - 8) or last.f), *before.beside]
-    before.beside = [Value(clip(last.f, LINE_MAX))] if arguments else []
-    if last.returned_us is None:
+def add_request(script: Script, before: Card, after: Card, operation: Operation) -> None:
+    """Put a client's operation on its first card, and the outcome on its second."""
+    call = " ".join(brief(part) for part in (operation.f, operation.key, operation.value) if part is not None)
+    result = "done" if operation.result is None else f"got {brief(operation.result)}"
+    if script.request:
+        with suppress(*STATE_ERRORS):
+            call, result = script.request(operation)
+    verb, _, arguments = call.partition(" ")
+    if len(call) > CALL_MAX and arguments and not before.beside:
+        before.beside.append(Value(clip(verb, LINE_MAX)))
+        call = arguments
+    before.lines.insert(0, Value(clip(call, LINE_MAX)))
+    if operation.returned_us is None:
         outcome = "… no reply yet"
-    elif last.outcome == "ok":
-        outcome = "done" if last.result is None else f"got {brief(last.result)}"
+    elif operation.outcome == "ok":
+        outcome = result
         after.tone = after.tone or "ok"
     else:
-        outcome = OUTCOMES[str(last.outcome)]
+        outcome = OUTCOMES[str(operation.outcome)]
     after.lines.insert(0, Value(clip(outcome, LINE_MAX)))
-    if len(operations) > 1:
-        after.beside.append(Value(f"last of {len(operations)}"))

@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 
 from labkit.figures.guide import Guide, Narration
 from labkit.nodes.facts import Violation
+from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.system import Call, System
 from labkit.notebook.course.lab_contents import Lab
@@ -58,6 +59,7 @@ class Script:
     shown: Sequence[NodeId] = ()  # the nodes and clients to draw; by default, all nodes
     display: Callable[[NodeId, State, Show], None] | None = None  # replaces the nodes' ``__display__``
     card: Callable[[NodeId, State], Mapping[str, object]] | None = None  # the texts on a member's card
+    request: Callable[[Operation], tuple[str, str]] | None = None  # words a client's call and its result
     monitor: Callable[[Any], Mapping[NodeId, State]] | None = None  # derives node states from the messages
     example: Call | None = None  # the operation that prefills the client form
     heading: str = "Replicas"  # the title of the state tables

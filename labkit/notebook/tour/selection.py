@@ -21,12 +21,19 @@ class Message:
 
     send: Event
     label: str
+    handler: Event | None  # the event whose handler sent it
     cause: Message | None  # the message whose handler sent this one
     request: int | None  # the id of the operation that led to it
     fate: str = ""  # "deliver" or "drop", or "" while it is in flight
+    ended_us: int | None = None
     consequences: set[str] = field(default_factory=set)
     is_decisive: bool = False  # it led to the result of an operation
     is_guilty: bool = False  # it led to the violation
+
+    @property
+    def broadcast(self) -> Hashable:
+        """What this message shares with its copies to other nodes."""
+        return self.send.node, self.handler.time_us if self.handler else None, self.label
 
     @property
     def signature(self) -> Hashable:
@@ -40,13 +47,16 @@ def messages_in(events: Iterable[Event], violating: Event | None) -> list[Messag
     """Return the messages that were sent in `events`, of which one may be `violating` an invariant."""
     messages: dict[tuple[NodeId | None, int], Message] = {}
     handling: dict[NodeId, Message | None] = {}
+    handlers: dict[NodeId, Event] = {}
     pending: dict[NodeId, int] = {}  # the open operation of each client
     for event in events:
         if event.kind in HANDLERS:
+            handlers[event.node] = event
             handling[event.node] = messages.get((event.peer, event.id)) if event.kind == "deliver" else None
         cause = handling.get(event.node)
         if event.kind in ("deliver", "drop") and (event.peer, event.id) in messages:
             messages[event.peer, event.id].fate = event.kind
+            messages[event.peer, event.id].ended_us = event.time_us
         elif event.kind == "invoke":
             pending[event.node] = event.id
         elif event.kind in ENDS:
@@ -56,7 +66,7 @@ def messages_in(events: Iterable[Event], violating: Event | None) -> list[Messag
         elif event.kind == "send":
             label = label_of(event.data) or arrow_type(event.data)
             request = pending.get(event.node, cause.request if cause else None)
-            messages[event.node, event.id] = Message(event, label, cause, request)
+            messages[event.node, event.id] = Message(event, label, handlers.get(event.node), cause, request)
             if cause:
                 cause.consequences.add(label)
         if event == violating:
@@ -79,30 +89,28 @@ def without_routine(messages: Sequence[Message], earlier: Iterable[Message]) -> 
     return notable or without_repeats(ended)
 
 
-def without_repeats(messages: Iterable[Message]) -> list[Message]:
-    """Keep the first message with each signature, and those that led to a result or the violation."""
-    first: dict[Hashable, Message] = {}
-    return [
-        message
-        for message in messages
-        if first.setdefault(message.signature, message) is message or message.is_decisive or message.is_guilty
-    ]
+def without_repeats(messages: Sequence[Message]) -> list[Message]:
+    """Keep the first broadcast with each signature, and those that led to a result or the violation."""
+    first = {message.signature: message for message in reversed(messages)}
+    kept = {
+        one.broadcast for one in messages if first[one.signature] is one or one.is_decisive or one.is_guilty
+    }
+    return [message for message in messages if message.broadcast in kept]
 
 
 def ranked(messages: Sequence[Message], suspects: Collection[NodeId] | None) -> list[list[Message]]:
     """Group the messages of each broadcast, and put the groups that matter most first.
 
-    These are the earliest messages of requests. In a failed step, which has a collection of `suspects`, they
-    are the causes of the violation, and then the suspects' latest messages.
+    These are the causes of results, then the other messages of requests. In a failed step, which has
+    `suspects`, they are the causes of the violation, and then the suspects' latest messages.
     """
     broadcasts: dict[Hashable, list[Message]] = {}
     for message in messages:
-        broadcasts.setdefault((message.send.node, message.send.time_us, message.label), []).append(message)
+        broadcasts.setdefault(message.broadcast, []).append(message)
 
     def importance(group: list[Message]) -> tuple[bool, ...]:
-        is_requested = any(one.request is not None or one.is_decisive for one in group)
         if suspects is None:
-            return (is_requested,)
+            return any(one.is_decisive for one in group), any(one.request is not None for one in group)
         is_suspect = any(one.send.node in suspects or one.send.peer in suspects for one in group)
         return any(one.is_guilty for one in group), is_suspect
 

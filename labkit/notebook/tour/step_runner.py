@@ -70,10 +70,13 @@ class StepRunner:
         with stops.ignored():  # the tour itself reports an unwritten exercise
             # The author's choices assume correct code.
             capture.finish(Drawing() if self._first_failure else self.drawing, has_failed=has_failed)
-        shows = sorted({*step.shows, "messages"}) if has_failed else list(step.shows)
+        picture = capture.picture()
+        shows = ["messages"] if has_failed else list(step.shows)
+        if shows == ["messages"] and not picture.scene.moments:
+            shows = ["tables"]
         return {
             "shows": shows,
-            "step": capture.picture().encoded() if "messages" in shows else None,
+            "step": picture.encoded() if "messages" in shows else None,
             "panel": self._panel.snapshot(),
             "text": narration.text,
             "tone": narration.tone,

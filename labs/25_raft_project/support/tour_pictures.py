@@ -4,13 +4,20 @@ from __future__ import annotations
 
 from typing import Any
 
-from labkit import NodeId
+from labkit import NodeId, Operation
 from labkit.notebook.tour import Run, one_per_link
 
 
 def card(_id: NodeId, state: Any) -> dict[str, str]:
     """Return the texts on a server's card."""
     return {"role": state["role"], "term": f"term {state['term']}"}
+
+
+def request(operation: Operation) -> tuple[str, str]:
+    """Return the texts on a client's cards."""
+    if operation.f == "append":
+        return f"append {operation.value}", "done"
+    return f"{operation.f} {operation.key}", f"got {operation.result}"
 
 
 def draw_election(run: Run, candidate: NodeId, term: int) -> None:
@@ -37,6 +44,7 @@ def draw_replication(run: Run, leader: NodeId, index: int | None) -> None:
 
 def draw_request(run: Run, client: NodeId, note: str) -> None:
     """Draw a client's reply with a `note`, and its last request that had reached that server."""
+    run.draw(labels={"ClientReply": lambda reply: reply.result if isinstance(reply.result, str) else "done"})
     if reply := run.first("send", "ClientReply", peer=client):
         events = run.events("deliver", "send")
         arrivals = [

@@ -11,7 +11,7 @@ from labkit.nodes.facts import Violation
 from labkit.notebook.tour import Run, StepFailed, counted, duration, listed, one_per_link
 from labkit.state.conflicts import Mark
 from support.tour_monitor import APPLIED, KEY, applied_commands, command_of, display, servers_of, states
-from support.tour_pictures import card, draw_election, draw_refusal, draw_replication, draw_request
+from support.tour_pictures import card, draw_election, draw_refusal, draw_replication, draw_request, request
 
 SERVERS = ("n1", "n2", "n3")
 QUARTER_SPEED_PPM = -750_000
@@ -49,6 +49,7 @@ raft = Tour(
     monitor=states,
     display=display,
     card=card,
+    request=request,
     example=("get", KEY, None),
 )
 

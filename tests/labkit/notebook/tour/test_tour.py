@@ -17,6 +17,7 @@ from labkit import System, Tour
 from labkit.cluster.processes import idle
 from labkit.cluster.recording import load_recording
 from labkit.figures.html_tree import markup
+from labkit.figures.step_picture import StepPicture
 from labkit.loading.bundle import Bundle
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.tour import Run, StepFailed
@@ -87,6 +88,10 @@ def guide(live: LiveTour) -> str:
     return markup(live.look()["guide"])
 
 
+def picture(live: LiveTour, step: int = -1) -> StepPicture:
+    return StepPicture.from_encoded(json.loads(json.dumps(live.snapshots[step]["step"])))
+
+
 async def click(live: LiveTour) -> None:
     stage = live.look()["stage"]
     live.apply({"do": "tour", "given": [stage]})
@@ -127,7 +132,7 @@ def test_an_exception_in_a_handler_ends_the_tour_and_offers_the_diagram() -> Non
 
     async def act(live: LiveTour) -> None:
         await click(live)
-        assert "Show the run" in guide(live)
+        assert "raises an exception" in picture(live).svg()
         assert "Restart the tour" in guide(live)
 
     live = played(script(poison, write), act)
