@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 
@@ -54,7 +55,9 @@ def test_a_live_tour_waits_for_clicks_and_follows_free_play(notebook: Notebook) 
     tour = output_of(notebook, 1).locator(".lk-tour")
     pid = evaluate(notebook, "tour.cluster.pid_of('n1')")
     expect(tour.locator(".lk-pid").first).to_have_text(f"pid {pid}")
+    expect(tour.get_by_role("button")).to_have_count(1)
     advance(tour)
+    press(tour.get_by_text("Break things yourself", exact=True), "Enter")
     press(tour.get_by_role("button", name="Crash n1"), "Enter")
     expect(tour.get_by_role("status")).to_contain_text(f"n1 (process {pid}) was killed", timeout=WAIT_MS)
     assert "the tour restarted n1" in advance(tour)
@@ -73,3 +76,56 @@ def test_a_live_tour_waits_for_clicks_and_follows_free_play(notebook: Notebook) 
 @pytest.mark.parametrize("cell", [0, 1])
 def test_axe_finds_no_accessibility_violations_in_a_tour(notebook: Notebook, cell: int) -> None:
     assert violations_in(output_of(notebook, cell).locator(".lk-tour")) == []
+
+
+def test_a_step_is_revealed_until_a_click_and_not_with_reduced_motion(notebook: Notebook) -> None:
+    tour = output_of(notebook, 0).locator(".lk-tour")
+    click_and_count = """(tour, selector) => {
+      tour.querySelector(selector).click();
+      return tour.getAnimations({subtree: true}).length;
+    }"""
+    assert tour.evaluate(click_and_count, ".lk-next") > 0
+    assert tour.evaluate(click_and_count, ".lk-step") == 0
+    notebook.page.emulate_media(reduced_motion="reduce")
+    assert tour.evaluate(click_and_count, ".lk-next") == 0
+    notebook.page.emulate_media(reduced_motion="no-preference")
+
+
+def test_shift_enter_shows_a_tour_whose_steps_fit_the_window(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("LABKIT_CLUSTER", "subprocess")
+    labs = copy_course(tmp_path)
+    tall = "pass\n" * 30
+    start = "from labkit import check\nfrom tours import naive_election\nawait naive_election.start()"
+    write_notebook(labs / "00_start_here" / "tour.ipynb", tall + start, tall, tall, tall)
+    with jupyterlab(labs) as lab, chromium() as browser:
+        notebook = open_notebook(browser, lab, "00_start_here/tour.ipynb")
+        page = notebook.page
+        page.set_viewport_size({"width": 1280, "height": 800})
+        page.locator(".jp-Cell .cm-line").first.click()
+        page.keyboard.press("Shift+Enter")
+        tour = page.locator(".lk-tour")
+        expect(tour).to_be_in_viewport(ratio=0.99, timeout=WAIT_MS)
+        expect(page.get_by_text("Starting the processes")).to_have_count(0)
+        for _ in range(4):
+            advance(tour)
+            expect(tour).to_be_in_viewport(ratio=0.99)
+
+        tour.get_by_role("button", name="Back").click()
+        expect(tour.get_by_role("status")).to_contain_text("Step 3 of 5")
+        expect(tour.locator("[data-tone=wrong]")).to_have_count(0)
+        tour.locator(".lk-next").click()
+        tour.locator(".lk-step").click()
+        expect(tour.locator("[data-tone=wrong]")).to_have_count(2)
+        expect(tour.locator(".lk-ring")).to_be_hidden()
+        advance(tour)
+        expect(tour.locator(".lk-ring")).to_be_visible()
+        tour.get_by_role("button", name="Show all").click()
+        expect(tour.locator(".lk-diagram canvas").first).to_be_visible(timeout=WAIT_MS)
+
+        assert notebook.run_all()
+        page.wait_for_timeout(2000)  # nothing must happen
+        expect(tour).not_to_be_in_viewport()
+        assert notebook.console_errors == []
+        notebook.close()

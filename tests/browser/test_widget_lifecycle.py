@@ -228,6 +228,7 @@ def test_a_stopped_tour_is_silent_and_can_be_restarted(run: Run) -> None:
     expect(tour).to_contain_text("The processes have stopped")
     assert falls_silent(notebook)
     advance(tour)
+    tour.get_by_text("Break things yourself", exact=True).click()
     tour.get_by_role("button", name="Crash n1").click()
     expect(tour).to_contain_text("4 of 5 nodes are running")
 

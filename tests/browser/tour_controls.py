@@ -15,4 +15,5 @@ def advance(tour: Locator) -> str:
     press(tour.locator(".lk-next"), "Enter")
     expect(tour).not_to_have_attribute("data-stage", stage, timeout=WAIT_MS)
     expect(tour.locator(".lk-next")).to_be_focused()
+    tour.locator(".lk-step").dispatch_event("click")  # skips the animation
     return tour.locator(".lk-guide-words").inner_text()

@@ -100,3 +100,15 @@ def test_a_recording_has_three_to_six_steps_and_no_solution(lab: str, variable: 
     assert raw["snapshots"][-1]["tone"] == "passed"
     assert not raw["bundle"]["sections"]
     assert not raw["observations"]
+
+
+@pytest.mark.parametrize(
+    ("lab", "variable", "name"), [tour for tour in TOURS if tour[0] in ("24", "25", "26")]
+)
+def test_a_projects_recording_draws_only_given_messages(lab: str, variable: str, name: str) -> None:
+    raw = json.loads((open_lab(lab).lab.folder / "recorded" / f"{name}.json").read_text(encoding="utf-8"))
+    given = set(re.findall(r"class (\w+)", json.dumps(raw["bundle"])))
+    for step in filter(None, (snapshot.get("step") for snapshot in raw["snapshots"])):
+        assert {arrow["type"] for arrow in step["arrows"]} <= given
+        assert not step["timers"]
+        assert not any(arrow["text"] for arrow in step["arrows"])

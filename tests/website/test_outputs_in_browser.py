@@ -34,14 +34,14 @@ def test_a_space_time_diagram_can_be_stepped_through(page):
 
 
 def test_a_tour_steps_through_its_recording(page, built_site):
-    tab = page.context.browser.new_page()
+    tab = page.context.browser.new_page(reduced_motion="reduce")
     tab.goto((built_site / "labs/00_start_here/00_start_here.html").as_uri())
     tour = tab.locator(".lk-tour")
     expect(tour).to_contain_text("This is a recording")
     for _ in range(4):
         tour.locator(".lk-next").click()
     expect(tour.get_by_role("status")).to_contain_text("there are two leaders")
-    expect(tour.locator(".lk-circle[data-leads=true]")).to_have_count(2)
+    expect(tour.locator(".lk-step [data-tone=wrong]")).to_have_count(2)
     assert "Your guess" not in tour.inner_text()
     tab.close()
 

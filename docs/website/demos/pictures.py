@@ -1,6 +1,6 @@
 """Rewrite the README's pictures in ``docs/pictures/``: python -m docs.website.demos.pictures
 
-The two screenshots need Chromium, and the feedback page needs the grader's sandbox.
+The screenshots need Chromium, and the feedback page needs the grader's sandbox.
 """
 
 from __future__ import annotations
@@ -15,6 +15,8 @@ from docs.website.demos import classroom
 from docs.website.demos.failover import Animation, failover_run
 from docs.website.demos.layout import ROOT
 from docs.website.demos.raft import faulty_program
+from grading.authoring.tours import tours_of
+from grading.content.course import open_lab
 from labkit import load_lab
 from labkit.notebook.checking.runner import in_process, run_job
 from labkit.notebook.checking.suite import Job
@@ -49,13 +51,27 @@ def screenshot(browser: Browser, html: str, width: int, path: Path) -> None:
     )
 
 
+def tour_screenshot(browser: Browser, path: Path) -> None:
+    """Save the step of lab 09's recorded tour in which the leader is cut off."""
+    lab = open_lab("09")
+    (tour,) = [tour for tour in tours_of(lab) if tour.name == "replication_tour"]
+    tab = browser.new_page(
+        viewport={"width": 880, "height": 900}, device_scale_factor=SCALE, reduced_motion="reduce"
+    )
+    tab.set_content(tour.recorded(lab.lab).html())
+    for _ in range(2):
+        tab.locator(".lk-next").click()
+    tab.locator(".lk-tour").screenshot(path=path)
+
+
 def main() -> None:
-    """Write the three pictures."""
+    """Write the pictures."""
     (FOLDER / "failover.svg").write_text(Animation(failover_run()).svg() + "\n", encoding="utf-8")
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=shutil.which("chromium"))
         screenshot(browser, counterexample_html(), 880, FOLDER / "counterexample.png")
         screenshot(browser, feedback_html(), 840, FOLDER / "feedback.png")
+        tour_screenshot(browser, FOLDER / "tour.png")
 
 
 if __name__ == "__main__":

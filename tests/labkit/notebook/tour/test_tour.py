@@ -7,9 +7,12 @@ import json
 import os
 import time
 from collections.abc import Awaitable, Callable
+from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
+from xml.etree import ElementTree
 
 import pytest
 
@@ -19,6 +22,7 @@ from labkit.cluster.recording import load_recording
 from labkit.figures.html_tree import markup
 from labkit.figures.step_picture import StepPicture
 from labkit.loading.bundle import Bundle
+from labkit.loading.sections import Section
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.tour import Run, StepFailed
 from labkit.notebook.tour import run as tour_run
@@ -72,9 +76,11 @@ def script(*steps: Step, expects_violation: bool = False, **options: Any) -> Tou
     return tour
 
 
-def played(tour: Tour, act: Callable[[LiveTour], Awaitable[None]] = LiveTour.play) -> LiveTour:
+def played(
+    tour: Tour, act: Callable[[LiveTour], Awaitable[None]] = LiveTour.play, program: Bundle = PROGRAM
+) -> LiveTour:
     async def run() -> LiveTour:
-        live = LiveTour(tour, lambda: PROGRAM)
+        live = LiveTour(tour, lambda: program)
         try:
             await act(live)
         finally:
@@ -403,3 +409,115 @@ def test_a_failure_replaces_the_caveat_unless_the_code_was_edited(is_edited: boo
             assert ("before your latest edit" in guide(live)) == is_edited
 
     asyncio.run(run())
+
+
+# -- pictures -------------------------------------------------------------------------------------
+
+
+def cards(live: LiveTour, step: int = -1) -> list[tuple[str, str]]:
+    return [(str(before), str(after)) for before, after in picture(live, step).cards]
+
+
+def test_a_step_draws_its_own_messages_between_the_states_before_and_after() -> None:
+    live = played(script(write, write, card=lambda _id, state: {"value": state["secret_value"] or "empty"}))
+    assert cards(live, 1) == [
+        ("c1 put n1 tea", "c1 got tea"),
+        ("n1 empty", "n1 tea"),
+        ("n2 empty", "n2 empty"),
+    ]
+    for step, changes in (1, ["tea"]), (2, []):
+        drawn = picture(live, step)
+        assert [(arrow.source, arrow.destination) for arrow in drawn.scene.arrows] == [(0, 1), (1, 0)]
+        assert [
+            value.text for _, after in drawn.cards for value in after.values if value.is_changed
+        ] == changes
+
+
+@pytest.mark.parametrize("passes", [True, False])
+def test_a_failed_step_ignores_the_authors_choices_and_marks_the_wrong_value(passes: bool) -> None:
+    async def annotate(run: Run) -> str:
+        await write(run)
+        run.draw(run.sent()[:1])
+        run.note(run.first("deliver", "Put", at="n1"), "all is well")
+        run.expect(passes, "It is not.", marks=[Mark("n1", "secret_value")])
+        return "It is."
+
+    drawn = picture(played(script(annotate, display=show_value)))
+    assert ("all is well" in drawn.svg()) == passes
+    assert ("✗ secret_value tea" in drawn.svg()) != passes
+    assert drawn.caption == f"Showing {1 if passes else 2} of 2 messages."
+
+
+def test_a_long_step_keeps_the_message_that_caused_the_violation() -> None:
+    async def flood(run: Run) -> str:
+        await run.finish(run.submit("c1", [("put", "n1", str(number)) for number in range(30)]))
+        return await crown_both(run)
+
+    scene = picture(played(script(flood))).scene
+    assert len(scene.arrows) <= 24
+    (guilty,) = [arrow for arrow in scene.arrows if scene.moments[arrow.end].note == "violation"]
+    assert scene.nodes[guilty.destination] == "n2"
+
+
+def test_an_earlier_crash_is_not_drawn_again_and_a_value_stays_text() -> None:
+    async def kill(run: Run) -> str:
+        run.cluster.crash("n2")
+        return "n2 is dead."
+
+    async def write_markup(run: Run) -> str:
+        await run.call("c1", "put", "n1", "<b>&")
+        return "It is stored."
+
+    live = played(script(kill, write_markup))
+    first, second = ("".join(ElementTree.fromstring(picture(live, step).svg()).itertext()) for step in (1, 2))
+    assert "killed" in first
+    assert "killed" not in second
+    assert "<b>&" in second
+    assert cards(live)[-1] == ("n2 down", "n2 down")
+
+
+SOLUTION = """
+@message
+class SecretMessage:
+    pass
+
+class Store(Node):
+    def on_message(self, source, message):
+        if source == "c1":
+            self.storage.save(secret_key="secret")
+            self.send("n2", SecretMessage())
+            self.set_timer("secret timer", 100)
+
+    def on_timer(self, name):
+        self.send("c1", Put("done"))
+"""
+
+
+def test_a_projects_recording_has_no_private_messages_timers_or_storage(tmp_path: Path) -> None:
+    async def annotate(run: Run) -> str:
+        await write(run)
+        await run.until(lambda: run.first("deliver", at="n2"), "n2 to hear of it")
+        run.timer(run.first("timer"), "secret wait")
+        run.note(run.first("save"), "secret save")
+        return "It is stored."
+
+    tour, path = script(annotate, monitor=lambda _cluster: {}), tmp_path / "store_tour.json"
+    source = "from labkit import Node, message\nfrom given import Put, Writer\n" + SOLUTION
+    live = played(tour, program=replace(PROGRAM, sections=(Section("solution", source),)))
+    assert all(text in picture(live).svg() for text in ("SecretMessage", "secret wait", "secret save"))
+    save_tour(live, path, is_project=True)
+    saved = json.loads(path.read_text(encoding="utf-8"))
+    del saved["bundle"]["given"]
+    assert "secret" not in json.dumps(saved).lower()
+    assert [arrow["type"] for arrow in saved["snapshots"][1]["step"]["arrows"]] == ["Put", "Put"]
+
+
+def test_the_introduction_is_shown_while_the_processes_start(monkeypatch: pytest.MonkeyPatch) -> None:
+    output = Mock()
+    monkeypatch.setattr("IPython.display.DisplayHandle", lambda: output)
+    monkeypatch.setattr("labkit.notebook.tour.start.notebook_shell", object)
+    monkeypatch.setattr("labkit.notebook.tour.start.is_strict", lambda: False)
+    with script(write)._introduction_shown():
+        assert "Two nodes." in output.display.call_args.args[0]["text/html"]
+        output.update.assert_not_called()
+    assert output.update.call_args.args[0]["text/html"] == ""
