@@ -2,17 +2,14 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from typing import Any
 
 from labkit.figures.assets import NO_MATH, TOUR_SCRIPTS, TOUR_STYLES, image
-from labkit.figures.cards import Card
 from labkit.figures.display import Figure
 from labkit.figures.html_tree import markup
-from labkit.figures.ring import ClusterFigure, ring
-from labkit.figures.step_picture import StepPicture, members_svg
-from labkit.figures.theme import clean, on_dark
+from labkit.figures.ring import ClusterFigure
+from labkit.figures.theme import clean
 
 
 class Slides(Figure):
@@ -63,32 +60,6 @@ class Transcript(ClusterFigure):
             steps += [image(svg, f"The picture of step {number}") for svg in picture["images"]]
             steps.append(markup(picture["tables"] or ""))
         return narration_html(self._narration) + ("".join(steps) or super().still())
-
-
-def picture_of(snapshot: dict[str, Any]) -> dict[str, Any] | None:
-    """Draw a snapshot of a tour, for js/tour.js. The snapshots of earlier releases have no picture."""
-    shows = snapshot.get("shows")
-    if not shows:
-        return None
-    images = []
-    caption = ""
-    if "members" in shows:
-        images.append(members_svg([Card.from_encoded(card) for card in snapshot["members"]]))
-    if "messages" in shows:
-        step = StepPicture.from_encoded(snapshot["step"])
-        images.append(step.svg())
-        caption = step.caption
-    if "ring" in shows:
-        images.append(ring(snapshot["panel"]))
-    tables = snapshot["panel"]["replicas"] if "tables" in shows else None
-    return {"images": [_with_dark_theme(svg) for svg in images], "tables": tables, "caption": caption}
-
-
-def _with_dark_theme(svg: str) -> str:
-    """Make an SVG element follow the theme of the tour around it."""
-    colours = sorted(set(re.findall(r' (fill|stroke)="(#[0-9A-F]{6})"', svg)))
-    rules = (f'.lk-step [{name}="{rgb}"]{{{name}:light-dark({rgb},{on_dark(rgb)})}}' for name, rgb in colours)
-    return f"{svg.removesuffix('</svg>')}<style>{''.join(rules)}</style></svg>"
 
 
 def narration_html(narration: str) -> str:

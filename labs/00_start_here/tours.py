@@ -127,9 +127,8 @@ async def heal(run: Run) -> str:
     await run.until(lambda: claims(run, "n1"), "a heartbeat from n1")
     run.cluster.heal()
     await run.until(lambda: all_follow(run, "n1"), "all nodes to follow n1")
-    if heard := run.first("deliver", at="n3", peer="n1"):
-        run.draw(event for event in claims(run, "n1") if event.id <= heard.id + len(RIGHT) - 1)
-        run.note(heard, "hears n1 again")
+    run.draw(claims(run, "n1"))
+    run.note(run.first("deliver", at="n3", peer="n1"), "hears n1 again")
     return (
         "The network has healed, and all five nodes follow n1 again. "
         "But the protocol is wrong: during the partition, it broke the rule “at most one leader”."

@@ -14,12 +14,12 @@ from labkit.figures.diagrams.columns import in_columns
 from labkit.figures.diagrams.partitions import band_lanes
 from labkit.figures.diagrams.reading import scene_of
 from labkit.figures.diagrams.scene import MarkerCode, Scene, Span, arrow_type
-from labkit.figures.step_picture import StepPicture
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import KIND, NODE, TIME, Event, Trace
 from labkit.notebook.tour.cards import add_request, state_cards
 from labkit.notebook.tour.panel import TourPanel
+from labkit.notebook.tour.picture import StepPicture
 from labkit.notebook.tour.run import Drawing, event_key
 from labkit.notebook.tour.script import Script
 from labkit.notebook.tour.selection import Message, messages_in, ranked, without_repeats, without_routine

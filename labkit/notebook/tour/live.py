@@ -26,7 +26,7 @@ from labkit.cluster.processes.idle import when_idle
 from labkit.cluster.waiting import waiting
 from labkit.figures.diagrams.spacetime import SpaceTime, spacetime
 from labkit.figures.guide import Narration
-from labkit.figures.tour import Transcript, picture_of
+from labkit.figures.tour import Transcript
 from labkit.loading.bundle import Bundle
 from labkit.nodes import stops
 from labkit.nodes.program import LocalProgram
@@ -36,6 +36,7 @@ from labkit.notebook.start_cluster import replace_cluster
 from labkit.notebook.tour.capture import excerpt
 from labkit.notebook.tour.cards import state_cards
 from labkit.notebook.tour.panel import TourPanel
+from labkit.notebook.tour.picture import picture_of
 from labkit.notebook.tour.recording import RecordedTour
 from labkit.notebook.tour.script import Script
 from labkit.notebook.tour.step_runner import StepRunner

@@ -16,11 +16,12 @@ from typing import Any
 from labkit.cluster.merge import ENDS as OPERATION_OUTCOMES
 from labkit.cluster.recording import load_recording
 from labkit.figures.guide import Guide, Narration
-from labkit.figures.tour import Slides, picture_of
+from labkit.figures.tour import Slides
 from labkit.nodes.trace import Trace
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.recorded_cluster import Recorded
 from labkit.notebook.study.predictions import reveal
+from labkit.notebook.tour.picture import picture_of
 from labkit.notebook.tour.script import Script
 
 RECORDED_KINDS = ("start", "crash", "pause", "resume", "net", "invoke", *OPERATION_OUTCOMES)

@@ -20,13 +20,13 @@ from labkit import System, Tour
 from labkit.cluster.processes import idle
 from labkit.cluster.recording import load_recording
 from labkit.figures.html_tree import markup
-from labkit.figures.step_picture import StepPicture
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.tour import Run, StepFailed
 from labkit.notebook.tour import run as tour_run
 from labkit.notebook.tour.live import LiveTour
+from labkit.notebook.tour.picture import StepPicture
 from labkit.notebook.tour.recording import load_tour, save_tour
 from labkit.state.conflicts import Mark
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, replace
 from typing import Any, NamedTuple
@@ -12,7 +13,8 @@ from labkit.figures.cards import Card, CardColumn, Value, cell
 from labkit.figures.diagrams.message_diagram import Frame, MessageDiagram
 from labkit.figures.diagrams.scene import Arrow, Scene, SceneEvent, Span
 from labkit.figures.guide import counted, listed
-from labkit.figures.theme import SOFT
+from labkit.figures.ring import ring
+from labkit.figures.theme import SOFT, on_dark
 
 WIDTH = 840
 LANES_WIDTH_MIN = 460
@@ -111,3 +113,29 @@ def members_svg(cards: Sequence[Card]) -> str:
         left = (WIDTH - step_x * min(per_row, len(cards) - row * per_row)) / 2
         parts.append(column.draw_card(card, left + step_x * place, 16 + step_y * row))
     return svg.picture(parts, WIDTH, 16 + step_y * row_count, "The processes", "; ".join(map(str, cards)))
+
+
+def picture_of(snapshot: dict[str, Any]) -> dict[str, Any] | None:
+    """Draw a snapshot of a tour, for js/tour.js. The snapshots of earlier releases have no picture."""
+    shows = snapshot.get("shows")
+    if not shows:
+        return None
+    images = []
+    caption = ""
+    if "members" in shows:
+        images.append(members_svg([Card.from_encoded(card) for card in snapshot["members"]]))
+    if "messages" in shows:
+        step = StepPicture.from_encoded(snapshot["step"])
+        images.append(step.svg())
+        caption = step.caption
+    if "ring" in shows:
+        images.append(ring(snapshot["panel"]))
+    tables = snapshot["panel"]["replicas"] if "tables" in shows else None
+    return {"images": [_with_dark_theme(image) for image in images], "tables": tables, "caption": caption}
+
+
+def _with_dark_theme(image: str) -> str:
+    """Make an SVG element follow the theme of the tour around it."""
+    colours = sorted(set(re.findall(r' (fill|stroke)="(#[0-9A-F]{6})"', image)))
+    rules = (f'.lk-step [{name}="{rgb}"]{{{name}:light-dark({rgb},{on_dark(rgb)})}}' for name, rgb in colours)
+    return f"{image.removesuffix('</svg>')}<style>{''.join(rules)}</style></svg>"
