@@ -435,10 +435,12 @@ class Replica(Node):
 
 
 class TidyReplica(Replica):
-    """A replica with garbage collection and state transfer (section 4.3).
+    """A replica with garbage collection, state transfer (section 4.3) and the liveness rules of section 4.5.2.
 
     - `marks` maps (sequence number, digest) to the signatures of those Checkpoints, by sender.
     - `early` holds the (sender, message) pairs that wait for the window or the view to advance.
+    - `last_new_view` is the NewView of the last view that this replica started.
+    - `reminded` holds the replicas to which it has resent that message in the last RETRY_MS.
     """
 
     on_checkpoint = unwritten("11.8")
@@ -448,6 +450,8 @@ class TidyReplica(Replica):
         self.marks: dict[tuple[int, str], dict[NodeId, Seal]] = {}
         self.early: list[tuple[NodeId, Any]] = []
         self.is_catching_up = False
+        self.last_new_view: NewView | None = None
+        self.reminded: set[NodeId] = set()
 
     def on_message(self, source: NodeId, message: Any) -> None:
         match message:
@@ -456,12 +460,18 @@ class TidyReplica(Replica):
             case StateTransfer():
                 self.on_state_transfer(message)
             case _ if self.is_early(message):
-                self.early.append((source, message))
+                self.hold_back(source, message)
+            case Checkpoint():
+                super().on_message(source, message)
+                self.limit_checkpoints(source)
             case _:
                 super().on_message(source, message)
         while ready := next((pair for pair in self.early if not self.is_early(pair[1])), None):
             self.early.remove(ready)
             super().on_message(*ready)
+        if self.done < self.stable.number <= self.executed:  # this view was repeating requests that are now discarded
+            self.done = self.stable.number
+            self.resume_execution()
         if not self.is_catching_up and self.latest_checkpoint().number > self.executed:
             self.is_catching_up = True
             self.set_timer("catch up", CATCH_UP_MS)  # the missing messages may still be in flight
@@ -470,8 +480,83 @@ class TidyReplica(Replica):
         match name:
             case "catch up":
                 self.fetch_state()
+            case "patience":
+                self.on_timeout()
+            case "remind":
+                self.reminded = set()
             case _:
                 super().on_timer(name)
+
+    # -- liveness: keeping the replicas in the same view ---------------------------------------------
+
+    def lacks_quorum(self) -> bool:
+        """Return whether this replica is changing to a view that fewer than a quorum have asked for or passed."""
+        senders = [sender for sender, change in self.changes.items() if change.view >= self.view]
+        return not self.is_active and self.id in senders and len(senders) < self.enough
+
+    def on_timeout(self) -> None:
+        """Resend messages that may be lost, and move to the next view unless that would mean running ahead."""
+        if self.is_active and not self.waiting:
+            return  # it joined a view change without a request of its own, and that view has started
+        for (number, state), seals in self.marks.items():
+            if self.id in seals:
+                self.broadcast(Checkpoint(number, state, seals[self.id]))
+        if self.lacks_quorum():
+            self.broadcast(self.changes[self.id])
+            self.set_timer("patience", self.patience_ms)
+        else:
+            self.leave()
+
+    def on_view_change(self, source: NodeId, change: ViewChange) -> None:
+        """Count a ViewChange, and send the NewView to a replica that has missed it."""
+        is_retry = change.view == self.view and change == self.changes.get(source)
+        if self.is_active and self.last_new_view and (is_retry or change.view < self.view):
+            self.resend_new_view(source)
+        self.count_view_change(source, change)
+
+    def resend_new_view(self, replica: NodeId) -> None:
+        """Send the last NewView, with a rate limit so that a faulty replica cannot cause a flood."""
+        if not self.reminded:
+            self.set_timer("remind", RETRY_MS)
+        if replica not in self.reminded:
+            self.reminded.add(replica)
+            self.send(replica, self.last_new_view)
+
+    def count_view_change(self, sender: NodeId, change: ViewChange) -> None:
+        """Join the highest view that f+1 replicas have reached, and restart the timer once a quorum has."""
+        lacked_quorum = self.lacks_quorum()
+        super().on_view_change(sender, change)
+        later = sorted((one.view for one in self.changes.values() if one.view > self.view), reverse=True)
+        f = faulty(len(self.replicas))
+        if sender != self.id and len(later) > f:
+            self.view = later[f] - 1  # `leave` adds one
+            self.leave()
+        elif lacked_quorum and not self.lacks_quorum():
+            self.set_timer("patience", self.patience_ms)
+
+    def on_new_view(self, source: NodeId, new_view: NewView) -> None:
+        """Only the primary can start its view.  From any other sender, just count the signed ViewChanges."""
+        if source == self.primary(new_view.view):
+            super().on_new_view(source, new_view)
+        elif isinstance(new_view.changes, tuple):
+            for pair in new_view.changes:
+                match pair:
+                    case (sender, ViewChange(view=new_view.view) as change) if sender in self.peers:
+                        self.count_view_change(sender, change)
+
+    def begin(self, new_view: NewView) -> None:
+        self.last_new_view = new_view
+        super().begin(new_view)
+
+    def on_progress(self) -> None:
+        """Keep the timer and its timeout if a state transfer arrives during a view change."""
+        timeout_ms = self.patience_ms
+        super().on_progress()
+        if not self.is_active:
+            self.patience_ms = timeout_ms
+            self.set_timer("patience", timeout_ms)
+
+    # -- early messages ------------------------------------------------------------------------------
 
     def is_early(self, message: Any) -> bool:
         """Return whether a message is above the high watermark, or is a pre-prepare that overtook its NewView."""
@@ -480,6 +565,32 @@ class TidyReplica(Replica):
             if message.view >= next_view:
                 return message.number > self.stable.number
         return isinstance(message, PrePrepare | Prepare | Commit) and message.number > self.stable.number + WINDOW
+
+    def hold_back(self, source: NodeId, message: PrePrepare | Prepare | Commit) -> None:
+        """Keep a replica's early message, if it is at most one window above the high watermark.
+
+        For each sender, message type and sequence number, only the first message of the highest view is kept.
+        """
+        if source not in self.replicas or message.number > self.stable.number + 2 * WINDOW:
+            return
+        for sender, held in self.early:
+            if (sender, type(held), held.number) == (source, type(message), message.number):
+                if held.view >= message.view:
+                    return
+                self.early.remove((sender, held))
+                break
+        self.early.append((source, message))
+
+    def limit_checkpoints(self, sender: NodeId) -> None:
+        """Keep only a sender's highest Checkpoints, as many as fit in two windows."""
+        keys = [key for key, seals in self.marks.items() if sender in seals]
+        keys.sort(key=lambda key: key[0], reverse=True)
+        for key in keys[2 * WINDOW // CHECKPOINT :]:
+            del self.marks[key][sender]
+            if not self.marks[key]:
+                del self.marks[key]
+
+    # -- state transfer ------------------------------------------------------------------------------
 
     def latest_checkpoint(self) -> Stable:
         """Return the latest checkpoint that a quorum has signed, whether or not this replica has reached it."""
@@ -513,6 +624,10 @@ class TidyReplica(Replica):
         self.on_progress()
         while self.done < committed:
             self.execute()
+        self.resume_execution()
+
+    def resume_execution(self) -> None:
+        """Execute the requests that were already committed when `done` jumped forward."""
         number = self.done + 1
         if self.is_prepared(number):  # a duplicate of its own Commit resumes execution
             self.on_vote(self.id, Commit(self.view, number, digest(self.orders[number])))

@@ -101,7 +101,7 @@ check("11.5")
 # **Why double the timeout?**
 # A backup cannot tell a faulty primary from a slow network.
 # In a fully asynchronous system, no deterministic consensus protocol can guarantee progress (the FLP result), so PBFT assumes **partial synchrony**: message delays eventually stay below some bound, although no one knows the bound or when it starts to hold.
-# A timeout that keeps doubling will eventually be long enough for a correct primary to finish the view change.
+# A timeout that keeps doubling will eventually be long enough for a correct primary to finish the view change, provided that a quorum is in its view.
 # Only liveness depends on this assumption.
 # PBFT is safe under any delays.
 #
@@ -110,7 +110,9 @@ check("11.5")
 # In the PBFT paper, a replica starts it only after it has received 2f+1 view-change messages for the new view.
 # That rule stops a replica that times out alone from running ahead through ever higher views.
 # Ours can run ahead, and it then takes no part until the others reach its view.
-# This can delay progress, but it does not affect safety.
+# Also, a replica that has executed every request has no timer, so it never joins a view change that needs its vote.
+# Either case can **stop progress forever**, even on a reliable network, although neither affects safety.
+# The `TidyReplica` of part c adds the paper's rules for both cases to your code.
 #
 # ### Exercise 11.6: choose the new view's pre-prepares
 # The new primary cannot find out which requests were executed, but any executed request was prepared by a quorum, so the view-change messages contain its certificate, or a stable checkpoint that covers it.
@@ -261,7 +263,7 @@ reveal("after_bad_new_view", outcomes.get(run.observe("n3")["view"], "next"),
 # The primary has to include a quorum of signed view-change messages, and every such quorum contains a certificate for y.
 #
 # The next check explores many schedules of this kind, first with a faulty old primary and then with a faulty new one.
-# It also tests that clients eventually get their replies.
+# It also tests that clients get their replies in a few runs with a faulty primary or a slow network.
 
 # %% claim solved
 assert [[r.text for r in run.observe(id)["book"]] for id in ("n1", "n3", "n4")] == [["y"], [], []]
@@ -342,6 +344,7 @@ assert all(max(run.observe(id)["view"] for id in ("n2", "n3", "n4")) > 0 for run
 # %% [markdown]
 # ## 5. Summary
 # A replica starts a view change when its timer expires, and doubles the timeout each time, until it is long enough for the network.
+# Progress also needs a quorum in the same view, which this timer alone does not guarantee.
 # Prepared certificates carry every request that may have been executed into the next view, with the same sequence number.
 # Where certificates compete for a sequence number, the one with the highest view wins.
 # Backups do not trust the new primary: they recompute its pre-prepares from the view-change messages.
@@ -374,7 +377,7 @@ assert all(max(run.observe(id)["view"] for id in ("n2", "n3", "n4")) > 0 for run
 #
 # ### Going further
 # - 15 min: in section 3, suspend `n2` as well. What happens, and when does the system recover?
-# - 1 h: in a subclass, add two rules from section 4.5.2 of the paper. Start the timer only after a quorum of view-change messages, and join a view change as soon as f+1 other replicas ask for a later view. What does each rule prevent?
+# - 1 h: repeat section 4 with `Replica` instead of `Forgetful`, and with `until_ms=60_000`. In a few runs, a write never completes. Use each replica's `view` and `book` to explain why. All 60 runs finish with `TidyReplica`, which has rules 8 and 9 of [the notes on the view change](../notes/11_byzantine.md#The-view-change). Which of the two rules do these runs need, and what does the other prevent?
 #
 # ### Reading
 # - Castro and Liskov, *Practical Byzantine Fault Tolerance* (1999), sections 4.4 and 4.5, for view changes and their correctness.

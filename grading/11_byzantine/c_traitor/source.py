@@ -41,6 +41,7 @@ show_source(Checkpoint, Stable)
 # ### Exercise 11.8: garbage collection
 # `TidyReplica` is a `Replica` that also handles checkpoints.
 # Its given code does the state transfer, and holds back messages that arrive before the watermarks have advanced.
+# It also has the two liveness rules that part b lacks: a replica does not give up on a new view until a quorum has asked for it, and it joins a view change as soon as f+1 others have.
 
 # %% exercise=11.8
 @exercise("11.8", into=TidyReplica)             # about 12 lines
