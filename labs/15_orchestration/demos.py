@@ -14,7 +14,7 @@ import given_a_kubelet  # noqa: F401 - a simulation finds node classes by name, 
 from given import API, CACHE, Deployment, Get, Machine, Operator, Pod, PodStatus, Snapshot, Write, count_ready
 from given_a_stand_ins import DryRunScheduler
 from given_b_rolling_updates import UntimedController
-from given_c_overload import Metrics, request_outcomes
+from given_c_overload import Metrics, QueueingServer, request_outcomes
 from given_d_job import (
     COORDINATOR,
     FILE_STORE,
@@ -256,15 +256,18 @@ def autoscale(autoscaler: type[Node], loads: Sequence[int]) -> list[int]:
     return counts
 
 
-def paused_server(client: type[Node], pause_ms: float = 500, until_ms: float = 12_000) -> Simulation:
+def paused_server(
+    client: type[Node], pause_ms: float = 500, until_ms: float = 12_000, server: type[Node] = QueueingServer
+) -> Simulation:
     """Simulate one client and one server, which pauses after 2 s."""
 
     def pause(run: Simulation) -> None:
         run.at(2_000, run.pause, "server").at(2_000 + pause_ms, run.resume, "server")
 
     return simulate(
-        client,
-        {"client": client.__name__, "server": "QueueingServer"},
+        server,
+        {"client": client.__name__, "server": server.__name__},
+        client=client,
         script=pause,
         until_ms=until_ms,
         delay_ms=(1, 3),

@@ -16,7 +16,7 @@ from labkit import Requirement, checks, dice, expect, expect_equal
 from labkit.nodes.program import Program
 from labkit.nodes.telling import brief
 
-TLS = "RFC 8446 (TLS 1.3)"
+TLS = "RFC 9846 (TLS 1.3)"
 ZERO_TRUST = "NIST SP 800-207, section 2.1"
 
 ACCEPTS_GENUINE = Requirement("a genuine hello is accepted", source=TLS)

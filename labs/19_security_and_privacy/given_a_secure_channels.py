@@ -1,6 +1,6 @@
 """Given code for lab 19a: a handshake, a record layer and a policy decision point.
 
-The handshake borrows ideas from TLS 1.3 (RFC 8446), and the anti-replay window is that of IPsec
+The handshake borrows ideas from TLS 1.3 (RFC 9846), and the anti-replay window is that of IPsec
 (RFC 4303). For teaching only: the primitives are fit for production, but this protocol has had no
 security analysis.
 """

@@ -409,12 +409,16 @@ sweep(sticky, "time (ms)", "lag (records)", by="partition",
 
 # %% [markdown]
 # With round-robin assignment, every partition gets a new owner, and about 30 records pile up in each while the owner loads its data.
+# This is its worst case: `accounts1` sorts first, so it shifts every other member. If `accounts3` joined instead, only one partition would move.
 # With your sticky assignment, only the partition that moves to `accounts1` falls behind.
 
 # %% claim solved
 def peaks(rows):
     return sorted(max(row["lag (records)"] for row in rows if row["partition"] == town) for town in TOWNS)
 assert all(28 <= peak <= 36 for peak in peaks(round_robin))
+members = ["accounts1", "accounts2", "accounts3"]
+after = RoundRobin.assign(TOWNS, members, {}).items()
+assert [len(after - RoundRobin.assign(TOWNS, old, {}).items()) for old in (members[1:], members[:2])] == [3, 1]
 assert peaks(sticky)[1] < 10 and peaks(sticky)[2] >= 28
 
 # %% [markdown]

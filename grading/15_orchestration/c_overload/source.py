@@ -255,6 +255,12 @@ sweep(rows, "pause (ms)", "failed requests", by="client",
 failed = [row["failed requests"] for row in rows]
 assert failed[0] == 0
 assert demos.goodput(demos.paused_server(RetryingClient, 200))[-1][1] == 0
+class Shedding(QueueingServer):  # the experiment under "Going further"
+    def on_message(self, source, message):
+        if len(self._queue) < 15:
+            super().on_message(source, message)
+shed = demos.goodput(demos.paused_server(RetryingClient, server=Shedding))
+assert shed[-1][1] >= 0.9 * shed[0][1] > 0
 assert min(failed[2:6]) > 680
 assert failed[8] < failed[9] < failed[10] < failed[11] < 680
 
@@ -444,7 +450,7 @@ assert final == {2: 0, 4: 0, 8: 80}
 # - By default, Envoy ejects a host after five consecutive errors, for 30 s times the number of its ejections, and ejects at most 10% of the hosts (Envoy documentation, "Outlier detection"). The single trial request in this notebook comes from the circuit breaker pattern.
 #
 # ### Going further
-# - 15 min: subclass `QueueingServer` so that it drops a request when 15 are already queued. Does `RetryingClient` still cause a storm?
+# - 15 min: write `Shedding`, a subclass of `QueueingServer` whose `on_message` drops a request when 15 are already in `self._queue`. Run `demos.paused_server(RetryingClient, server=Shedding)`, and pass the result to `demos.goodput`. Is there still a retry storm?
 # - 1 h: put three services in a chain, each with three attempts. Measure the load on the last one during a pause, with and without budgets.
 #
 # ### Reading

@@ -58,7 +58,7 @@ reveal("least_overlap", str(overlap), f"v1 has finalized {final}.")
 # A miner has to divide its hash rate between two branches, but a validator can sign both for free.
 # If votes earn rewards, it even has a reason to.
 # This is the **nothing-at-stake** problem.
-# The remedy is **slashing**: a validator that signs contradictory votes loses its deposit.
+# The remedy is **slashing**: a validator that signs contradictory votes loses some or all of its deposit.
 #
 # ## 2. Links and slashing conditions
 # A Casper vote names two checkpoints: a *target*, and an ancestor of it, the *source*.
@@ -406,6 +406,7 @@ assert times["proof of work"][-1] > 2 * times["proof of work"][0]
 # %% [markdown]
 # ### In production
 # - Ethereum combines Casper FFG with a fork-choice rule derived from GHOST. Its votes are called *attestations*, and an epoch lasts 6.4 minutes. Its finalization rule is more general than the one in this notebook, which follows the 2017 paper: a link that spans two epochs also finalizes its source, if the checkpoint in between is justified.
+# - Ethereum's slashing penalty grows with the number of offenders. Since the Electra upgrade, a slashed validator initially loses 1/4096 of its stake. It loses everything only if about a third of all stake is slashed in the same period (consensus specifications, `slash_validator` and `process_slashings`).
 # - On 11 May 2023, Ethereum kept producing blocks but finalized none for about 25 minutes, because too few attestations arrived. A longer incident on the next day triggered the *inactivity leak*, which reduces the stake of validators that do not vote until the others have a supermajority again (Offchain Labs, *Post-Mortem Report: Ethereum Mainnet Finality*).
 # - EIP-3076 defines a file format for moving a validator's signing history to another client. Its minimal strategy keeps only the latest source and target, which is one solution to exercise 16.8.
 

@@ -9,7 +9,7 @@
 # | Time | about {estimate} |
 # | You need | lab 01: duplicates and stable storage; lab 11: signatures and digests |
 # | You will be able to | state a threat model; build a mutually authenticated, hybrid post-quantum key exchange; encrypt messages without reusing a nonce, and reject replays; authorize each request |
-# | Read first | RFC 8446, *TLS 1.3*, the protocol overview |
+# | Read first | RFC 9846, *TLS 1.3*, the protocol overview |
 
 # %% setup
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
@@ -525,6 +525,6 @@ assert len(Handshake(enroll("n1"), "n2", b"").mlkem_key) == 1184
 # - 1 h: saving the counter for every record is slow. Reserve sequence numbers in blocks of 1,000 instead. Why does the same trick make a receiver lose genuine records?
 #
 # ### Reading
-# - Rescorla, RFC 8446, *TLS 1.3* (2018), for a thoroughly analysed handshake; section 7.1 has its key derivation.
+# - Rescorla, RFC 9846, *TLS 1.3* (2026, replacing RFC 8446), for a thoroughly analysed handshake; section 7.1 has its key derivation.
 # - Kent, RFC 4303, *IP Encapsulating Security Payload* (2005), section 3.4.3, for the anti-replay window.
 # - Rose et al., *Zero Trust Architecture* (NIST SP 800-207, 2020), section 2.

@@ -166,12 +166,17 @@ outcomes = [measure(ReplicationManager, incident)
             for incident in (three_failures, partition)]
 
 # %% [markdown]
-# A correct manager loses no data, keeps every read within its deadline, and waits out the partition.
+# A correct manager loses no data, causes no late replies from running servers, and waits out the partition.
+# Reads that go to a crashed server get no reply at all, and are not counted as late.
 # The price of throttling is a longer repair, during which another failure is more dangerous.
 
 # %% claim solved
 assert [(lost, late) for lost, _, late in outcomes] == [(0, 0), (0, 0)]
 assert outcomes[1][1] <= 2
+crashes = simulate(ReplicationManager, storage_cluster("ReplicationManager", reader=True),
+                   script=three_failures, until_ms=7_000, delay_ms=(1, 5))
+reads, replies = (sum(event.node == "c1" for event in crashes.trace.of_kind(kind)) for kind in ("send", "deliver"))
+assert replies < 0.8 * reads
 
 # %% [markdown]
 # ## 2. On real processes
