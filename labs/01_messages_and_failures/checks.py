@@ -1463,7 +1463,7 @@ def answers_are_recovered(program):
         got = len(state[name])
         expect(
             got == len(keys),
-            f"{len(keys)} entries of self.{name} were saved, but only {got} came back",
+            f"{len(keys)} entries of self.{name} were saved, but it has {got} after the restart",
             rule=tabs_are_recovered if name == "tabs" else None,
         )
 

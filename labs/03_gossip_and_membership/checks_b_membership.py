@@ -87,7 +87,8 @@ def silence_is_suspected(program):
     got = suspects(node)
     expect(
         got == {"n2", "n3", "n4"},
-        f"all peers have been silent for more than {TIMEOUT_MS} ms, but n1 suspects only {sorted(got)}",
+        f"all peers have been silent for more than {TIMEOUT_MS} ms; n1 suspects {sorted(got)}, "
+        "expected n2, n3 and n4",
     )
     node, limit_ms = watching(program, "PatientHeartbeats"), PatientHeartbeats.limit_ms
     for silence_ms, wanted in ((limit_ms - 10, set()), (limit_ms + 10, {"n2", "n3", "n4"})):
@@ -108,8 +109,8 @@ def trust_returns(program):
         node.pass_ms(TIMEOUT_MS + 50)
         expect(
             suspects(node) == {"n2", "n3", "n4"},
-            f"all peers have timed out (round {turn}), but n1 suspects only "
-            f"{sorted(node.observe()['suspected'])}",
+            f"all peers have timed out (round {turn}); n1 suspects "
+            f"{sorted(node.observe()['suspected'])}, expected n2, n3 and n4",
             rule=silence_is_suspected,
         )
         node.deliver("n3", Heartbeat())
@@ -413,7 +414,7 @@ def helpers_are_random(program):
         asked_ever |= {to for to, _ in asked}
         answer_it(node, target, number)
     expect(
-        len(asked_ever) == 7, f"in 80 probes n1 asked only {by_number(asked_ever)} of its 7 peers for help"
+        len(asked_ever) == 7, f"in 80 probes n1 asked {by_number(asked_ever)} for help, expected its 7 peers"
     )
     expect(
         len(groups) > 20,

@@ -249,10 +249,7 @@ def confirmations_are_replicas(program):
     got, wanted = dict(node.observe()["replies"]), dict.fromkeys(("n2", "n4"), UpdateReply(1))
     expect_equal(got, wanted, "n4 and n2 acknowledged the write; self.replies is wrong", rule=STORES_REPLIES)
     confirm(node, "n1")
-    expect(
-        node.outcome(operation) == ("ok", None),
-        "W = 3: n4, n2 and n1 acknowledged the write, but it did not complete",
-    )
+    expect_result(node, operation, None, "W = 3: n4, n2 and n1 acknowledged the write")
     node.invoke("write", None, "given up")
     confirm(node, "n1", "n2")
     node.fire()

@@ -391,7 +391,7 @@ def replies_during_attempt(program, attempt):
         seen = node.observe()
         expect(
             seen["phase"] > reply.phase or node.outcome(operation) == ("ok", None),
-            f"a majority (n1 and n2) replied {when}, but c1 is still waiting",
+            f"a majority (n1 and n2) replied {when}, but c1 did not complete the phase successfully",
             look_at="the conditions under which you ignore a reply",
         )
         expect(
@@ -420,10 +420,7 @@ def copies_count_once(program):
         )
     expect(node.timers, "c1 cancelled its timer after replies from only 2 of 5 replicas", rule=KEEPS_TIMER)
     answer(node, "n1")
-    expect(
-        node.outcome(operation) == ("ok", None),
-        "a majority (n4, n2 and n1) replied, but c1 is still waiting",
-    )
+    expect_result(node, operation, None, "a majority (n4, n2 and n1) replied")
 
 
 @checks(
@@ -479,11 +476,7 @@ def stale_replies_do_not_count(program):
         "c1 ended phase 2 after a reply from n3 alone; the other replies belonged to phase 1",
     )
     answer(node, "n1")
-    expect(
-        node.outcome(second) == ("ok", None),
-        "n3 and n1 replied in phase 2, but c1 is still waiting",
-        rule=majority_ends_the_phase,
-    )
+    expect_result(node, second, None, "n3 and n1 replied in phase 2", rule=majority_ends_the_phase)
     with suppress(Unwritten):  # without exercise 5.8 nobody gives up
         node = writer_of(program)
         node.invoke("write", None, "given up")
@@ -594,11 +587,7 @@ def later_tries_count(program):
         rule=ATTEMPTS,
     )
     node.deliver("n3", UpdateReply(1))
-    expect(
-        node.outcome(operation) == ("ok", None),
-        "n1 replied to the first attempt and n3 to the second, which makes a majority, but c1 is still "
-        "waiting",
-    )
+    expect_result(node, operation, None, "n1 replied to the first attempt and n3 to the second, which makes a majority")
     expect(
         not node.timers,
         f"the operation has ended, but c1 still has the timers {list(node.timers)}",

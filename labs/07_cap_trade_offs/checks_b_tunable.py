@@ -934,7 +934,7 @@ def nothing_is_refused_in_vain(program):
     confirm(node, "n5")
     expect(
         node.outcome(write) == ("ok", None),
-        "a write at ONE was acknowledged, but did not complete",
+        f"a write at ONE was acknowledged; its outcome is {in_words(node.outcome(write))}, expected ('ok', None)",
         rule=GOES_ON,
     )
     for key in ("milk", "rice"):

@@ -300,14 +300,15 @@ def counts_anew(program):
     willing(node, "n3", next_term=7)
     expect(
         node.observe()["current_term"] == 6,
-        "n2 granted a pre-vote in the first round and n3 in the second; n1 started an election with only "
-        "two of five",
+        "n2 granted a pre-vote in the first round and n3 in the second, so neither round had a majority "
+        f"of five; n1's term is {node.observe()['current_term']}, expected it to remain 6",
         look_at="self.willing",
     )
     willing(node, "n2", next_term=7)
     expect(
         node.observe()["current_term"] == 7,
-        "three of five nodes granted n1's pre-vote, but it did not start an election",
+        f"three of five nodes granted n1's pre-vote; its term is {node.observe()['current_term']}, expected "
+        "an election in term 7",
         rule=stands_if_it_can_win,
     )
     for nodes in (2, 4, 7, 11):

@@ -848,9 +848,15 @@ def commits_after_removal(program):
     node = leader(program, everyone=("n1", "n2"))
     tell(node, "c1", Submit(1, "tea"))
     expect(
-        committed(node) == 1,
+        committed(node) <= 1,
         "the members are n1 and n2, and n1 committed a command without a reply from n2",
         rule=majority_commits,
+    )
+    expect(
+        committed(node) == 1,
+        "the members are n1 and n2, and n2 acknowledged n1's log after the election, but n1 has committed no "
+        f"entry of its term; commit_index is {committed(node)}, expected 1",
+        rule=Requirement("a new leader commits an entry of its term without waiting for a client"),
     )
     expect_made(node, "n1", story="n1 leads n1 and n2, and n2 does not reply")
     expect(
@@ -865,7 +871,7 @@ def commits_after_removal(program):
     tell(node, "c1", Submit(2, "jam"))
     expect(
         committed(node) == 4,
-        "n1 is the only member and accepted a command, but did not commit it",
+        f"n1 is the only member and accepted a command; commit_index is {committed(node)}, expected 4",
         rule=majority_commits,
     )
 

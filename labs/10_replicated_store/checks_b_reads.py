@@ -742,7 +742,12 @@ def reads_on_the_lease(program):
     node = ready(program, "LeaseStore", at_ms=1_000)
     earlier = node.sent_to("n2", Ping).round
     ask(node, 1)
-    expect(len(node.observe()["log"]) == 2, "n1 had no lease, and appended a get to its log", rule=asks_without_a_lease)
+    length = len(node.observe()["log"])
+    expect(
+        length == 2,
+        f"n1 had no lease and received a get, which needs no log entry; its log has length {length}, expected 2",
+        rule=asks_without_a_lease,
+    )
     node.deliver("n2", Pong(2, earlier))
     node.deliver("c2", Request(1, "get", "x"))
     expect(

@@ -343,7 +343,7 @@ def ignores_the_past(program):
             f"{story}; self.plan is wrong",
             rule=Requirement("self.plan is the newest configuration that the server has seen"),
         )
-        expect(served(node, 0) == "abc", f"{story}; s1 no longer serves shard 0")
+        expect(served(node, 0) == "abc", f"{story}; s1 no longer serves shard 0 with the value 'abc'")
 
 
 @checks("12.2", "after a crash at any point, a shard is either served or in transit, never both", points=2,
@@ -373,7 +373,7 @@ def gives_away_safely(program):
         expect(sorted(home + leaving) == [0, 1, 2, 3] and sent not in home,
                f"s1 hands off shards 0, 2 and 3 and keeps shard 1; {'' if sent is None else f'when it sent shard {sent}, '}"
                f"its disk had {home} in self.home and {leaving} in self.leaving")  # fmt: skip
-    expect(leaving == [0, 2, 3], f"s1 hands off shards 0, 2 and 3, but its disk has only {leaving} in self.leaving")
+    expect(leaving == [0, 2, 3], f"s1 hands off shards 0, 2 and 3, but its disk has {leaving} in self.leaving")
 
 
 # -- 12.3 Taking a shard in ------------------------------------------------------------------------
@@ -392,11 +392,13 @@ def takes_in(program):
         node.deliver("c1", Request(7, KEY[0], "c"))
         text = served(node, 0)
         expect(text == "abc",
-               f"s1 had already executed c1's request 7, but s2 executed the retry; the value is {text!r}, "
+               f"s1 had already executed c1's request 7, and s2 received a retry of it; the value is {text!r}, "
                "expected 'abc'",
                look_at="the shard's deduplication table, `answered`")  # fmt: skip
         node.restart()
-        expect(served(node, 0) == "abc", "s2 installed shard 0, but lost it in a crash", rule=SHARD_ON_DISK)
+        text = served(node, 0)
+    expect(text is not None, "s2 installed shard 0, but lost it in a crash", rule=SHARD_ON_DISK)
+    expect(text == "abc", f"s2 installed shard 0 with the value 'abc', but has {text!r} after a crash", rule=SHARD_ON_DISK)
     leaving = ((4, ("s3", full(4, plan=3, text="old"))),)
     for shard in (full(4, plan=8), Shard(8, 4, (), ())):
         node = server(program, "s2", plan=Plan(3, owned(default="s3")), leaving=leaving, arrived=((4, 2),))
@@ -509,7 +511,7 @@ def arrives_beside_others(program):
     for number in (0, 1):
         expect(served(node, number) == "abc",
                "shard 0 arrived under configuration 3, and then shard 1 under configuration 2; s2 does "
-               f"not serve shard {number}")  # fmt: skip
+               f"not serve shard {number} with the value 'abc'")  # fmt: skip
 
 
 @checks("12.3", "installing a shard is atomic across crashes", points=1,

@@ -363,7 +363,8 @@ def commits_on_last_vote(node, name, shards, copies, rule=None):
            "expected a commit timestamp", rule=unless_silent(node, name, rule))  # fmt: skip
     for shard in shards:
         expect(decisions(node, name, shard)[-1:] == got[-1:],
-               f"k1 committed {name} but did not tell {shard}", rule=ANNOUNCED)  # fmt: skip
+               f"k1 committed {name} with the timestamp {got[-1]}, but sent {shard} "
+               f"{decisions(node, name, shard) or 'no decision'}", rule=ANNOUNCED)  # fmt: skip
 
 
 def needs_every_vote(program, size):

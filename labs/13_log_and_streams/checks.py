@@ -1024,7 +1024,7 @@ def lets_in_who_has_all(program):
         got = (proposals(node) or [PAIR])[-1]
         expect(got == BROKERS,
                f"the ISR is {some(PAIR)} and b3 has fetched all {len(log)} records, but after {MANY + 1} "
-            "intervals b1 has not proposed to add it",
+            f"intervals b1 has not proposed {some(BROKERS)}",
                rule=JOINS)  # fmt: skip
     node = broker(program, isr=PAIR)
     node.fire("tick")

@@ -496,7 +496,7 @@ def moves_little(program):
         expect(
             stay == most,
             f"{asked} returned {turns}; the number of partitions that keep their owner is {stay}, but "
-            f"it could be {most}",
+            f"the best balanced assignment keeps {most}",
         )
 
 

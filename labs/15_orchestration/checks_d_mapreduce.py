@@ -453,7 +453,7 @@ def play_faulty_job(run: Simulation) -> None:
     for name, blocks in run.observe(FILE_STORE)["files"]:
         expect(
             name.startswith("tmp/") or len(blocks) == BLOCKS_PER_FILE,
-            f"{name} is incomplete",
+            f"the number of blocks in {name} is {len(blocks)}, expected {BLOCKS_PER_FILE}",
             rule=Requirement("an output file is complete once it has its final name", source=FAULT_TOLERANCE),
         )
     reported = {event.data.attempt for event in run.trace.of_kind("send") if isinstance(event.data, TaskDone)}

@@ -151,6 +151,6 @@ def takes_linear_time(program: Program) -> None:
     expect(large <= 30 * small, f"16 events took {small} steps, and 20 times as many took {large}")
     expect(
         padded == small,
-        f"300 unrelated events raised the number of steps from {small} to {padded}",
+        f"300 unrelated events changed the number of steps from {small} to {padded}",
         look_at="any loop over all events",
     )

@@ -23,6 +23,23 @@ def test_the_steps_end_at_the_first_repeated_id():
     assert verdict_after_edit("1.2", "ids_differ_in_one_life", "{self.made}", "").counterexample.events == 2
 
 
+@pytest.mark.slow
+@pytest.mark.lab("09")
+def test_a_leader_without_a_no_op_is_not_accused_of_committing_too_much(monkeypatch):
+    lab = open_lab("09")
+    loaded = lab.program(lab.submitted(), ()).load()
+    raft, no_op = loaded.namespace["MemberRaft"], loaded.namespace["NEW_LEADER"]
+    replace_from = raft.replace_from
+
+    def skip_no_op(self, index, entries):
+        replace_from(self, index, tuple(entry for entry in entries if entry.command != no_op))
+
+    monkeypatch.setattr(raft, "replace_from", skip_no_op)
+    check = next(check for check in lab.checks_over(loaded.given) if check.name == "commits_after_removal")
+    verdict = run_check(check, LocalProgram(loaded.namespace))
+    assert verdict.what.endswith("has committed no entry of its term; commit_index is 0, expected 1")
+
+
 def test_a_list_is_not_called_a_tuple():
     verdict = verdict_after_edit("2.8", "opens_all_channels", "set(self.peers)", "list(self.peers)")
     assert verdict.what.startswith("self.open is not a set")

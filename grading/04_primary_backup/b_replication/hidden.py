@@ -131,7 +131,7 @@ def any_views(program):
         if primary != "n1" or not other:
             expect(
                 pinged(node) == turn,
-                f"n1 has no state transfer to wait for in view {turn}, but did not set self.settled",
+                f"n1 has no state transfer to wait for in view {turn}, but did not set self.settled to {turn}",
             )
 
 

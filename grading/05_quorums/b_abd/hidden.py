@@ -73,7 +73,8 @@ def phases_count_replicas(program):
                 heard |= set() if late else {replica}
             expect(
                 node.outcome(operation) == ("ok", None),
-                f"{len(heard)} of {count} replicas replied, but c7 is still waiting",
+                f"{len(heard)} of {count} replicas replied; c7's operation is "
+                f"{node.outcome(operation) or 'pending'}, expected ('ok', None)",
             )
             expect(
                 not node.timers,

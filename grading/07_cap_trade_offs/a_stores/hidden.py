@@ -27,7 +27,7 @@ def any_workload(program):
         expect(not twice, f"{clients} with {each} operations each write {twice[:1]} more than once")
         for id, calls in work.items():
             done = {(f, key) for f, key, _ in calls}
-            expect(done == {(f, key) for f in ("read", "write") for key in keys}, f"{id} must read and write every key, but only does {sorted(done)}")
+            expect(done == {(f, key) for f in ("read", "write") for key in keys}, f"{id} must read and write exactly the given keys, but does {sorted(done)}")
             kinds = "".join(f[0] for f, _, _ in calls)
             expect("rrrrr" not in kinds and "wwwww" not in kinds, f"{id} has more than four operations of one type in a row: {kinds}")
             expect(each <= 4 * min(kinds.count("r"), kinds.count("w")), f"{id} has less than a quarter reads or writes: {kinds}")
