@@ -538,11 +538,10 @@ class TidyReplica(Replica):
         """Only the primary can start its view.  From any other sender, just count the signed ViewChanges."""
         if source == self.primary(new_view.view):
             super().on_new_view(source, new_view)
-        elif isinstance(new_view.changes, tuple):
-            for pair in new_view.changes:
-                match pair:
-                    case (sender, ViewChange(view=new_view.view) as change) if sender in self.peers:
-                        self.count_view_change(sender, change)
+            return
+        for sender, change in new_view.changes:
+            if sender in self.peers:
+                self.count_view_change(sender, change)
 
     def begin(self, new_view: NewView) -> None:
         self.last_new_view = new_view

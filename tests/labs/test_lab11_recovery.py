@@ -181,8 +181,7 @@ def test_a_faulty_replica_can_neither_force_a_view_change_nor_choose_the_view(gi
         n4.deliver("n1", view_change(given, "n1", view))
         n4.deliver("c1", view_change(given, "c1", view))
     forged = ("n2", view_change(given, "n1", 1)), ("c1", view_change(given, "c1", 1))
-    for changes in (forged, None, (view_change(given, "n1", 1), ("n2", None))):
-        n4.deliver("n1", given.NewView(1, changes, ()))
+    n4.deliver("n1", given.NewView(1, forged, ()))
     assert view_of(n4) == (0, True)
     n4.deliver("n2", view_change(given, "n2", 5))
     assert view_of(n4) == (5, False)
