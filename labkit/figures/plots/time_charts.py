@@ -22,6 +22,8 @@ from labkit.nodes.plain_data.plain_text import counted
 
 Sides = Mapping[str, str] | None
 """The name of each client's side of a partition."""
+BLOCKED_FACTOR = 4
+"""Without a deadline, a request is blocked if it takes more than this many times its usual latency."""
 
 
 def availability(
@@ -29,10 +31,14 @@ def availability(
 ) -> Any:
     """Plot the fraction of requests that succeed within `within_ms`, for each interval of `bin_ms`.
 
-    A request counts in the interval in which it ends, and as a failure in each interval that it spends
-    entirely waiting. So choose `bin_ms` above the normal latency. Each client has the same weight, or a
-    blocked client would vanish among the many requests of a fast one. An interval without requests has no
-    point. Pass the run if possible: a history does not record how long its last requests waited.
+    A request counts in the interval in which it ends, and in each interval that it spends entirely waiting.
+    Without `within_ms`, a successful request counts as a failure while it waits only if it is blocked: it
+    takes more than four times its client's median latency for that operation. A request that is in flight at
+    the end counts only if it is already late or blocked.
+
+    Each client has the same weight, or a blocked client would vanish among the many requests of a fast one.
+    An interval without requests has no point. Pass the run if possible: a history does not record its faults,
+    or how long its last requests waited.
 
     Faults are shaded. `sides` maps each client to its side of a partition, and each side gets its own line.
     """
@@ -104,18 +110,39 @@ def _successes_by_time_bin_and_client(
     if not bin_ms > 0:
         raise ValueError(f"bin_ms must be positive, not {bin_ms}")
     run_end_ms = _end_ms(source)
+    usual_ms = _usual_latencies_ms(source)
+    slowest_usual_ms = max(usual_ms.values(), default=0)
     successes: dict[tuple[float, str], list[bool]] = {}
     for op in operations_of(source):
         has_ended = op.returned_us is not None or op.returned is not None
+        start_ms = (op.invoked_us or 0) / 1000
         end_ms = (op.returned_us or 0) / 1000 if has_ended else run_end_ms
-        first_whole_bin = math.ceil((op.invoked_us or 0) / 1000 / bin_ms)
+        waited_ms = _latency_ms(op) if has_ended else end_ms - start_ms
+        blocked_ms = BLOCKED_FACTOR * usual_ms.get((op.client, op.f), slowest_usual_ms)
+        is_overdue = waited_ms > (blocked_ms if within_ms == math.inf else within_ms)
+        if not has_ended and not is_overdue:
+            continue
+
+        is_success = op.outcome == "ok" and waited_ms <= within_ms
         last_bin = math.floor(end_ms / bin_ms)
-        for waiting_bin in range(first_whole_bin, last_bin):
-            successes.setdefault((waiting_bin * bin_ms, op.client), []).append(False)
+        for waiting_bin in range(math.ceil(start_ms / bin_ms), last_bin):
+            successes.setdefault((waiting_bin * bin_ms, op.client), []).append(is_success and not is_overdue)
         if has_ended:
-            is_success = op.outcome == "ok" and _latency_ms(op) <= within_ms
             successes.setdefault((last_bin * bin_ms, op.client), []).append(is_success)
     return successes
+
+
+def _usual_latencies_ms(source: Any) -> dict[tuple[str, str], float]:
+    """Return the median latency by (client, operation), of the successes that did not outlast a fault."""
+    recoveries_us = [fault.end_us for fault in faults_of(source) if fault.end_us]
+    latencies: dict[tuple[str, str], list[float]] = {}
+    for op in operations_of(source):
+        outlasts_fault = any(
+            (op.invoked_us or 0) < end_us < (op.returned_us or 0) for end_us in recoveries_us
+        )
+        if op.outcome == "ok" and not outlasts_fault:
+            latencies.setdefault((op.client, op.f), []).append(_latency_ms(op))
+    return {kind: statistics.median_low(values) for kind, values in latencies.items()}
 
 
 def _end_ms(source: Any) -> float:

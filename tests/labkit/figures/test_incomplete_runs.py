@@ -70,6 +70,41 @@ def test_requests_in_flight_at_the_end_are_not_failures():
     assert availability(run) == [1, 1, 1, 1]
 
 
+class Once(Patient):
+    def on_timer(self, name):
+        self.send("n1", Ping(self.pending.id))
+
+
+def slow(latency_ms, until_ms):
+    workload = {"c1": [("read", "x")] * 10}
+    delay_ms = (latency_ms / 2, latency_ms / 2)
+    return simulate(Echo, 1, client=Once, workload=workload, delay_ms=delay_ms, until_ms=until_ms)
+
+
+@pytest.mark.parametrize("latency_ms", [250, 2_000])
+@pytest.mark.parametrize("round_trips", [4.9, 20], ids=["one in flight", "finished"])
+def test_a_slow_success_is_a_failure_only_after_the_deadline(latency_ms, round_trips):
+    run = slow(latency_ms, until_ms=latency_ms * round_trips)
+    assert set(availability(run)) == set(availability(run.history)) == {1}
+    assert set(availability(run, within_ms=latency_ms)) == {1}
+    assert set(availability(run, within_ms=latency_ms - 1)) == {0}
+
+
+@pytest.mark.parametrize("options", [{}, {"within_ms": 1_000}])
+def test_a_slow_client_that_is_blocked_reaches_zero(options):
+    run = slow(250, until_ms=0)
+    run.at(550, run.crash, "n1").run(2_000)
+    points = availability(run, **options)
+    assert (points[:5], points[-14:]) == ([1] * 5, [0] * 14)
+
+
+def test_an_only_request_that_waits_out_a_crash_is_blocked_unless_it_meets_the_deadline():
+    run = simulate(Echo, 1, client=Patient, workload={"c1": [("read", "x")]}, delay_ms=(7, 9), until_ms=0)
+    run.at(1, run.crash, "n1").at(420, run.restart, "n1").run(600)
+    assert availability(run)[-4:] == [0, 0, 0, 1]
+    assert set(availability(run, within_ms=1_000)) == {1}
+
+
 @pytest.mark.parametrize("first_ms", [0, 5_000])
 def test_a_run_that_reaches_its_limit_says_so_once(first_ms, capsys):
     run = busy(events_max=100, until_ms=first_ms).run(5_000)
