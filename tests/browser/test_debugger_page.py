@@ -79,3 +79,29 @@ def test_the_debugger_works_in_a_narrow_dark_notebook(tmp_path):
         assert MARKUP not in saved["text/html"]
         assert (len(notebook.cells()), notebook.errors(), notebook.console_errors) == (3, [], [])
         notebook.close()
+
+
+HELD_SEARCH = """
+import os, time
+from labkit.debugger.view import ViewState
+
+def held_search(view, query, search=ViewState._search):
+    while not os.path.exists("continue"):
+        time.sleep(0.05)
+    search(view, query)
+
+ViewState._search = held_search
+"""
+
+
+def test_a_slow_search_says_that_it_is_working(tmp_path):
+    write_notebook(tmp_path / "try.ipynb", HELD_SEARCH, RUN)
+    with jupyterlab(tmp_path, WHOLE) as lab, chromium() as browser:
+        notebook = open_notebook(browser, lab, "try.ipynb")
+        assert notebook.run_all()
+        view = output_of(notebook, 1).locator(".lk-debugger")
+        view.get_by_role("searchbox").press_sequentially("voting for n2\n")
+        expect(view.locator(".lk-notice")).to_contain_text("Working…")
+        (tmp_path / "continue").touch()
+        expect(view.locator(".lk-current")).to_contain_text("prints voting for n2")
+        expect(view.locator(".lk-notice")).to_be_empty()

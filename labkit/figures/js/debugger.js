@@ -2,14 +2,21 @@
 
 const KEYS = "Keys: ← → previous and next, Home and End, F and Shift+F next and previous fault, "
   + "S go to the send, / search.";
+const WORKING = "Working… In a long run, this can take several seconds.";
+const WORKING_AFTER_MS = 400;
 
 function render({ model, el }) {
   const root = element("div", { class: "lk lk-debugger", tabindex: 0, role: "group", "aria-label": "Debugger" }, el);
   keepKeys(root);
-  const page = { root, parts: null, isWaiting: false, queued: null };
+  const page = { root, parts: null, isWaiting: false, queued: null, timer: null };
+  const sayWorking = () => {
+    const status = page.parts?.notice ?? root.querySelector("[role=status]");
+    status.replaceChildren(element("span", { class: "lk-working" }, null, WORKING));
+  };
   page.send = (name, value = null) => {
     page.isWaiting = true;
     root.setAttribute("aria-busy", true);
+    page.timer ??= setTimeout(sayWorking, WORKING_AFTER_MS);
     model.send({ name, value, serial: model.get("state").serial });
   };
   // Throttle a dragged slider or a held key: while a command is in flight, queue only the latest one.
@@ -17,6 +24,8 @@ function render({ model, el }) {
   const update = () => {
     page.isWaiting = false;
     root.removeAttribute("aria-busy");
+    clearTimeout(page.timer);
+    page.timer = null;
     draw(page, model.get("state"));
     if (page.queued) page.send(...page.queued);
     page.queued = null;
