@@ -19,6 +19,7 @@ from labkit.interpreter.garbage_collection import gc_disabled
 from labkit.nodes.capture.node_state import snapshot_of
 from labkit.nodes.events import Effect
 from labkit.nodes.handle import LocalHandle
+from labkit.nodes.node import Node
 from labkit.state.declaration import Snapshot
 
 Guard = Callable[[], AbstractContextManager[Any]]
@@ -65,6 +66,11 @@ class LoggingHandle:
         self._count: int | None = 0  # the calls that `_handle` has had, or None after an interruption
         self._latest = Snapshot()  # the next snapshot shares its unchanged parts with this one
         self._snapshots = {0: self._latest}
+
+    @property
+    def node(self) -> Node:
+        """The node, in the state after the call that was last executed."""
+        return self._handle.node
 
     def _log(self, method: str, *arguments: Any) -> list[Effect]:
         effects: list[Effect] = getattr(self._handle, method)(*arguments)

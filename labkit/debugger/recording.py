@@ -12,6 +12,7 @@ from contextlib import nullcontext
 from functools import partial
 from typing import Any, NamedTuple, cast
 
+from labkit.debugger.addresses import SetSearch, addresses_forbidden
 from labkit.debugger.lazy_states import Guard, LoggingHandle
 from labkit.debugger.replaying import NOT_REPEATABLE, is_same_state, outputs_in, outputs_of
 from labkit.debugger.run_setup import ScheduledCall, Setup
@@ -37,6 +38,10 @@ DIVERGED = (
     "The attributes of {} are unknown at some steps, because its handlers now behave differently. "
     "Run the simulation again."
 )
+ORDERED_BY_ADDRESS = (
+    "{} has a set of objects that are hashed by memory address, so its order differs in every run. If your "
+    "code depends on that order, these states may differ from the original run's. Use a list or a dict."
+)
 
 EAGER_STEPS_MAX = 100
 """A run of up to this many steps gets all its snapshots when it is opened."""
@@ -45,7 +50,7 @@ LAST_STEPS = 13
 
 
 class _StepsWithStates(NamedTuple):
-    """Steps with their nodes' states, and either a `setup` that reproduces them or a `note` on why not."""
+    """Steps with their nodes' states, the `setup` that reproduces them if any, and a `note` on any doubt."""
 
     steps: list[Step]
     setup: Setup | None = None
@@ -141,6 +146,7 @@ def _replay(run: Runtime, setup: Setup, steps: list[Step]) -> _StepsWithStates:
     """Execute the `steps` again and fill in their states, for as long as they behave as recorded."""
     stepper = Stepper(setup)
     sends = numbered_sends(steps)
+    search = SetSearch()
     for index, step in enumerate(steps):
         states_before = dict(stepper.states)
         replayed = stepper.replay(step, sends)
@@ -151,15 +157,18 @@ def _replay(run: Runtime, setup: Setup, steps: list[Step]) -> _StepsWithStates:
         step.before = replayed.before
         step.after = replayed.after
         _add_prints(step, replayed.effects)
+        if step.node:
+            search.after_step(stepper.runtime.handle(step.node))
 
+    set_note = ORDERED_BY_ADDRESS.format(search.found_in) if search.found_in else ""
     node = _diverged_node(run, stepper)
     if node is not None:
         note = (
             f"Replaying the run left {node} in a different state than the original run, so the "
             "attributes shown may be wrong. If you have changed the code, run the simulation again."
         )
-        return _StepsWithStates(steps, note=note)
-    return _StepsWithStates(steps, setup)
+        return _StepsWithStates(steps, note=f"{note} {set_note}".strip())
+    return _StepsWithStates(steps, setup, set_note)
 
 
 def _replay_lazily(
@@ -193,10 +202,12 @@ def _add_lazy_states(
     handles: Mapping[NodeId, LoggingHandle],
     definitions: SavedDefinitions,
 ) -> bool:
-    """Execute the `steps`. Return whether they behave as recorded, and change only their own nodes."""
+    """Execute the `steps`. Return whether they behave as recorded, and each node would do so on its own."""
     states: dict[NodeId, LazyState] = dict(stepper.states)
     counts = dict.fromkeys(handles, 0)  # a crashed node keeps the attributes of its last complete call
-    for index, step in enumerate(steps):
+    search = SetSearch()
+
+    def execute(step: Step) -> bool:
         if not _repeats(stepper, step) or definitions.have_variables_changed:
             return False
         if node := step.node:
@@ -206,11 +217,21 @@ def _add_lazy_states(
                 if state.status != "down":
                     counts[node] = len(handles[node].calls)
                 states[node] = partial(handles[node].with_attributes, state, counts[node])
+                search.after_step(handles[node])
             step.after = states[node]
+        return not search.found_in
 
-        if index >= len(steps) - LAST_STEPS:
-            for handle in handles.values():
-                handle.take_snapshot(len(handle.calls))
+    with addresses_forbidden(definitions.classes) as used:
+        definitions.accept_variables()  # the block adds methods to the classes
+        if not all(map(execute, steps[:-LAST_STEPS])) or used:
+            return False
+    definitions.accept_variables()
+
+    for step in steps[-LAST_STEPS:]:
+        if not execute(step):
+            return False
+        for handle in handles.values():
+            handle.take_snapshot(len(handle.calls))
 
     for node, state in stepper.states.items():  # for the comparison with the run's final states
         stepper.states[node] = handles[node].with_attributes(state, len(handles[node].calls))

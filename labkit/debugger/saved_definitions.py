@@ -94,6 +94,14 @@ class SavedDefinitions:
                 pending += _class_members(contents) if isinstance(value, type) else contents.values()
                 if scope.variables is not None:
                     self._variables.append(scope.variables)
+        self.classes = [
+            cls for cls in visited.values() if isinstance(cls, type) and not is_library(cls.__module__)
+        ]
+        """The learner's and the lab's classes among the definitions."""
+        self.accept_variables()
+
+    def accept_variables(self) -> None:
+        """Make ``have_variables_changed`` compare with the current values."""
         self._variable_copies = list(map(_shallow_copy, self._variables))
 
     @property
@@ -141,12 +149,16 @@ def _can_save(value: Any) -> bool:
     """Whether `value` is known to have no state other than its scopes and the values that it refers to."""
     if isinstance(value, ModuleType):
         return _is_stateless_or_own(value.__name__)
+    if isinstance(value, BuiltinFunctionType) and value.__name__ in _STATEFUL_BUILTINS:  # under another name
+        return False
+    if isinstance(value, type) and hasattr(value, "__del__"):  # it runs when the garbage collector decides
+        return False
     if isinstance(value, type | FunctionType | BuiltinFunctionType):
         return _is_stateless_or_own(value.__module__ or "builtins")
     if isinstance(value, (*_WRAPPERS, *_CONTAINERS, CellType, SimpleNamespace)) or is_frozen(value):
         return True
     cls = type(value)
-    if not _is_library(cls.__module__):
+    if not is_library(cls.__module__):
         return hasattr(value, "__dict__")
     if hasattr(value, "cache_clear"):  # an ``lru_cache`` cannot be read, but a lab caches only pure functions
         return isinstance(value.__wrapped__, FunctionType) and is_given_code(value.__wrapped__.__code__)
@@ -156,7 +168,7 @@ def _can_save(value: Any) -> bool:
 
 
 def _is_stateless_or_own(module_name: str) -> bool:
-    return _package_of(module_name) in _STATELESS_PACKAGES or not _is_library(module_name)
+    return _package_of(module_name) in _STATELESS_PACKAGES or not is_library(module_name)
 
 
 def _package_of(module_name: str) -> str:
@@ -199,20 +211,21 @@ def _scopes_of(value: Any) -> Iterator[_Scope]:
     elif isinstance(value, CellType):
         yield _attributes(value, ("cell_contents",))
     elif isinstance(value, ModuleType):
-        if not _is_library(value.__name__):
+        if not is_library(value.__name__):
             names = frozenset(name for name in vars(value) if not name.startswith("__"))
             yield _globals(vars(value), names)._replace(variables=vars(value))
     else:
         if isinstance(value, _CONTAINERS):
             yield _container(value)
         cls = value if isinstance(value, type) else type(value)
-        if cls is SimpleNamespace or not _is_library(cls.__module__):
+        if cls is SimpleNamespace or not is_library(cls.__module__):
             namespace = getattr(value, "__dict__", {})
             has_data = not all(map(_is_descriptor, _class_members(namespace)))
             yield _attributes(value)._replace(variables=namespace if has_data else None)
 
 
-def _is_library(module_name: str) -> bool:
+def is_library(module_name: str) -> bool:
+    """Whether a module belongs to Python, an installed package or the kit."""
     file = getattr(sys.modules.get(module_name), "__file__", None) or ""
     return module_name in sys.builtin_module_names or file.startswith(NON_LEARNER_PREFIXES)
 
@@ -230,6 +243,10 @@ def _globals_used_by(function: CodeType) -> frozenset[str]:
                 raise CannotSave(name)
             case "IMPORT_NAME" if _package_of(name) not in _STATELESS_PACKAGES:
                 raise CannotSave(name)
+            case "LOAD_BUILD_CLASS":  # ``addresses_forbidden`` cannot watch a class that a handler defines
+                raise CannotSave(function.co_name)
+            case "LOAD_ATTR" | "LOAD_METHOD" | "LOAD_SUPER_ATTR" if name in ("__hash__", "__repr__"):
+                raise CannotSave(name)  # it may be the method of ``object``, which uses the address
             case "LOAD_GLOBAL" | "LOAD_NAME":
                 if name in _STATEFUL_BUILTINS:
                     raise CannotSave(name)

@@ -177,3 +177,70 @@ def test_a_node_that_diverges_later_has_unknown_attributes(monkeypatch):
     assert debugger.storage("n1", 20) == {"mode": None}
     first_known = next(step for step in debugger.steps[4:] if step.after.attributes)
     assert first_known.changes == []  # rather than every attribute, as if it were new
+
+
+JOBS = """
+class Job:
+    def __init__(self, number): self.number = number
+    def get(self): return self.number
+
+@dataclass(frozen=True, eq=False)
+class Frozen:
+    number: int
+
+class Inherits(Job):
+    def __hash__(self): return super().__hash__()
+
+address = id
+
+class Server(Node):
+    def on_start(self):
+        self.jobs = {container}({job} for n in range(50))
+        self.current = None
+        self.set_timer("tick", 1)
+
+    def on_timer(self, name):
+        self.current = None
+        if self.jobs:
+            job = {choice}
+            self.jobs.remove(job)
+            self.current = {number}
+        self.set_timer(name, 1)
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("container", "job", "choice", "number"),
+    [
+        ("set", "Job(n)", "next(iter(self.jobs))", "job.number"),
+        ("set", "Frozen(n)", "next(iter(self.jobs))", "job.number"),
+        ("set", "(n, object())", "next(iter(self.jobs))", "job[0]"),
+        ("set", "(n, float('nan'))", "next(iter(self.jobs))", "job[0]"),
+        ("set", "(lambda n=n: n)", "next(iter(self.jobs))", "job()"),
+        ("set", "Job(n).get", "next(iter(self.jobs))", "job()"),
+        ("list", "Job(n)", "set(self.jobs).pop()", "job.number"),
+        ("list", "Inherits(n)", "set(self.jobs).pop()", "job.number"),
+        ("list", "Job(n)", "min(self.jobs, key=lambda job: hash(job) % 101)", "job.number"),
+        ("list", "Job(n)", "min(self.jobs, key=lambda job: address(job) % 101)", "job.number"),
+        ("list", "Job(n)", "min(self.jobs, key=lambda job: str(job)[::-1])", "job.number"),
+    ],
+)
+def test_a_node_that_depends_on_addresses_takes_each_job_once(container, job, choice, number):
+    namespace, run = notebook_run(JOBS.format(container=container, job=job, choice=choice, number=number))
+    members = dict(vars(namespace["Job"]))
+    debugger = debug(run)
+    steps = [step for step in debugger.steps if step.node == "n1"][1:51]
+    random.Random(0).shuffle(steps)
+    assert sorted(step.after.attributes["current"] for step in steps) == list(range(50))
+    assert any("hashed by memory address" in note for note in debugger.notes) == (container == "set")
+    assert vars(namespace["Job"]) == members
+
+
+def test_objects_whose_addresses_are_not_used_are_still_copied_on_demand(monkeypatch):
+    cell = JOBS.format(container="list", job="Job(n)", choice="self.jobs[0]", number="{job.number, None}")
+    _, run = notebook_run(f"{cell}\nJob.LIMIT = 3")
+    expected = states(debug_eagerly(run))
+    monkeypatch.delattr(recording, "_replay")
+    debugger = debug(run)
+    assert (states(debugger), debugger.notes) == (expected, [])
