@@ -80,9 +80,13 @@ def check(
         return _reject(lab, unusable_report, strict=strict)
 
     job = Job(lab, program.bundle(), exercise, budget=budget or os.environ.get("LABKIT_BUDGET", "public"))
-    attempt = _record_attempt(lab, exercise)
     executor = on_ray(address) if on == "ray" else _local_executor(program, exercise, strict=strict)
-    runner_report = _run(job, executor, strict=strict)
+    try:
+        runner_report = _run(job, executor, strict=strict)
+    except KeyboardInterrupt:  # this counts as an attempt, unlike a check that the machine could not run
+        _record_attempt(lab, exercise)
+        raise
+    attempt = _record_attempt(lab, exercise)
 
     # An exercise may seem unwritten only because its cell has not been run. If so, the verdicts must say so.
     report = mark_not_run(runner_report, lab, job.bundle)

@@ -5,12 +5,14 @@ workers run queued tasks ahead of time. Forking would be faster than starting in
 kernel whose other threads may hold locks.
 
 A worker that dies may have been killed from outside, or have exceeded its share of the memory. So the pool
-starts again with half as many workers. A check fails only if its worker dies twice while it runs alone.
+starts again with half as many workers. If a check's worker dies twice while it runs alone, the check fails,
+unless the machine may be at fault: then the pool raises ``NotEnoughMemory``, and there is no verdict.
 """
 
 from __future__ import annotations
 
 import json
+import signal
 import sys
 from collections import deque
 from collections.abc import Iterable
@@ -20,10 +22,12 @@ from selectors import EVENT_READ, DefaultSelector
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from labkit.cluster.processes.environment import child_environment
+from labkit.cluster.processes.limits import MEGABYTE, UNLIMITED_BYTES, free_bytes
 from labkit.judging.seeded_runs import minimize
 from labkit.judging.verdicts.evidence import Cause
 from labkit.nodes.facts import STORM
 from labkit.notebook.checking.suite import Job
+from labkit.notebook.course.errors import CourseError
 
 if TYPE_CHECKING:
     from subprocess import Popen
@@ -31,6 +35,10 @@ if TYPE_CHECKING:
     from labkit.notebook.checking.worker_process import Request
 
 WORKER_CODE = "from labkit.notebook.checking.worker_process import serve; serve({bytes_max})"
+OVER_LIMIT_STATUS = 86
+"""The exit status of a worker that has exceeded its share of the memory."""
+AMPLE_BYTES = 768 * MEGABYTE
+"""A program that exceeds this much is at fault on any machine. It is the grader's limit for a process."""
 DEATH_MESSAGE = "the process running this check died: your code made it exit, or used too much memory"
 _DEATH_RESULT = {
     "status": "failed",
@@ -41,6 +49,13 @@ _DEATH_RESULT = {
     "stdout": "",
     "stderr": "",
 }
+
+
+class NotEnoughMemory(CourseError):
+    """A check could not finish on this machine. Notebooks show the message without a traceback."""
+
+    def _render_traceback_(self) -> list[str]:
+        return [str(self)]
 
 
 class Task(NamedTuple):
@@ -165,7 +180,7 @@ class WorkerPool:
         try:
             message = json.loads(worker.process.stdout.readline())
         except ValueError:  # EOF, possibly in the middle of a line
-            self._recover(worker.task, was_ready=worker.is_ready)
+            self._recover(worker, worker.task)
             return
 
         match message:
@@ -189,15 +204,34 @@ class WorkerPool:
         elif result["counterexample"]["rule"] != STORM:
             self._failed_jobs.add(task.job)
 
-    def _recover(self, task: Task, *, was_ready: bool) -> None:
-        """Continue after the death of the worker that had `task`."""
-        if self.size > 1 or not was_ready:
+    def _recover(self, worker: _Worker, task: Task) -> None:
+        """Continue after the death of the `worker` that had `task`."""
+        shortage = self._shortage(_exit_status(worker.process))
+        cannot_start = not worker.is_ready and not shortage
+        if self.size > 1 or cannot_start:
             self._restart(self.size // 2)
             return
-        if task in self._died_alone:
-            self._record(task, _DEATH_RESULT, minimized=True)
-        self._died_alone.add(task)
+
         self._kill(list(self._workers))
+        if task not in self._died_alone:
+            self._died_alone.add(task)
+        elif shortage:
+            raise NotEnoughMemory(
+                f"{task.job.exercise} was not checked: {shortage}. Shut down other notebooks' kernels to "
+                "free more, and check again. If that does not help, look for data that grows without limit."
+            ) from None
+        else:
+            self._record(task, _DEATH_RESULT, minimized=True)
+
+    def _shortage(self, exit_status: int | None) -> str:
+        """Describe the lack of memory that explains a worker's exit, or return "" if none does."""
+        if exit_status == OVER_LIMIT_STATUS and 0 < self._memory_bytes < AMPLE_BYTES:
+            return f"it needs more than the {self._memory_bytes // MEGABYTE} MB of memory that are available"
+        if exit_status in (-signal.SIGKILL, -signal.SIGTERM):  # some out-of-memory daemons send SIGTERM
+            free = free_bytes()
+            amount = f" ({free // MEGABYTE} MB are free)" if free < UNLIMITED_BYTES else ""
+            return f"its process was killed twice, probably for lack of memory{amount}"
+        return ""
 
     def _restart(self, size: int) -> None:
         """Kill all workers, and queue their tasks again for `size` new ones."""
@@ -213,6 +247,16 @@ class WorkerPool:
         for worker in workers:
             with suppress(BrokenPipeError), worker.process:  # closes the pipes, and waits for the exit
                 self._workers.remove(worker)
+
+
+def _exit_status(process: Popen[str]) -> int | None:
+    """Wait for a worker whose pipe has closed. Return None if it is still running."""
+    from subprocess import TimeoutExpired  # imported late, as in ``_started``
+
+    try:
+        return process.wait(timeout=5)
+    except TimeoutExpired:
+        return None
 
 
 def _started(bytes_max: int) -> Popen[str]:

@@ -25,6 +25,7 @@ from labkit.judging.seeded_runs import minimize
 from labkit.judging.verdicts.evidence import Cause
 from labkit.judging.verdicts.verdict_encoding import encoded
 from labkit.notebook.checking.suite import Job, Suite
+from labkit.notebook.checking.worker_pool import OVER_LIMIT_STATUS
 
 MEMORY_PERIOD_S = 0.004
 """The CPU time between two measurements of the worker's memory."""
@@ -116,7 +117,7 @@ def _exit_above(bytes_max: int) -> None:
     def measure(*_: object) -> None:
         resident_pages = int(os.pread(statistics, 100, 0).split()[1])
         if resident_pages > pages_max:
-            os._exit(1)
+            os._exit(OVER_LIMIT_STATUS)
 
     signal.signal(signal.SIGVTALRM, measure)  # the time limits use the other two timers
     signal.setitimer(signal.ITIMER_VIRTUAL, MEMORY_PERIOD_S, MEMORY_PERIOD_S)

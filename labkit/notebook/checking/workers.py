@@ -80,7 +80,7 @@ def _default_size(stops_at_failure: bool) -> int:
     if PROCESSES is not None:
         return PROCESSES
     if not stops_at_failure and free_bytes() < WORKER_BYTES:
-        return 0  # a correct program may still fit in this process, whereas a killed worker would fail it
+        return 0  # a correct program may still fit in this process
     return 0 if _is_observed() else worker_count(WORKER_BYTES)
 
 

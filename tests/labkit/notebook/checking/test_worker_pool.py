@@ -5,10 +5,11 @@ from __future__ import annotations
 import json
 import shutil
 import sys
+from zipfile import ZipFile
 
 import pytest
 
-from labkit import check_project
+from labkit import check, check_project
 from labkit.__main__ import main
 from labkit.notebook.checking import worker_pool, workers
 from labkit.notebook.course.folder import HOME_PAGE
@@ -142,16 +143,64 @@ def test_checks_run_in_this_process_if_no_worker_fits(run, started, monkeypatch)
 
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux limits a worker's memory")
 @pytest.mark.parametrize(
-    ("megabytes", "summary"), [(80, "2 of 2 passed"), (200, "0 of 2 passed (1 not run)")]
+    ("megabytes", "ample", "status", "summary"),
+    [
+        (80, 768, 0, "2 of 2 passed"),
+        (200, 768, 2, "93.1 was not checked: it needs more than the 160 MB of memory"),
+        (200, 160, 1, "0 of 2 passed (1 not run)"),
+    ],
 )
-def test_a_large_check_runs_alone_and_fails_only_if_it_cannot_fit(
-    run, started, monkeypatch, megabytes, summary
+def test_a_large_check_runs_alone_and_fails_only_if_the_memory_was_ample(
+    run, started, monkeypatch, megabytes, ample, status, summary
 ):
+    monkeypatch.setattr(worker_pool, "AMPLE_BYTES", ample << 20)
     monkeypatch.setattr(workers, "WORKER_BYTES", 80 << 20)
     monkeypatch.setattr(workers, "free_bytes", lambda: workers.PARENT_BYTES + (160 << 20))
-    _, out, *_ = run(prepare=f"if name == 'b': data = b'x' * ({megabytes} << 20); sum(range(5_000_000))")
-    assert summary in out
+    code, out, err, _ = run(
+        prepare=f"if name == 'b': data = b'x' * ({megabytes} << 20); sum(range(5_000_000))"
+    )
+    assert code == status
+    assert summary in out + err
     assert len(started) > 2
+
+
+@pytest.fixture(params=["at its start", "in its check"])
+def out_of_memory(request, started, monkeypatch):
+    """Imitate an out-of-memory killer that ends every worker."""
+    monkeypatch.setattr(worker_pool, "free_bytes", lambda: 17 << 20)
+    if request.param == "at its start":
+        monkeypatch.setattr(worker_pool, "WORKER_CODE", "import signal; signal.raise_signal(signal.SIGKILL)")
+    else:
+        monkeypatch.setattr(worker_pool._Worker, "send_task", lambda worker: worker.process.kill())
+
+
+@pytest.mark.parametrize("command", [check_project, lambda: check("91.1")])
+def test_a_lack_of_memory_gives_no_verdict_in_a_notebook(file, out_of_memory, monkeypatch, capsys, command):
+    monkeypatch.setattr(workers, "free_bytes", lambda: 17 << 20)
+    file.write_text(REFERENCE)
+    with pytest.raises(worker_pool.NotEnoughMemory, match=r"91.1 was not checked.*memory \(17 MB are free"):
+        command()
+    assert "✗" not in capsys.readouterr().out
+    assert not list(file.parents[2].glob(".labkit/**/*.json"))
+
+
+@pytest.mark.parametrize("options", [[], ["-x"], ["-j", "2"], ["--seeds", "2"]])
+def test_a_lack_of_memory_gives_no_verdict_in_a_terminal(run, out_of_memory, tmp_path, options):
+    status, out, err, _ = run(*options)
+    assert status == 2
+    assert "lack of memory" in err
+    assert "✗" not in out
+    assert not list(tmp_path.glob(".labkit/**/*.json"))
+
+
+def test_a_lack_of_memory_leaves_a_hand_in_file_without_failures(file, out_of_memory, capsys):
+    file.write_text(REFERENCE)
+    assert main(["hand-in", "91"]) == 2
+    assert "lack of memory" in capsys.readouterr().err
+    with ZipFile(next(file.parent.glob("*.zip"))) as archive:
+        contents = b"".join(map(archive.read, archive.namelist()))
+    assert b"def on_start" in contents
+    assert b'"failed"' not in contents
 
 
 @pytest.mark.parametrize("command", [check_project, lambda: main(["hand-in", "91"])])
