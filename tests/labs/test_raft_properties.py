@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import pytest
 
+from grading.authoring.answer_runs import stored_answers
 from grading.content.course import open_lab
 from grading.untrusted.programs import TrustedProgram
-from labkit.judging.verdict import run_check
+from labkit.judging.verdict import run_check, run_trial
 from labkit.judging.verdicts.check_types import Check
+from labkit.judging.verdicts.trials import Trial
 from labkit.loading.sections import Section
 from labkit.nodes.facts import FactBook
+from labkit.nodes.program import LocalProgram
 from labkit.nodes.trace import Event
 from labkit.runs.schedules.experiment import Experiment
 from labkit.runs.schedules.explorer import Walk, random_walk
@@ -126,3 +129,22 @@ def test_a_follower_that_accepts_mismatched_entries_violates_log_matching():
         return [("n3", news), *(("n1", message) for _, message in node.sent)]
 
     assert "there is one entry" in violations_in_scenario("9.5", TRUSTING, story)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "misconception",
+    [
+        "entries must begin right after my last one",
+        "what is there already is right",
+        "the same command is the same entry",
+        "the whole log agrees if the request fits",
+    ],
+)
+def test_follower_failure_rejects_a_mishandled_conflict_on_any_seed(misconception):
+    lab = open_lab("09")
+    (answer,) = (answer for answer in stored_answers(lab, "wrong") if answer.name == misconception)
+    loaded = answer.bundle(lab).load()
+    (check,) = (check for check in lab.checks_over(loaded.given) if check.name == "follower_failure")
+    for seed in ("public", "1", "2", "3"):
+        assert run_trial(Trial(check, seed, "small", explains=False), LocalProgram(loaded.namespace)).rejects
