@@ -28,8 +28,10 @@ from labkit.judging.verdicts.assertions import monitored as monitored
 from labkit.judging.verdicts.causes import explained
 from labkit.judging.verdicts.check_types import Check as Check
 from labkit.judging.verdicts.check_types import CheckViolation as CheckViolation
+from labkit.judging.verdicts.check_types import NoLongerFails as NoLongerFails
 from labkit.judging.verdicts.check_types import NotExercised as NotExercised
 from labkit.judging.verdicts.check_types import Requirement as Requirement
+from labkit.judging.verdicts.check_types import Status as Status
 from labkit.judging.verdicts.check_types import Undecided as Undecided
 from labkit.judging.verdicts.check_types import Verdict as Verdict
 from labkit.judging.verdicts.inspector import Inspector

@@ -40,6 +40,7 @@ from labkit.reports.run_summary import STATE_THEN as STATE_THEN
 from labkit.reports.run_summary import RunSummary
 from labkit.reports.step_listing import STATE_LINES_MAX, key_numbers, select_steps
 from labkit.state.tables import Comparison
+from labkit.state.text import brief as brief
 
 # The labels of the rows in `Counterexample.evidence`, which `labkit.diagnosis` writes.
 LEFT_OVER = "left over"

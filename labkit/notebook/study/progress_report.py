@@ -12,6 +12,7 @@ from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.location import course_root
 from labkit.notebook.course.places import running_notebook
 from labkit.notebook.course.strict import is_strict
+from labkit.notebook.study.help import progress as progress
 from labkit.notebook.study.overview import Overview, labs_in, read_overview
 from labkit.notebook.study.overview_html import render_overview
 from labkit.notebook.study.prediction_views import VerbatimText

@@ -9,6 +9,7 @@ import asyncio
 import json
 import os
 import sys
+from pkgutil import resolve_name
 
 import pytest
 
@@ -148,3 +149,17 @@ def test_an_opened_lab_finds_its_checks_and_required_classes():
     assert lab.checks_called(key=check.title) == {check.name}
     assert lab.project.is_named_in(source="class Replica(Node):")
     assert not lab.project.is_named_in("class Other(Node):")
+
+
+@pytest.mark.parametrize(
+    ("name", "released", "current"),
+    [
+        ("progress", "notebook.study.progress_report", "notebook.study.help"),
+        ("Status", "judging.verdict", "judging.verdicts.check_types"),
+        ("NoLongerFails", "judging.verdict", "judging.verdicts.check_types"),
+        ("brief", "nodes.counterexample", "state.text"),
+        ("NotAnOption", "notebook.study.predictions", "notebook.study.guesses"),
+    ],
+)
+def test_a_name_is_still_in_the_module_that_exported_it(name, released, current):
+    assert resolve_name(f"labkit.{released}:{name}") is resolve_name(f"labkit.{current}:{name}")
