@@ -391,7 +391,8 @@ availability(History([op for op in cluster.history if op.f == "submit"]),
              within_ms=100)
 
 # %% [markdown]
-# On an otherwise idle machine, a transfer causes at most a small dip.
+# Availability is zero until the first election ends.
+# After that, on an otherwise idle machine, a transfer causes at most a brief dip.
 # A redirected client retries at the target after 20 ms, so it never waits for a timeout.
 # The old leader still replies to the commands that it had accepted, once it learns that they are committed.
 
