@@ -12,7 +12,6 @@ from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.location import course_root
 from labkit.notebook.course.places import running_notebook
 from labkit.notebook.course.strict import is_strict
-from labkit.notebook.study.help import progress as progress
 from labkit.notebook.study.overview import Overview, labs_in, read_overview
 from labkit.notebook.study.overview_html import render_overview
 from labkit.notebook.study.prediction_views import VerbatimText
@@ -29,6 +28,9 @@ def progress_report() -> VerbatimText:
         notice = f"No course folder was found in {Path.cwd()}. Change to yours to see your progress."
         return VerbatimText(f"{notice}\n\n{text}")
     return VerbatimText(text) if is_strict() else _Progress(text, overview)
+
+
+progress = progress_report  # the released name
 
 
 class _Progress(VerbatimText):
