@@ -82,7 +82,7 @@ class SetSearch:
                 id(value): value for value in filter(gc.is_tracked, values) if id(value) not in visited
             }
             visited.update(unvisited)
-            data = [value for value in unvisited.values() if _is_data(type(value))]
+            data = [value for value in unvisited.values() if _is_data(value.__class__)]
             sets = (value for value in data if isinstance(value, (set, frozenset)) and len(value) > 1)
             if any(_is_hashed_by_address(member) for members in sets for member in members):
                 self.found_in = node.id

@@ -22,6 +22,8 @@ DECLARED_BYTES_MIN = 32 * MEGABYTE
 PARENT_BYTES = 128 * MEGABYTE
 PARENT_THREADS = 32
 """A pool leaves this much memory and this many threads to its parent, which may go on to draw a chart."""
+OVER_LIMIT_STATUS = 86
+"""The exit status of a worker that has exceeded its share of the memory."""
 
 _CGROUP_LINE = r"\d+:(?P<controllers>[^:]*):(?P<path>/.*)"
 """A line of /proc/self/cgroup: "4:cpu,cpuacct:/job" in v1, or "0::/job", without controllers, in v2."""

@@ -22,7 +22,7 @@ from selectors import EVENT_READ, DefaultSelector
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from labkit.cluster.processes.environment import child_environment
-from labkit.cluster.processes.limits import MEGABYTE, UNLIMITED_BYTES, free_bytes
+from labkit.cluster.processes.limits import MEGABYTE, OVER_LIMIT_STATUS, UNLIMITED_BYTES, free_bytes
 from labkit.judging.seeded_runs import minimize
 from labkit.judging.verdicts.evidence import Cause
 from labkit.nodes.facts import STORM
@@ -35,8 +35,6 @@ if TYPE_CHECKING:
     from labkit.notebook.checking.worker_process import Request
 
 WORKER_CODE = "from labkit.notebook.checking.worker_process import serve; serve({bytes_max})"
-OVER_LIMIT_STATUS = 86
-"""The exit status of a worker that has exceeded its share of the memory."""
 AMPLE_BYTES = 768 * MEGABYTE
 """A program that exceeds this much is at fault on any machine. It is the grader's limit for a process."""
 DEATH_MESSAGE = "the process running this check died: your code made it exit, or used too much memory"
