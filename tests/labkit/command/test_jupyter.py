@@ -61,6 +61,21 @@ class TestDefaults:
         needed = {HTMLExporter.require_js_url.default_value, HTMLExporter.mathjax_url.default_value}
         assert needed <= set(scripts(server.request("/nbconvert/slides/export.ipynb")))
 
+    def test_the_file_browser_hides_the_labs_data_but_no_code(self, server: Server) -> None:
+        for lab in ROOT.glob("labs/[0-9]*"):
+            listed = {
+                one["name"] for one in json.loads(server.request(f"/api/contents/{lab.name}"))["content"]
+            }
+            code = {path.relative_to(lab).parts[0] for path in lab.rglob("*.py")}
+            assert listed == code | {path.name for path in lab.glob("*.ipynb")}
+        assert json.loads(server.request("/api/contents/05_quorums/hints.json"))["content"]
+
+    def test_jupyters_own_globs_stay_hidden(self) -> None:
+        from jupyter_server.services.contents.manager import ContentsManager
+
+        settings = json.loads((SETTINGS / "jupyter_lab_config.json").read_bytes())
+        assert set(ContentsManager().hide_globs) < set(settings["ContentsManager"]["hide_globs"])
+
     def test_the_log_has_no_traceback(self, server: Server) -> None:
         assert "Traceback" not in server.log.read_text()
 
