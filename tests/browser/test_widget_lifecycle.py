@@ -278,3 +278,23 @@ def test_the_explorers_have_the_same_life_cycle(run: Run) -> None:
     assert_ended(cap)
     assert_ended(pacelc)
     expect(pacelc.locator(".cx-grids img:visible")).to_have_count(4)
+
+
+def test_only_the_tab_in_use_counts_as_edited(run: Run, browser: Browser, lab: Lab) -> None:
+    is_edited = "jupyterapp.shell.currentWidget.context.model.dirty"
+    first = run(TOUR)
+    live(first, 1)
+    saved(first)
+    second = open_notebook(browser, lab, first.path)
+    second.page.emulate_media(reduced_motion="reduce")  # or its button would first skip the animation
+    live(second, 1)
+    assert not second.page.evaluate(is_edited)
+
+    document = "jupyterapp.shell.currentWidget.context.model.toString()"
+    for used, forgotten in ((first, second), (second, first)):
+        before = forgotten.page.evaluate(document)
+        advance(live(used, 1).locator(".lk-tour"))
+        forgotten.page.wait_for_function(f"before => {document} !== before", arg=before)
+        assert [tab.page.evaluate(is_edited) for tab in (used, forgotten)] == [True, False]
+        if used is first:
+            saved(first)

@@ -35,6 +35,7 @@ function onCommand(root, action) {
     const control = event.target.closest("[data-command]");
     if (!control) return;
     event.preventDefault();
+    root.dispatchEvent(new Event("lk-command", { bubbles: true })); // for lifecycle.js
     action(JSON.parse(control.dataset.command), event);
   };
   root.addEventListener("click", send);

@@ -48,6 +48,7 @@ async function renderLinked({ model, el }) {
   };
   const widget = await widgetOf(model);
   if (!widget) return stop;
+  el.addEventListener("lk-command", () => markEdited(model), { signal: watching.signal });
   const needsKernel = !model.get("works_offline");
   const onConnection = (isConnected) => needsKernel && showNotice(el, isConnected ? "" : CONNECTION_LOST);
   const onEnd = (reason) => {
@@ -109,6 +110,15 @@ function disableControls(el) {
 }
 
 /**
+ * Mark the notebook as edited when a tour's button is pressed, so that JupyterLab saves the tour's progress.
+ * Messages from the kernel must never do this: they also reach a forgotten tab, which would save its old copy.
+ */
+function markEdited(model) {
+  const notebook = model.widget_manager?.context?.model;
+  if (notebook) notebook.dirty = true;
+}
+
+/**
  * Store the widget's `saved` bundle in its outputs in JupyterLab's document, without drawing them again.
  * A display update from the kernel would replace the live view, and would not arrive after a page reload.
  */
@@ -121,8 +131,9 @@ function saveOutputs(model) {
     cell.outputs?.forEach((output, index) => {
       const html = [output.data?.["text/html"]].flat().join("");
       if (!html.includes(placeholder) || html === data["text/html"]) return;
+      const wasEdited = notebook.dirty;
       cell.updateOutputs(index, index + 1, [{ ...output, data }], "silent-change");
-      notebook.dirty = true;
+      notebook.dirty = wasEdited; // see markEdited
     });
   }
 }
