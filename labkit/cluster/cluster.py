@@ -47,6 +47,7 @@ from labkit.nodes.trace import KIND, Event, Trace
 from labkit.runs.derived_facts import Derive
 from labkit.runs.network import Link
 
+PAUSE_MAX_S = 1.0
 POLL_INTERVAL_S = 0.05
 
 
@@ -228,14 +229,18 @@ class Cluster:
         """Wait until ``condition()`` is true, running any actions scheduled with ``at``. Use with ``await``.
 
         Returns False as soon as an invariant is violated.  Raises TimeoutError after `timeout_s` seconds.
+        A pause of the kernel, as when the machine sleeps, counts as one second at most.
         """
-        deadline = time.monotonic() + timeout_s
+        waited_s, polled_at = 0.0, time.monotonic()
         while not condition():
             self._step()
             if self._watch.invariants.has_violation:
                 return False
             self._use_fleet()  # raises if closed: the condition could never become true
-            if time.monotonic() >= deadline:
+            now = time.monotonic()
+            waited_s += min(now - polled_at, PAUSE_MAX_S)
+            polled_at = now
+            if waited_s >= timeout_s:
                 raise TimeoutError(
                     f"timed out after {timeout_s:g} s waiting for {text_of(condition)}. "
                     "Inspect the cluster's trace, or pass a larger timeout_s."

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import random
+import time
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -258,6 +260,14 @@ def test_facts_can_be_derived_from_sent_messages() -> None:
     with make(p.Beat, derive=[one_first_beat]) as cluster:
         assert asyncio.run(cluster.until(lambda: False, 20)) is False
         assert cluster.violation is not None
+
+
+@pytest.mark.slow
+def test_time_asleep_does_not_count_towards_a_timeout(beats: Cluster, monkeypatch) -> None:
+    polls = []
+    clock = SimpleNamespace(monotonic=lambda: time.monotonic() + (35 if polls else 0))
+    monkeypatch.setattr("labkit.cluster.cluster.time", clock)
+    assert asyncio.run(beats.until(lambda: polls.append(None) or len(polls) == 3, 30))
 
 
 @pytest.mark.slow
