@@ -34,6 +34,7 @@ def main() -> int:
     python_version = ".".join(map(str, sys.version_info[:3]))
     print(f"labkit {version('labkit')}, Python {python_version}, {machine.name}")
     print(f"clusters: {machine.clusters} ({machine.test_status})")
+    print(f"interpreter: {sys.executable} (choose it as the kernel in other editors)")
 
     problems = [
         *_package_problems(),

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import argparse
 import os
+import sys
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
@@ -34,6 +35,10 @@ def main(argv: Sequence[str]) -> int:
     options = parse_options(argv)
     lab = lab_at(Path(options.folder).resolve()) if options.folder else lab_around(Path.cwd())
     if lab and lab.is_standalone and not options.fresh:  # one lab's folder, copied out of the course
+        if options.copy_only:
+            raise CourseError(
+                f"{lab.folder} is a copy of lab {lab.id} outside the course, so it cannot be updated."
+            )
         return _open_standalone(lab, options.for_jupyter)
 
     folder = choose_folder(options.folder, options.fresh)
@@ -43,6 +48,9 @@ def main(argv: Sequence[str]) -> int:
 
     if options.fresh:
         _reset_notebook(source, folder, options.fresh, downgrade=options.downgrade)
+        return 0
+    if options.copy_only:
+        _copy_only(source, folder, downgrade=options.downgrade)
         return 0
     _prepare_course(source, folder, downgrade=options.downgrade)
     return _open(folder / "labs", options.for_jupyter)
@@ -65,6 +73,15 @@ def _prepare_course(source: Path, folder: Path, *, downgrade: bool) -> None:
 
     if problem := kit_problem(folder):  # the folder may have newer labs than the source
         print(problem, flush=True)
+
+
+def _copy_only(source: Path, folder: Path, *, downgrade: bool) -> None:
+    """Carry out ``--copy-only``. A folder that cannot be updated is an error, since nothing else happens."""
+    require_kit_for(source)
+    if is_clone(folder):
+        raise CourseError(f"{folder} is a clone. To update it, run: git pull")
+    _copy_or_update(source, folder, downgrade=downgrade)
+    print(kit_problem(folder) or f"Open {folder / 'labs'} in your editor, with the kernel {sys.executable}")
 
 
 def _reset_notebook(source: Path, folder: Path, notebook: Path, *, downgrade: bool) -> None:
@@ -176,6 +193,7 @@ class OpenOptions(NamedTuple):
     """The notebook to reset."""
     downgrade: bool
     for_jupyter: list[str]
+    copy_only: bool = False
 
 
 def parse_options(argv: Sequence[str]) -> OpenOptions:
@@ -186,13 +204,18 @@ def parse_options(argv: Sequence[str]) -> OpenOptions:
     """
     options, other_words = _parser().parse_known_args(argv)
     folder, for_jupyter = _split_folder_argument(other_words)
-    return OpenOptions(folder, options.source, options.fresh, options.downgrade, for_jupyter)
+    if options.copy_only and for_jupyter:
+        raise CourseError(f"--copy-only starts no server, so it cannot use: {' '.join(for_jupyter)}")
+    return OpenOptions(
+        folder, options.source, options.fresh, options.downgrade, for_jupyter, options.copy_only
+    )
 
 
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog="labkit lab",
-        usage="labkit lab [FOLDER] [--from HANDOUT] [--fresh NOTEBOOK] [--downgrade] [JupyterLab options]",
+        usage="labkit lab [FOLDER] [--from HANDOUT] [--fresh NOTEBOOK] [--downgrade] "
+        "[--copy-only | JupyterLab options]",
         description="Copy the course to FOLDER, or update it there, and open it in JupyterLab. Without "
         f"FOLDER, use the course in, above or directly below the current directory, or create ./{COURSE}. "
         "An update keeps your work and first backs up each notebook that it changes.",
@@ -213,6 +236,9 @@ def _parser() -> argparse.ArgumentParser:
     )
     parser.add_argument(
         "--downgrade", action="store_true", help="update the folder even if a newer labkit wrote it"
+    )
+    parser.add_argument(
+        "--copy-only", action="store_true", help="copy or update the course, but do not start JupyterLab"
     )
     return parser
 

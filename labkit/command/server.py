@@ -40,6 +40,7 @@ ALIASES = {"--notebook-dir": ROOT_DIR}
 
 def start(labs: Path, options: Sequence[str], page: str = FIRST_PAGE) -> int:
     """Run JupyterLab until it is shut down. On JupyterHub, print which page to open instead."""
+    os.environ.pop("TERM_PROGRAM", None)  # the editor is now JupyterLab, even if VS Code's terminal starts it
     if page == FIRST_PAGE:
         page = prepare_start_page(labs)
     if "JUPYTERHUB_API_URL" in os.environ:

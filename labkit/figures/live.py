@@ -39,9 +39,10 @@ ANNOUNCE_PLACEHOLDER = '<script type="module">document.dispatchEvent(new Event("
 """The script that tells the live widgets to look for a new placeholder."""
 NO_CONTROLS = Template(
     "<style>@keyframes lk-wait { from, to { visibility: hidden } }</style>"
-    '<p style="animation: lk-wait 2s"><small>Run this cell to use its controls. If no buttons appear, run '
-    "<code>pip install anywidget</code> in the Jupyter server's environment, and restart the server. "
-    "$from_code</small></p>"
+    '<p style="animation: lk-wait 2s"><small>Run this cell to use its controls. If no buttons appear, '
+    "reload the page and run the cell again. If that does not help, run "
+    f"<code>pip install anywidget=={anywidget.__version__}</code> in the Jupyter server's environment, "
+    "and restart the server. $from_code</small></p>"
 )
 """The note in a placeholder. It is hidden at first, since the widget usually replaces it."""
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 import sys
-from pathlib import Path
+from pathlib import Path, PureWindowsPath
 from typing import Any
 
 from labkit.nodes.tracebacks import is_given
@@ -34,8 +34,21 @@ def cell_id(shell: Any) -> str:
 
 def notebook_file(shell: Any) -> Path | None:
     """Return the notebook's path as reported by Jupyter Server or VS Code, or None if unknown or missing."""
-    name = shell.user_ns.get("__vsc_ipynb_file__") or os.environ.get("JPY_SESSION_NAME", "")
+    name = _reported_path(shell)
     return Path(name) if name.endswith(".ipynb") and Path(name).exists() else None
+
+
+def _reported_path(shell: Any) -> str:
+    """Return the notebook's path, or "". With a remote kernel, it is a path on the editor's machine."""
+    return shell.user_ns.get("__vsc_ipynb_file__") or os.environ.get("JPY_SESSION_NAME", "")
+
+
+def in_vs_code() -> bool:
+    """Return whether this code runs in a notebook or a terminal of VS Code."""
+    shell = notebook_shell()
+    if shell is None:
+        return os.environ.get("TERM_PROGRAM") == "vscode"
+    return cell_id(shell).startswith("vscode-notebook-cell:") or "__vsc_ipynb_file__" in shell.user_ns
 
 
 class GivenFinder:
@@ -50,19 +63,20 @@ class GivenFinder:
             raise ModuleNotFoundError(_where_given_is(name), name=name)
 
 
-def _lab_number(cell: str, notebook: Path | None) -> str:
+def _lab_number(cell: str, notebook: str) -> str:
     """Read the lab's two digits from the id of a course cell, such as "ex-09-1", or the notebook's name."""
     if match := RELEASED_ID.fullmatch(cell):
         _kind, lab, _name = match.groups()
         return lab
-    return notebook.name[:2] if notebook else "no lab"  # a placeholder that matches no lab's folder
+    digits = PureWindowsPath(notebook).name[:2]  # it splits at either kind of slash
+    return digits if digits.isdecimal() else "no lab"  # a placeholder that matches no lab's folder
 
 
 def _where_given_is(name: str) -> str:
     """Explain where the module `name`, which a lab supplies, is and how to make it importable."""
     shell = notebook_shell()
     file = notebook_file(shell)
-    lab = _lab_number(cell_id(shell), file)
+    lab = _lab_number(cell_id(shell), _reported_path(shell))
 
     missing = f"There is no {name}.py in {Path.cwd()}"
     try:
@@ -72,11 +86,16 @@ def _where_given_is(name: str) -> str:
         return f"{missing}, and {error}"
     has_only_packaged_course = enclosing_lab is None and is_in_package(labs)
     if has_only_packaged_course:
-        return f"{missing}. Move this notebook into its lab's folder, which labkit lab creates in a terminal."
+        return f"{missing}. Move this notebook into its lab's folder, which labkit lab --copy-only creates."
 
     folders_with_module = (
         folder for folder in sorted(labs.glob(f"{lab}_*")) if (folder / f"{name}.py").exists()
     )
-    folder = enclosing_lab.folder if enclosing_lab else next(folders_with_module, labs / "YOUR_LAB")
+    folder = enclosing_lab.folder if enclosing_lab else next(folders_with_module, None)
+    if folder is None:
+        return (
+            f"{missing}. Choose this notebook's lab among the folders in {labs}. "
+            "Change to that folder with %cd in a new cell, then rerun this cell."
+        )
     command = f"import os; os.chdir({str(folder)!r})"
     return f"{missing}; it is in {folder}. Run this in a new cell, then rerun this cell: {command}"

@@ -18,6 +18,7 @@ from pathlib import Path
 from urllib.parse import quote
 
 from labkit.notebook.course.cell_kinds import is_part
+from labkit.notebook.display.shell import in_vs_code
 from labkit.notebook.study.overview import LabOverview, Overview
 
 DEFAULT_TITLE = "Distributed systems"
@@ -215,6 +216,8 @@ def _status(lab: LabOverview) -> str:
 
 def _resume_fragment(lab: LabOverview) -> str:
     """Return the URL fragment of the cell at which the learner stopped, or "" for the notebook's top."""
+    if in_vs_code():  # with a fragment, it opens the notebook with empty code cells
+        return ""
     question = lab.progress.next_question
     if question in lab.progress.failing:
         cell_kind = "ex" if _question_kind(lab, question) == "exercise" else "check"

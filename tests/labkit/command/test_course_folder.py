@@ -131,3 +131,21 @@ def test_the_solutions_are_found_wherever_they_are_importable(home, tmp_path, mo
     shutil.copy(ROOT / "grading" / folder.name / "source.py", folder)
     monkeypatch.syspath_prepend(tmp_path / "user-site")
     assert answers.find(lab, "1.1")[0] == answers.COURSE
+
+
+def test_copy_only_copies_and_updates_without_a_server(home, opened):
+    assert main(["lab", "--copy-only", "my course"]) == 0
+    (home / "my course" / NOTEBOOK).unlink()
+    assert main(["lab", "--copy-only"]) == 0
+    assert (home / "my course" / NOTEBOOK).exists()
+    assert opened == []
+
+
+@pytest.mark.parametrize(
+    ("words", "cause"), [(["."], "not a copy of this course"), (["--port=1"], "--port=1")]
+)
+def test_copy_only_says_why_it_does_nothing(chemistry, opened, capsys, words, cause):
+    before = snapshot(chemistry)
+    assert main(["lab", "--copy-only", *words]) == 2
+    assert cause in capsys.readouterr().err
+    assert (snapshot(chemistry), opened) == (before, [])

@@ -6,6 +6,7 @@ import re
 import shutil
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
+from types import SimpleNamespace
 
 import pytest
 
@@ -32,7 +33,7 @@ def root(tmp_path, monkeypatch):
     for id in LABS:
         folder = load_lab(id, ROOT).folder
         shutil.copytree(folder, tmp_path / "labs" / folder.name, ignore=unused)
-    for name in ("LABKIT_ROOT", "LABKIT_STRICT", "JPY_SESSION_NAME"):
+    for name in ("LABKIT_ROOT", "LABKIT_STRICT", "JPY_SESSION_NAME", "TERM_PROGRAM"):
         monkeypatch.delenv(name, raising=False)
     monkeypatch.chdir(tmp_path)
     write_home_page(tmp_path)
@@ -231,3 +232,18 @@ def test_the_notebook_to_continue_is_not_restored_in_the_background(root, monkey
     assert json.loads((root / DEFAULT_WORKSPACE).read_text())["data"].keys() == others.keys()
     SETTINGS_FILE.write_text("{")
     assert continued_notebook(root / "labs", root) == ""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("cell", "fragment"),
+    [("vscode-notebook-cell:/05a.ipynb#W5", ""), (None, ""), ("check-05-1", "#cell-id=ex-05-1")],
+    ids=["VS Code", "its terminal", "JupyterLab, started there"],
+)
+def test_continue_names_a_cell_except_in_vs_code(root, cell, fragment, monkeypatch):
+    shell = cell and SimpleNamespace(user_ns={}, get_parent=lambda: {"metadata": {"cellId": cell}})
+    monkeypatch.setattr("labkit.notebook.display.shell.notebook_shell", lambda: shell)
+    monkeypatch.setenv("TERM_PROGRAM", "vscode")
+    work("-5.1")
+    assert destination() == f"05a_nrw.ipynb{fragment}"
+    assert ("#cell-id" in progress()._repr_html_()) == bool(fragment)
