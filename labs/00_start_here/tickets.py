@@ -17,12 +17,16 @@ MS_PER_SALE = {"n2": 20, "n3": 35}
 class Order:
     """A request for a block of ticket numbers."""
 
+    __label__ = "order a block"
+
 
 @message
 class Block:
     """The BLOCK_SIZE ticket numbers that begin with `first`."""
 
     first: int
+
+    __label__ = "block from {0.first}"
 
 
 class Office(Node):

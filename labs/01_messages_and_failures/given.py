@@ -20,6 +20,8 @@ class Echo:
 
     text: str
 
+    __label__ = "echo\n{0.text}"
+
 
 @message
 class EchoReply:
@@ -27,10 +29,14 @@ class EchoReply:
 
     text: str
 
+    __label__ = "reply\n{0.text}"
+
 
 @message
 class NewId:
     """Asks the server for a globally unique id."""
+
+    __label__ = "new id?"
 
 
 @message
@@ -38,6 +44,8 @@ class NewIdReply:
     """The reply to a NewId."""
 
     id: str
+
+    __label__ = "id {0.id}"
 
 
 @message
@@ -54,6 +62,9 @@ class Request:
     key: str
     value: str | None = None
 
+    def __label__(self) -> str:
+        return f"#{self.number} {self.f}\n{self.value or self.key}"
+
 
 @message
 class Reply:
@@ -62,6 +73,9 @@ class Reply:
     session: str
     number: int
     result: str | None
+
+    def __label__(self) -> str:
+        return f"reply #{self.number}\n{self.result or ''}".strip()
 
 
 class EchoServer(Node):

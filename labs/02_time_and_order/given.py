@@ -32,6 +32,8 @@ class Letter:
     number: int
     stamp: int | tuple[int, ...]
 
+    __label__ = "timestamp\n{0.stamp}"
+
 
 @message
 class Entry:
@@ -180,6 +182,8 @@ class Dispatch:
     number: int
     receiver: str
 
+    __label__ = "send to {0.receiver}"
+
 
 @message
 class Timestamped:
@@ -188,6 +192,8 @@ class Timestamped:
     client: str
     number: int
     sent: Entry
+
+    __label__ = "timestamp\n{0.sent.stamp}"
 
 
 @message
@@ -200,6 +206,8 @@ class Timestamps:
 
     def short_form(self) -> str:
         return "delivered"
+
+    __label__ = "delivered"
 
 
 class OnDemandClerk(HybridClerk):
@@ -272,6 +280,8 @@ class Dispatcher(Client):
 @message
 class Parcel:
     """Passes an order on to the next node."""
+
+    __label__ = "order"
 
 
 class NaiveShop(Node):
@@ -471,6 +481,9 @@ class Post:
     clock: tuple[int, ...]
     text: str
 
+    def __label__(self) -> str:
+        return f"{self.text}\n{self.clock or ''}".strip()
+
 
 BOILER = {"n1": ((10, "The boiler is leaking."), (40, "It is fixed.")), "n2": ((60, "Thank you!"),)}
 """The opening story: each author's posts, as (time in ms, text)."""
@@ -618,6 +631,8 @@ class Request:
     text: str
     number: int = 0
 
+    __label__ = "{0.text}\ntime {0.time}"
+
 
 @message
 class Ack:
@@ -625,6 +640,8 @@ class Ack:
 
     time: int
     number: int = 0
+
+    __label__ = "ack\ntime {0.time}"
 
 
 class TotalForum(FifoNode, Forum):
@@ -694,12 +711,16 @@ class Transfer:
     amount: int
     number: int = 0
 
+    __label__ = "pay {0.amount}"
+
 
 @message
 class Marker:
     """Separates the messages sent before the sender's snapshot from those after it."""
 
     number: int = 0
+
+    __label__ = "marker"
 
 
 class Bank(FifoNode):
@@ -764,12 +785,16 @@ class EmptyBank(Bank):
 class Count:
     """Asks a branch for its balance."""
 
+    __label__ = "balance?"
+
 
 @message
 class Counted:
     """A branch's current balance."""
 
     balance: int
+
+    __label__ = "balance {0.balance}"
 
 
 class NaiveBank(Bank):

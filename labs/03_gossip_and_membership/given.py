@@ -40,6 +40,9 @@ class Request:
     f: str
     value: str | int | None = None
 
+    def __label__(self) -> str:
+        return self.f if self.value is None else f"{self.f}\n{self.value}"
+
 
 @message
 class Reply:
@@ -48,12 +51,21 @@ class Reply:
     number: int
     result: int | tuple[str, ...] | None = None
 
+    def __label__(self) -> str:
+        if isinstance(self.result, tuple):
+            return ", ".join(self.result) or "no updates"
+        return "ok" if self.result is None else f"total {self.result}"
+
 
 @message
 class News:
     """Carries updates. Each Sighting is a tuple (origin, sequence number, text)."""
 
     sightings: tuple[tuple[str, int, str], ...]
+
+    def __label__(self) -> str:
+        texts = [text for _, _, text in self.sightings]
+        return "\n".join(texts) if len(texts) in (1, 2) else f"{len(texts)} updates"
 
 
 @message
@@ -67,6 +79,10 @@ class Digest:
     have: tuple[tuple[str, int], ...]
     is_answer: bool = False
 
+    def __label__(self) -> str:
+        have = ", ".join(f"{origin}: {number}" for origin, number in self.have)
+        return f"digest\n{have or 'empty'}"
+
 
 @message
 class Known:
@@ -74,12 +90,17 @@ class Known:
 
     sightings: tuple[tuple[str, int, str], ...]
 
+    __label__ = "already\nknown"
+
 
 @message
 class Counts:
     """The sender's copy of the counter, as (node, count) pairs."""
 
     counts: tuple[tuple[str, int], ...]
+
+    def __label__(self) -> str:
+        return ", ".join(f"{id}: {count}" for id, count in self.counts) or "no counts"
 
 
 # -- part gossip: who talks to whom ----------------------------------------------------------------
@@ -462,6 +483,8 @@ class Status(Enum):
 class Heartbeat:
     """Shows that the sender is still running."""
 
+    __label__ = "heartbeat"
+
 
 @message
 class Update:
@@ -480,6 +503,8 @@ class Ping:
     asker: str
     updates: tuple[Update, ...] = ()
 
+    __label__ = "ping"
+
 
 @message
 class PingReply:
@@ -488,6 +513,8 @@ class PingReply:
     number: int
     asker: str
     updates: tuple[Update, ...] = ()
+
+    __label__ = "ack"
 
 
 @message
@@ -498,10 +525,14 @@ class PingRequest:
     target: str
     updates: tuple[Update, ...] = ()
 
+    __label__ = "ping {0.target}\nfor me"
+
 
 @message
 class Leave:
     """Tells a member to leave the group."""
+
+    __label__ = "leave"
 
 
 # -- part membership: detectors ------------------------------------------------------------------------

@@ -39,6 +39,9 @@ class Request:
     key: str
     value: str | None = None
 
+    def __label__(self) -> str:
+        return f"#{self.number} {self.f}\n{self.value or self.key}"
+
 
 @message
 class Reply:
@@ -47,6 +50,9 @@ class Reply:
     session: str
     number: int
     result: str | None
+
+    def __label__(self) -> str:
+        return f"reply #{self.number}\n{self.result or ''}".strip()
 
 
 def apply(data: dict[str, str], request: Request) -> str | None:
@@ -68,12 +74,17 @@ class Shipment:
     after: int
     requests: tuple[Request, ...]
 
+    def __label__(self) -> str:
+        return f"log up to\nentry {self.after + len(self.requests)}"
+
 
 @message
 class ShipmentReply:
     """Backup to primary: the backup has the first `count` log entries."""
 
     count: int
+
+    __label__ = "ack {0.count}"
 
 
 class AsyncStore(Node):
@@ -173,10 +184,14 @@ class Ping:
     life: int
     number: int
 
+    __label__ = "ping\nview {0.number}"
+
 
 @message
 class GetView:
     """Client to view service: a request for the current view."""
+
+    __label__ = "which view?"
 
 
 @message
@@ -184,6 +199,10 @@ class ViewReply:
     """The current view, in response to a Ping or a GetView."""
 
     view: View
+
+    def __label__(self) -> str:
+        primary = self.view.primary[0] if self.view.primary else "none"
+        return f"view {self.view.number}\nprimary {primary}"
 
 
 class Watch(Node):
@@ -223,6 +242,9 @@ class Roll:
     """The members that the failure detector considers alive."""
 
     alive: tuple[tuple[str, int], ...]
+
+    def __label__(self) -> str:
+        return "alive: " + (", ".join(id for id, _ in self.alive) or "none")
 
 
 class RollCall(Watch):
@@ -342,6 +364,10 @@ class Forward:
     after: int
     requests: tuple[Request, ...]
 
+    def __label__(self) -> str:
+        requests = ", ".join((request.value or request.f).strip() for request in self.requests)
+        return f"forward {requests}\nview {self.view}"
+
 
 @message
 class ForwardReply:
@@ -349,6 +375,8 @@ class ForwardReply:
 
     view: int
     index: int
+
+    __label__ = "ack {0.index}\nview {0.view}"
 
 
 @message
@@ -360,12 +388,16 @@ class State:
     data: tuple[tuple[str, str], ...]
     answered: tuple[Reply, ...]
 
+    __label__ = "state transfer\nview {0.view}"
+
 
 @message
 class StateReply:
     """Backup to primary: the State of this view has been installed."""
 
     view: int
+
+    __label__ = "installed\nview {0.view}"
 
 
 # -- part replication: the stores --------------------------------------------------------------------

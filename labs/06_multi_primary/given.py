@@ -35,6 +35,19 @@ def as_pairs(numbers: Mapping[str, int]) -> Pairs:
     return tuple(sorted(numbers.items()))
 
 
+def values_text(values: Iterable[Value]) -> str:
+    """Describe the siblings of a key for a diagram.
+
+    >>> values_text(["tea", (("jam", 2),)])
+    'tea | jam: 2'
+    """
+    texts = (
+        ", ".join(f"{name}: {number}" for name, number in value) if isinstance(value, tuple) else str(value)
+        for value in values
+    )
+    return " | ".join(texts) or "no value"
+
+
 def call_method(value: Any, method: str, *given: Any) -> Any:
     """How checks call a method of a value, wherever the program that they judge is."""
     return getattr(value, method)(*given)
@@ -203,6 +216,8 @@ class Get:
     number: int
     key: str
 
+    __label__ = "get {0.key}"
+
 
 @message
 class Got:
@@ -215,6 +230,9 @@ class Got:
 
     resolved = unwritten("6.4")
 
+    def __label__(self) -> str:
+        return values_text(self.values)
+
 
 @message
 class Put:
@@ -225,12 +243,17 @@ class Put:
     value: str | tuple[tuple[str, int], ...] | None
     context: VersionVector
 
+    def __label__(self) -> str:
+        return f"put {values_text([self.value])}"
+
 
 @message
 class PutDone:
     """The reply to Put: the write is on this replica's disk."""
 
     number: int
+
+    __label__ = "ok"
 
 
 @message
@@ -239,6 +262,9 @@ class Share:
 
     key: str
     state: Arrived | Stamped | Siblings | DottedSiblings
+
+    def __label__(self) -> str:
+        return values_text(self.state.values())
 
 
 class Store(Node):
@@ -609,6 +635,9 @@ class Ask:
     key: str | int | None
     value: str | int | tuple[tuple[str, int], ...] | None
 
+    def __label__(self) -> str:
+        return " ".join(str(part) for part in (self.f, self.key, self.value) if part is not None)
+
 
 @message
 class Answer:
@@ -617,12 +646,23 @@ class Answer:
     number: int
     result: Any
 
+    def __label__(self) -> str:
+        return "ok" if self.result is None else str(self.result)
+
 
 @message
 class State:
     """A replica's whole state, which the receiver merges into its own."""
 
     state: Counter | ObservedRemoveSet | LastWriterMap | Text
+
+    def __label__(self) -> str:
+        if isinstance(self.state, Text):  # reading it would run exercise 6.8
+            return f"state\n{len(self.state.cells)} cells"
+        value = self.state.read()
+        if isinstance(value, tuple):
+            return "state\n{" + ", ".join(map(str, value)) + "}"
+        return f"state\nvalue {value}"
 
 
 class Replicated(Node):
@@ -768,6 +808,10 @@ class Typed:
     seen: int
     edit: Edit | None
 
+    def __label__(self) -> str:
+        edit = self.edit
+        return f"{edit.kind.name.lower()} {edit.character}\nat {edit.position}" if edit else "no-op"
+
 
 @message
 class Resent:
@@ -775,12 +819,17 @@ class Resent:
 
     edits: tuple[Typed, ...]
 
+    def __label__(self) -> str:
+        return "resend edits\n" + ", ".join(str(typed.number) for typed in self.edits)
+
 
 @message
 class Seen:
     """An acknowledgement: the sender has applied `count` of the receiver's edits."""
 
     count: int
+
+    __label__ = "ack {0.count}"
 
 
 class Editor(Node):
@@ -920,6 +969,9 @@ class Hashes:
     level: int
     hashes: tuple[tuple[int, str], ...]
 
+    def __label__(self) -> str:
+        return f"hashes\nlevel {self.level}" if self.level else "root hash"
+
 
 @message
 class Items:
@@ -928,6 +980,9 @@ class Items:
     buckets: tuple[int, ...]
     items: tuple[tuple[str, int], ...]
     back: bool
+
+    def __label__(self) -> str:
+        return ", ".join(f"{key} v{version}" for key, version in self.items) or "no items"
 
 
 class MerkleStore(Node):

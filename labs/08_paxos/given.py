@@ -50,6 +50,8 @@ class Prepare:
 
     ballot: tuple[int, str]
 
+    __label__ = "prepare\n({0.ballot[0]}, {0.ballot[1]})"
+
 
 @message
 class Promise:
@@ -59,6 +61,10 @@ class Promise:
     accepted_ballot: tuple[int, str]
     accepted_value: str | None
 
+    def __label__(self) -> str:
+        vote = "no vote yet" if self.accepted_value is None else f"voted {self.accepted_value}"
+        return f"promise ({self.ballot[0]}, {self.ballot[1]})\n{vote}"
+
 
 @message
 class Accept:
@@ -66,6 +72,8 @@ class Accept:
 
     ballot: tuple[int, str]
     value: str
+
+    __label__ = "accept {0.value}\n({0.ballot[0]}, {0.ballot[1]})"
 
 
 @message
@@ -75,6 +83,8 @@ class Accepted:
     ballot: tuple[int, str]
     value: str
 
+    __label__ = "accepted {0.value}\n({0.ballot[0]}, {0.ballot[1]})"
+
 
 @message
 class Nack:
@@ -82,6 +92,8 @@ class Nack:
 
     ballot: tuple[int, str]
     promised: tuple[int, str]
+
+    __label__ = "no: promised\n({0.promised[0]}, {0.promised[1]})"
 
 
 # -- part single: one value ------------------------------------------------------------------------
@@ -247,6 +259,9 @@ class Request:
 
     command: Command
 
+    def __label__(self) -> str:
+        return f"{self.command.f} {self.command.value or self.command.key}"
+
 
 @message
 class Reply:
@@ -254,6 +269,9 @@ class Reply:
 
     number: int
     result: str | None
+
+    def __label__(self) -> str:
+        return self.result or "ok"
 
 
 @message
@@ -263,6 +281,8 @@ class PrepareAll:
     ballot: tuple[int, str]
     first: int
 
+    __label__ = "prepare ({0.ballot[0]}, {0.ballot[1]})\nfrom slot {0.first}"
+
 
 @message
 class PromiseAll:
@@ -270,6 +290,10 @@ class PromiseAll:
 
     ballot: tuple[int, str]
     votes: tuple[Vote, ...]
+
+    def __label__(self) -> str:
+        slots = ", ".join(str(vote.slot) for vote in self.votes)
+        return f"promise\nvoted in {slots}" if slots else "promise\nno votes"
 
 
 @message
@@ -280,6 +304,9 @@ class AcceptSlot:
     slot: int
     command: Command
 
+    def __label__(self) -> str:
+        return f"accept {self.command.value or self.command.f}\nslot {self.slot}"
+
 
 @message
 class AcceptedSlot:
@@ -287,6 +314,8 @@ class AcceptedSlot:
 
     ballot: tuple[int, str]
     slot: int
+
+    __label__ = "accepted\nslot {0.slot}"
 
 
 @message
@@ -296,6 +325,9 @@ class Chosen:
     slot: int
     command: Command
 
+    def __label__(self) -> str:
+        return f"chosen {self.command.value or self.command.f}\nslot {self.slot}"
+
 
 @message
 class Heartbeat:
@@ -304,6 +336,8 @@ class Heartbeat:
     ballot: tuple[int, str]
     forget: int
 
+    __label__ = "heartbeat\n({0.ballot[0]}, {0.ballot[1]})"
+
 
 @message
 class HeartbeatReply:
@@ -311,6 +345,8 @@ class HeartbeatReply:
 
     ballot: tuple[int, str]
     applied: int
+
+    __label__ = "applied {0.applied}"
 
 
 # -- part log: the replica -----------------------------------------------------------------------
