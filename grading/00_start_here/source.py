@@ -56,7 +56,7 @@ tour
 assert tour.passed, tour
 
 # %% [markdown]
-# You can also break the cluster yourself: click a link to cut it, or click a node to crash it.
+# Under "Break things yourself", click a link to cut it, or click a node to crash it.
 # Click again to undo the damage.
 # These faults affect only the five processes, not the rest of your machine.
 

@@ -720,7 +720,7 @@ tour
 assert tour.passed, tour
 
 # %% [markdown]
-# The panel infers each log from the entries that the server has sent or acknowledged. Your own attributes are under *Other state*.
+# The tour infers each log from the entries that the server has sent or acknowledged. Your own attributes are under *Break things yourself*, in *Other state*.
 # Compare the latency of c2's append with your election timeout, which is doubled here. The client also needs time to find the new leader.
 # On a busy machine, a server may be delayed for longer than an election timeout, so you may see extra elections.
 #

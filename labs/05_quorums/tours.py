@@ -151,7 +151,7 @@ async def write_back(run: Run) -> str:
         has_acknowledged(run, "n2", read),
         f"Ana found {read.result!r} only on n1, and returned it without waiting for n2 to acknowledge a "
         "write-back. A later read from another majority could miss that value.",
-        marks=[Mark("n2", "value")],
+        marks=[Mark("ana") if state_of(run, "n2")["tag"] == newest["tag"] else Mark("n2", "value")],
         continues=True,
     )
     stored = state_of(run, "n2")

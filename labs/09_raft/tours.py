@@ -53,7 +53,11 @@ def explain(run: Run, violation: Violation) -> StepFailed | None:
         return StepFailed(
             f"{first.node} voted for {earlier} in term {first.key}, and then for another candidate in the same "
             "term. If nodes vote twice, two candidates can each get a majority.",
-            marks=[Mark(first.node, "voted_for")],
+            marks=[
+                Mark(first.node, "voted_for"),
+                Mark(first.node, row=first.row, claim=f"votes for {earlier}"),
+                Mark(first.node, row=second.row, claim=f"votes again in term {first.key}"),
+            ],
             checks=["9.1", "9.2", "9.4"],
         )
     if first.fact == "leader of term":
@@ -117,7 +121,7 @@ def draw_commit(run: Run, operation: Operation) -> None:
 election = Tour(
     "election_tour",
     "Leader election on real processes",
-    "Five processes run Raft. Each box shows a node's role and term, and the leader has a thick border.",
+    "Five processes run Raft. Each box shows a node's role and term. A leader gets a thick border.",
     System.of(NODES, "Raft"),
     needs=ELECTION,
     derive=[votes_cast],
@@ -430,7 +434,7 @@ async def partition(run: Run) -> str:
     run.draw([*run.sent("Submit")[:1], *one_per_link(appends)], lanes=("tea", run.old, new, *followers))
     run.note(run.first("deliver", "Submit", at=run.old), "appends, but only 1 of 5 has it")
     return (
-        f"{run.old} (process {run.pid(run.old)}) and the client tea are cut off: {run.old} appended 'tea 2' "
+        f"{run.old} and the client tea are cut off: {run.old} appended 'tea 2' "
         f"at index {run.index} and will append every retry, but cannot commit them. "
         f"After {duration(run.ms_until(won))}, the other four nodes had elected {new}, which {run.old} does not know."
     )
@@ -474,8 +478,12 @@ async def stale_candidate(run: Run) -> str:
         """Whether the stale log has a rival for each jam, so that comparing lengths is not enough."""
         return len(commands_of(run, run.old)) >= run.index + 1
 
-    def has_won() -> bool:
-        return any(winner == run.old and term > old_term for term, winner, _ in victories(run.events("fact")))
+    def wins() -> list[Event]:
+        return [
+            won
+            for term, winner, won in victories(run.events("fact"))
+            if winner == run.old and term > old_term
+        ]
 
     expect_stranded(run)
     old_term = term_of(run, run.old)
@@ -487,13 +495,16 @@ async def stale_candidate(run: Run) -> str:
         run.cluster.network.heal(run.old, id)
         run.cluster.network.heal(id, run.old)
     try:
-        await run.until(lambda: has_won() or refusals(run), f"{run.old} to ask for votes")
+        await run.until(lambda: wins() or refusals(run), f"{run.old} to ask for votes")
     finally:  # this explains a violated invariant better than the invariant does
         run.expect(
-            not has_won(),
+            not wins(),
             f"{run.old} won an election without 'jam 2' and 'jam 3' in its log, so it can overwrite these acknowledged "
             "writes. A node must refuse a candidate whose log is less up-to-date than its own.",
-            marks=[Mark(run.old, "log", run.index)],
+            marks=[
+                Mark(run.old, "log", run.index),
+                *(run.blame(won, "wins with a stale log") for won in wins()[:1]),
+            ],
             checks=["9.1", "9.2", "9.3"],
             continues=True,
         )

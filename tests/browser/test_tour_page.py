@@ -128,4 +128,10 @@ def test_shift_enter_shows_a_tour_whose_steps_fit_the_window(
         page.wait_for_timeout(2000)  # nothing must happen
         expect(tour).not_to_be_in_viewport()
         assert notebook.console_errors == []
+
+        page.evaluate("() => jupyterapp.shell.currentWidget.context.save()")
+        notebook.turn_to(notebook.path)
+        tour.wait_for()
+        page.wait_for_timeout(2000)
+        expect(page.locator(".jp-Cell .cm-line").first).to_be_in_viewport()
         notebook.close()

@@ -12,7 +12,7 @@ class TourView extends PanelView {
     const panel = [...this.root.children];
     this.guide = element("div", {}, this.root);
     onCommand(this.guide, (_, event) => event.detail > 1 || this.next());
-    this.picture = element("div", { class: "lk-step" }, this.root);
+    this.picture = element("div", { class: "lk-step", tabindex: 0, role: "group", "aria-label": "Picture" }, this.root);
     this.picture.addEventListener("click", () => this.skip());
     this.buildFooter();
     this.diagram = element("div", { class: "lk-diagram" }, this.root);
@@ -111,10 +111,11 @@ class TourView extends PanelView {
     const duration = Math.min(HOP_MS, REVEAL_MAX_MS / last);
     const timing = (column) => ({ delay: Math.max(0, column - 0.5) * duration, duration, fill: "backwards" });
     const wipe = { clipPath: ["inset(-9px 100% -9px 0)", "inset(-9px)"] };
+    const fade = { opacity: [0, 1] };
     const words = this.guide.querySelectorAll(".lk-guide-words > div");
     this.animations = [
-      ...layers.map((layer) => layer.animate(wipe, timing(layer.dataset.column))),
-      ...[...words].map((part) => part.animate({ opacity: [0, 1] }, timing(last))),
+      ...layers.map((layer) => layer.animate(layer.querySelector("text") ? fade : wipe, timing(layer.dataset.column))),
+      ...[...words].map((part) => part.animate(fade, timing(last))),
     ];
   }
 

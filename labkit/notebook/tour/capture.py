@@ -14,6 +14,7 @@ from labkit.figures.diagrams.columns import in_columns
 from labkit.figures.diagrams.partitions import band_lanes
 from labkit.figures.diagrams.reading import scene_of
 from labkit.figures.diagrams.scene import MarkerCode, Scene, Span, arrow_type
+from labkit.nodes.facts import RAISED
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import KIND, NODE, TIME, Event, Trace
@@ -25,6 +26,7 @@ from labkit.notebook.tour.script import Script
 from labkit.notebook.tour.selection import Message, messages_in, ranked, without_repeats, without_routine
 
 ARROWS_MAX = 24
+FAILED_ARROWS_MAX = 14
 COLUMNS_MAX = 12
 LANES_MAX = 5
 """Idle servers are drawn only if the picture then has at most this many lanes."""
@@ -32,7 +34,7 @@ ROUTINE_US = 1_000_000
 """How far before a step to look for routine messages, at a time scale of 1."""
 FAULT_CAPTIONS = {MarkerCode.CRASH: "killed", MarkerCode.RESTART: "restarts"}
 EVENTS_MAX = 20_000
-"""Of a longer step, such as a message storm, only the end is drawn."""
+"""Of a longer step, only the beginning is drawn or, if it failed, the end."""
 
 
 class StepCapture:
@@ -53,11 +55,12 @@ class StepCapture:
         panel = self._panel
         self._drawing = drawing
         self._suspects = {mark.node for mark in panel.latest_marks} if has_failed else None
+        self._arrows_max = FAILED_ARROWS_MAX if has_failed else ARROWS_MAX
         after = panel.public_replicas()
         self._cuts = panel.cuts or self._cuts
 
         earliest_us = min(
-            (key[0] for key in (*(drawing.sends or ()), *drawing.timers)), default=self.began_us
+            (key.time_us for key in (*(drawing.sends or ()), *drawing.timers)), default=self.began_us
         )
         if earliest_us < self.began_us:  # the state at that time is unknown
             self.began_us = earliest_us
@@ -74,17 +77,28 @@ class StepCapture:
             return bisect_left(trace.rows, time_us, key=itemgetter(TIME))
 
         self._sent = sum(row[KIND] == "send" for row in trace.rows[index_at(self.began_us) :])
-        if len(trace) > EVENTS_MAX:
-            self.began_us = max(self.began_us, trace[-EVENTS_MAX].time_us or 0)
-        start = index_at(self.began_us)
         self.end = len(trace)
-        self._trace = excerpt(trace, self.began_us, self.end)
-        violation = self._panel.known_violation
-        self._violating = trace[violation.at] if violation and start <= violation.at < len(trace) else None
-        recent = trace.rows[index_at(self.began_us - ROUTINE_US * self._script.time_scale) :]
-        messages = messages_in(Trace(trace.nodes, recent), self._violating)
+        culprits = {
+            row: text for row, text in self._culprit_rows() if index_at(self.began_us) <= row < self.end
+        }
+        self._culprits = {event_key(trace[row]): text for row, text in culprits.items()}
+        last = max(culprits, default=self.end)
+        if self._suspects is not None and last >= EVENTS_MAX:
+            self.began_us = max(self.began_us, trace[last - EVENTS_MAX + 1].time_us or 0)
+        end = index_at(self.began_us) + EVENTS_MAX
+        self._trace = excerpt(trace, self.began_us, end)
+
+        recent = trace.rows[index_at(self.began_us - ROUTINE_US * self._script.time_scale) : end]
+        messages = messages_in(Trace(trace.nodes, recent), self._culprits)
         self._earlier = [message for message in messages if (message.send.time_us or 0) < self.began_us]
         self._messages = messages[len(self._earlier) :]
+
+    def _culprit_rows(self) -> Iterator[tuple[int, str]]:
+        """Yield the rows of the trace that a violation or the step's failure names, each with its callout."""
+        if violation := self._panel.known_violation:
+            yield from ((mark.row, mark.claim) for mark in violation.marks if mark.row is not None)
+            yield violation.at, "raises an exception" if violation.rule == RAISED else "violation"
+        yield from ((mark.row, mark.claim) for mark in self._panel.latest_marks if mark.row and mark.claim)
 
     def picture(self, given_classes: Collection[str] | None = None) -> StepPicture:
         """Return the picture. With `given_classes`, it has no other messages, timers or disk writes."""
@@ -94,7 +108,7 @@ class StepCapture:
             candidates = [one for one in candidates if arrow_type(one.send.data) in given_classes]
         for selection in self._selections(candidates):
             scene = self._scene(selection, is_public)
-            if len(scene.arrows) <= ARROWS_MAX and scene.ends[1] <= COLUMNS_MAX:
+            if len(scene.arrows) <= self._arrows_max and scene.ends[1] <= COLUMNS_MAX:
                 break
         folded = [member for member in self._panel.nodes if member not in scene.nodes]
         cards = [self._cards_of(member, selection) for member in scene.nodes]
@@ -125,8 +139,9 @@ class StepCapture:
         messages = [one for one in self._messages if one.send.node in members and one.send.peer in members]
         if sends is not None:
             return [message for message in messages if event_key(message.send) in sends]
-        if self._violating and self._suspects is not None:
-            messages = [one for one in messages if (one.send.time_us or 0) <= (self._violating.time_us or 0)]
+        if self._culprits and self._suspects is not None:
+            failed_us = max(key.time_us for key in self._culprits)
+            messages = [one for one in messages if ((one.handler or one.send).time_us or 0) <= failed_us]
         return without_routine(messages, self._earlier)
 
     def _selections(self, candidates: list[Message]) -> Iterator[list[Message]]:
@@ -135,19 +150,18 @@ class StepCapture:
         groups = ranked(without_repeats(candidates), self._suspects)
         for count in range(min(len(groups), ARROWS_MAX), 0, -1):
             selection = [message for group in groups[:count] for message in group]
-            if len(selection) <= ARROWS_MAX or count == 1:
+            if len(selection) <= self._arrows_max or count == 1:
                 yield selection
 
     def _scene(self, messages: Sequence[Message], is_public: bool) -> Scene:
         shown = {event_key(message.send) for message in messages}
-        failure = (
-            "raises an exception" if self._violating and self._violating.kind == "error" else "violation"
-        )
+        notes = self._culprits | self._drawing.notes
+        accusations = {notes[key] for key in self._culprits}
 
         def note(event: Event) -> str | None:
             if is_public and event.kind in ("timer", "set_timer", "save", "sync"):
                 return None
-            return self._drawing.notes.get(event_key(event), failure if event == self._violating else None)
+            return notes.get(event_key(event))
 
         scene = scene_of(
             self._trace,
@@ -159,7 +173,7 @@ class StepCapture:
         for moment in scene.moments:
             if moment.at * 1000 < self.began_us:  # an earlier fault
                 moment.marks = ""
-            if self._violating and moment.note == note(self._violating):
+            if moment.note and moment.note in accusations:
                 moment.marks += MarkerCode.VIOLATION
         lanes = self._drawing.lanes or self._lanes(messages)
         scene.spans = _faults_among(lanes, scene, self.began_us)
@@ -168,7 +182,10 @@ class StepCapture:
         for moment in columns.moments:
             # The cards have the state, and a timer that matters has a bar.
             moment.marks = moment.marks.replace(MarkerCode.TIMER, "").replace(MarkerCode.DISK_WRITE, "")
-            if len(self._drawn_requests(columns.nodes[moment.node], messages)) <= 1:
+            if (
+                self._suspects is None
+                and len(self._drawn_requests(columns.nodes[moment.node], messages)) <= 1
+            ):
                 moment.caption = ""  # the cards have the call and the result
             if moment.marks:
                 moment.caption = FAULT_CAPTIONS.get(moment.marks[0], moment.caption)
@@ -177,18 +194,19 @@ class StepCapture:
     def _lanes(self, messages: Sequence[Message]) -> list[NodeId]:
         """Choose the members to draw. The sides of a partition stay together, with their clients outside."""
         active = {end for message in messages for end in (message.send.node, message.send.peer)}
-        active |= self._requests.keys() | {key[1] for key in (*self._drawing.notes, *self._drawing.timers)}
+        active |= self._requests.keys() | {
+            key.node for key in (*self._culprits, *self._drawing.notes, *self._drawing.timers)
+        }
         active |= {*self._drawing.flaws, *(self._suspects or ())}
         for member, (before, after) in self._cards.items():
             if after.tone or before.status != after.status or any(one.is_changed for one in after.values):
                 active.add(member)
-        if self._violating:
-            active.add(self._violating.node)
         servers = self._script.system.node_ids
         with_idle = active | {member for member in self._panel.nodes if member in servers}
         drawn = with_idle if len(with_idle) <= LANES_MAX or not active else active
         members = [member for member in dict.fromkeys((*self._panel.nodes, *self._cards)) if member in drawn]
 
+        members = members or list(self._panel.nodes)
         sides: list[list[NodeId]] = []
         for member in members:
             reachable = (side for side in sides if any((member, other) not in self._cuts for other in side))

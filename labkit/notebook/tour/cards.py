@@ -109,7 +109,7 @@ def state_cards(
         names = _field_names(old, new, limit=None if script.card else FIELDS_MAX)
         cards[member] = (
             _card(member, old, old, names, indexes if was_replaced else []),
-            _card(member, new, old, names, indexes),
+            _card(member, new, old if before else new, names, indexes),
         )
         for card in cards[member]:
             card.is_client = member in script.system.client_ids

@@ -18,7 +18,7 @@ import os
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Protocol, TypeVar
+from typing import Any, NamedTuple, Protocol, TypeVar
 
 from labkit.figures.guide import duration
 from labkit.nodes.history import Operation, call_text
@@ -52,12 +52,18 @@ class _RunningTour(Protocol):
     def report_wait(self, what: str, waited_s: float) -> None: ...
 
 
-EventKey = tuple[int, NodeId, str, int]
+class EventKey(NamedTuple):
+    """The identity of an event. Unlike an ``Event``, it is always hashable."""
+
+    time_us: int
+    node: NodeId
+    kind: str
+    message_id: int
 
 
 def event_key(event: Event) -> EventKey:
     """Identify an event. The id of an operation is left out, as it depends on how the event was read."""
-    return event.time_us or 0, event.node, event.kind, event.id if event.peer else 0
+    return EventKey(event.time_us or 0, event.node, event.kind, event.id if event.peer else 0)
 
 
 @dataclass
@@ -252,6 +258,11 @@ class Run:
         """Draw a "timer" event, if there is one, as a labelled bar from where the timer was set."""
         if event:
             self._tour.drawing.timers[event_key(event)] = text
+
+    def blame(self, event: Event, claim: str) -> Mark:
+        """Return a mark for ``expect``. The failed step then draws the event's causes, and `claim` in red."""
+        keys = [event_key(each) for each in self.cluster.trace]
+        return Mark(event.node, row=keys.index(event_key(event)), claim=claim)
 
     def flaw(self, text: str, *ids: NodeId) -> None:
         """Draw these members' cards in red, with `text`. This is for a protocol that is wrong on purpose."""

@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from labkit.figures.diagrams.scene import arrow_type, label_of
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import ENDS, HANDLERS, Event
+from labkit.notebook.tour.run import EventKey, event_key
 
 
 @dataclass(eq=False)
@@ -43,8 +44,8 @@ class Message:
         return link, self.label, self.fate, self.request, cause, frozenset(self.consequences)
 
 
-def messages_in(events: Iterable[Event], violating: Event | None) -> list[Message]:
-    """Return the messages that were sent in `events`, of which one may be `violating` an invariant."""
+def messages_in(events: Iterable[Event], culprits: Collection[EventKey]) -> list[Message]:
+    """Return the messages that were sent in `events`, among which the `culprits` made the step fail."""
     messages: dict[tuple[NodeId | None, int], Message] = {}
     handling: dict[NodeId, Message | None] = {}
     handlers: dict[NodeId, Event] = {}
@@ -69,7 +70,7 @@ def messages_in(events: Iterable[Event], violating: Event | None) -> list[Messag
             messages[event.node, event.id] = Message(event, label, handlers.get(event.node), cause, request)
             if cause:
                 cause.consequences.add(label)
-        if event == violating:
+        if event_key(event) in culprits:
             for message in _chain(messages[event.node, event.id] if event.kind == "send" else cause):
                 message.is_guilty = True
     return list(messages.values())
@@ -102,8 +103,16 @@ def ranked(messages: Sequence[Message], suspects: Collection[NodeId] | None) -> 
     """Group the messages of each broadcast, and put the groups that matter most first.
 
     These are the causes of results, then the other messages of requests. In a failed step, which has
-    `suspects`, they are the causes of the violation, and then the suspects' latest messages.
+    `suspects`, they are the causes of the violation, their replies, and then the suspects' latest messages.
     """
+    guilty = {message.broadcast for message in messages if message.is_guilty}
+    if suspects:
+        involved = [
+            one
+            for one in messages
+            if one.is_guilty or one.is_decisive or one.send.node in suspects or one.send.peer in suspects
+        ]
+        messages = involved or messages
     broadcasts: dict[Hashable, list[Message]] = {}
     for message in messages:
         broadcasts.setdefault(message.broadcast, []).append(message)
@@ -111,8 +120,8 @@ def ranked(messages: Sequence[Message], suspects: Collection[NodeId] | None) -> 
     def importance(group: list[Message]) -> tuple[bool, ...]:
         if suspects is None:
             return any(one.is_decisive for one in group), any(one.request is not None for one in group)
-        is_suspect = any(one.send.node in suspects or one.send.peer in suspects for one in group)
-        return any(one.is_guilty for one in group), is_suspect
+        answers_guilty = any(one.cause and one.cause.broadcast in guilty for one in group)
+        return any(one.is_guilty for one in group), answers_guilty
 
     groups = list(broadcasts.values())
     return sorted(groups if suspects is None else groups[::-1], key=importance, reverse=True)

@@ -30,7 +30,10 @@ def explain(run: Run, violation: Violation) -> StepFailed | None:
     return StepFailed(
         f"{second.node} applied {rival!r} at index {first.key}, where {earlier} had applied "
         f"{committed!r} before. A committed entry must never change or be lost.",
-        marks=violation.marks,
+        marks=[
+            Mark(mark.node, "known_log", mark.key, mark.row, f"applies {command} at index {mark.key}")
+            for mark, command in ((first, committed), (second, rival))
+        ],
     )
 
 
@@ -192,7 +195,7 @@ async def kill(run: Run) -> str:
         + (
             f"The last known log of {run.old} has it at index {run.stale_index}, from an older term."
             if run.stale_index
-            else f"{run.old} never sent an entry for it, so its row shows none."
+            else f"{run.old} never sent an entry for it, so its log shows none."
         )
     )
 

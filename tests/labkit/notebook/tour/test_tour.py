@@ -27,7 +27,7 @@ from labkit.notebook.tour import Run, StepFailed
 from labkit.notebook.tour import run as tour_run
 from labkit.notebook.tour.live import LiveTour
 from labkit.notebook.tour.picture import StepPicture
-from labkit.notebook.tour.recording import load_tour, save_tour
+from labkit.notebook.tour.recording import RecordedTour, load_tour, save_tour
 from labkit.state.conflicts import Mark
 
 pytestmark = pytest.mark.slow
@@ -285,6 +285,16 @@ def test_a_recording_has_the_steps_and_with_a_monitor_none_of_the_nodes_state(tm
     assert "secret_value" in json.dumps(live.look()["replicas"])
 
 
+def test_a_recording_without_pictures_falls_back_to_the_ring() -> None:
+    tour = script(write)
+    live = played(tour)
+    released_keys = {"panel", "caveat", "text", "tone", "reveals"}
+    old = [{key: one[key] for key in released_keys & one.keys()} for one in live.snapshots]
+    recorded = RecordedTour(tour, old, live.cluster, "")
+    assert recorded.steps == live.steps
+    assert "Cluster of n1, n2" in recorded.svg()
+
+
 def test_a_failed_tour_is_not_recorded(tmp_path: Path) -> None:
     with pytest.raises(CourseError, match="the tour failed"):
         save_tour(played(script(crown_both)), tmp_path / "store_tour.json")
@@ -448,15 +458,15 @@ def test_a_failed_step_ignores_the_authors_choices_and_marks_the_wrong_value(pas
     assert drawn.caption == f"Showing {1 if passes else 2} of 2 messages."
 
 
-def test_a_long_step_keeps_the_message_that_caused_the_violation() -> None:
+def test_a_long_step_keeps_the_messages_that_caused_the_violation() -> None:
     async def flood(run: Run) -> str:
         await run.finish(run.submit("c1", [("put", "n1", str(number)) for number in range(30)]))
         return await crown_both(run)
 
     scene = picture(played(script(flood))).scene
-    assert len(scene.arrows) <= 24
-    (guilty,) = [arrow for arrow in scene.arrows if scene.moments[arrow.end].note == "violation"]
-    assert scene.nodes[guilty.destination] == "n2"
+    assert len(scene.arrows) <= 14
+    guilty = [arrow for arrow in scene.arrows if arrow.fate == "arrived" and scene.moments[arrow.end].note]
+    assert [scene.nodes[arrow.destination] for arrow in guilty] == ["n1", "n2"]
 
 
 def test_an_earlier_crash_is_not_drawn_again_and_a_value_stays_text() -> None:
