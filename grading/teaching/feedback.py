@@ -208,7 +208,8 @@ def _status_text(checks: Sequence[CheckResult], failed: Sequence[CheckResult]) -
         return f"{len(failed)} of {counted(len(checks), 'check')} {ending}"
     statuses = {check["status"] for check in checks}
     if "unwritten" in statuses:
-        return "not answered"
+        advice = next((check["look_at"] for check in checks if "look_at" in check), "")
+        return f"not answered: {advice}" if advice else "not answered"
     if "waits" in statuses:
         return "needs an exercise that was not answered"
     return "all checks passed" if checks else "not graded"

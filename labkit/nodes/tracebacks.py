@@ -8,14 +8,21 @@ For example::
 
 from __future__ import annotations
 
+import dis
 import os
+import sys
 import sysconfig
 import traceback
+from collections.abc import Iterable
+from contextlib import suppress
+from difflib import get_close_matches
 from pathlib import Path
+from types import FrameType
 
 from labkit.interpreter.source_files import label_of
 from labkit.nodes.exception_text import read_exception
 from labkit.nodes.object_text import without_module_numbers
+from labkit.state.text import readable
 
 _INSTALL_FOLDER = Path(__file__).parents[2]
 KIT = tuple(f"{_INSTALL_FOLDER / package}{os.sep}" for package in ("labkit", "grading"))
@@ -27,6 +34,9 @@ GIVEN = "given.py"
 """The file name that tracebacks show for a lab's provided code. Further files are named ``given_*.py``."""
 LINES_MAX = 3
 """The number of traceback lines that ``explain`` shows."""
+ARGUMENT_MAX = 60
+SIMILARITY_MIN = 0.75
+"""Two names are similar if this share of their letters match, as in "term" and "trem"."""
 
 
 def explain(error: BaseException) -> str:
@@ -38,7 +48,10 @@ def explain(error: BaseException) -> str:
     """
     learner_lines = []
     given_lines = []
-    for frame in traceback.extract_tb(error.__traceback__):
+    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
+    given_frames = []  # those after the learner's last line
+    shows_source = False
+    for frame, live_frame in zip(traceback.extract_tb(error.__traceback__), frames, strict=False):
         label = label_of(frame.filename)
         if label.startswith(NON_LEARNER_PREFIXES):
             continue
@@ -46,12 +59,73 @@ def explain(error: BaseException) -> str:
         module_name = label.partition(".py")[0]
         if is_given(module_name):
             given_lines.append(line)
+            given_frames.append((live_frame, frame.line))
         else:
             learner_lines.append(line)
+            given_frames.clear()
+            shows_source = bool(frame.line)  # a reference solution does not
 
-    distinct_lines = list(dict.fromkeys(learner_lines or given_lines))
+    lines = list(dict.fromkeys(learner_lines or given_lines))[-LINES_MAX:]
     headline = without_module_numbers(f"{type(error).__name__}: {error}")
-    return "\n".join([headline, *distinct_lines[-LINES_MAX:]])
+    with suppress(Exception):  # inspecting a learner's object may run its code
+        if shows_source and given_frames and isinstance(error, Exception):
+            called, _ = given_frames[0]
+            _, failed_line = given_frames[-1]
+            lines += [
+                f"  That line called {_call_text(called)}.",
+                f"  The given code failed at: {failed_line}",
+            ]
+        # Given code has no misspelt names: an AttributeError there means that it got the wrong value.
+        elif shows_source and (meant := _intended_name(error, frames)):
+            headline += f". Did you mean {meant}?"
+    return "\n".join([headline, *lines])
+
+
+def _call_text(frame: FrameType) -> str:
+    """Format a call as "majority(count=3)". A parameter that may have been reassigned has no value."""
+    code = frame.f_code
+    stores = ("STORE_FAST", "STORE_DEREF")
+    reassigned: set[str] = set()
+    for step in dis.get_instructions(code):
+        if step.opname.startswith(stores):  # from Python 3.13, an instruction can have two names
+            reassigned.update(step.argval if isinstance(step.argval, tuple) else [step.argval])
+    arguments = [
+        f"{name}={'...' if name in reassigned else readable(frame.f_locals[name], ARGUMENT_MAX)}"
+        for name in code.co_varnames[: code.co_argcount + code.co_kwonlyargcount]
+        if name != "self"
+    ]
+    return f"{code.co_name}({', '.join(arguments)})"
+
+
+def _intended_name(error: BaseException, frames: list[FrameType]) -> str:
+    """Suggest a replacement for the name that the last of `frames` could not find, or return ""."""
+    frame = frames[-1]
+    if label_of(frame.f_code.co_filename).startswith(NON_LEARNER_PREFIXES):
+        return ""
+    # A comprehension or a lambda has its own frame, such as "<genexpr>", without the method's variables.
+    function = next((outer for outer in reversed(frames) if outer.f_code.co_name.isidentifier()), frame)
+    variables = {**function.f_locals, **frame.f_locals}
+    owner = variables.get("self")
+    if isinstance(error, AttributeError) and error.name:
+        is_on_self = owner is not None and error.obj is owner
+        if is_on_self and error.name in (*variables, *frame.f_globals):
+            return f"{error.name}, without self"
+        meant = similar_name(error.name, dir(error.obj))
+        return f"self.{meant}" if meant and is_on_self else meant
+    if isinstance(error, NameError):
+        name = error.name or str(error).split("'")[1]  # an UnboundLocalError has it only in its message
+        if name in dir(owner):
+            return f"self.{name}"
+        is_missing_import = name in sys.stdlib_module_names
+        if not is_missing_import and not isinstance(error, UnboundLocalError):
+            return similar_name(name, [*variables, *frame.f_globals, *frame.f_builtins])
+    return ""
+
+
+def similar_name(name: str, known: Iterable[str]) -> str:
+    """Return the one of `known` that `name` is most likely a misspelling of, or "" if none is close."""
+    candidates = [other for other in known if other != name and other.startswith("_") == name.startswith("_")]
+    return next(iter(get_close_matches(name, candidates, n=1, cutoff=SIMILARITY_MIN)), "")
 
 
 def is_given(name: str) -> bool:

@@ -39,8 +39,10 @@ from grading.untrusted.judge import LabJudge, judging
 from grading.untrusted.limits import NOT_LOADED
 from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.judging.verdicts.explanation import fix_first
+from labkit.loading.bundle import Bundle
 from labkit.nodes.message import canonical
 from labkit.nodes.phrases import NOT_WRITTEN
+from labkit.notebook.checking.slips import with_slips
 from labkit.notebook.course.document import PROSE_CHARS_MAX as PROSE_CHARS_MAX
 from labkit.notebook.course.document import Document
 from labkit.notebook.program.hand_in_file import LocalResults, kit_version
@@ -159,7 +161,16 @@ class Grading:
         with judging(lab, self.host, self.settings.limits) as judge:
             for question in self._question_points(lab):
                 verdicts[question] = self._run_question(judge, work, question, leaks)
-        return {question: _with_fix_first_advice(lab, question, verdicts) for question in verdicts}
+
+        program = Bundle(lab.lab.given_source, tuple(work.sections), lab.bases, work.modules)
+        has_program = not work.load_error and not (work.code and work.code.unwritten)
+        advised = {}
+        for question in verdicts:
+            found = _with_fix_first_advice(lab, question, verdicts)
+            advised[question] = (
+                list(with_slips(found, program, is_project=bool(work.code))) if has_program else found
+            )
+        return advised
 
     def _run_question(self, judge: LabJudge, work: Work, question: str, leaks: LeakFilter) -> list[Verdict]:
         """Return one question's verdicts. `leaks` removes details that could reveal a reference solution."""

@@ -133,7 +133,7 @@ class Verdict:
     outcomes: frozenset[EvidenceOutcome] = field(default=frozenset(), compare=False)
     """The outcomes of the tests that ``evidence`` lists."""
     blame: str = field(default="", compare=False)
-    """Advice that names the exercise at fault. It replaces all other advice."""
+    """Advice that names the exercise or the line at fault. It replaces all other advice."""
 
     @property
     def passed(self) -> bool:

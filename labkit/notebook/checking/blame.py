@@ -15,7 +15,7 @@ Each rerun uses a changed copy of the job::
 from __future__ import annotations
 
 import ast
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 
 from labkit.judging.verdict import run_trial
@@ -25,28 +25,34 @@ from labkit.judging.verdicts.trials import Trial
 from labkit.loading.analysis.exercise_markers import answers_within, marked_exercise
 from labkit.loading.analysis.statements import parsed, rewritten
 from labkit.loading.sections import Section
+from labkit.nodes.exception_text import read_exception
 from labkit.notebook.checking import workers
 from labkit.notebook.checking.suite import Job, Suite
 from labkit.notebook.course.cell_answers import answered_in, written_in
 from labkit.notebook.course.cell_kinds import Cell, is_part
+from labkit.notebook.program.check_history import Standing, standing
 from labkit.notebook.program.reference_solutions import course_answer
 
 UNSUCCESSFUL = ("failed", "not exercised", "unknown")
+SlipFinder = Callable[[str], str]
+"""Describes a slip in an answer, or returns "". It decides between answers that call each other."""
 
 
-def advice_for_part(job: Job, failure: Verdict) -> str:
+def advice_for_part(job: Job, failure: Verdict, slip_in: SlipFinder = lambda _: "") -> str:
     """Return advice that names the exercise behind a part's `failure`, or "" if none can be identified.
 
     A *suspect* is an exercise that the failed check uses, and that fails its own checks. The advice names:
 
     1. the first suspect that still fails with stubs for the earlier suspects and all later exercises, or else
-    2. an exercise whose reference solution makes the check pass, or else
-    3. the first suspect.
+    2. a suspect with a slip, or else
+    3. nothing, if a traceback already names an exercise, or else
+    4. an exercise whose reference solution makes the check pass, or else
+    5. the first suspect.
     """
     failed_check = replace(job, names=(failure.check.name,))
     suspects: list[str] = []
     for exercise in _written_exercises(job):
-        is_suspect = _fails_own_checks(job, exercise) and _uses_answer(failed_check, exercise)
+        is_suspect = _is_failing(job, exercise) and _uses_answer(failed_check, exercise)
         if not is_suspect:
             continue
         # Rule out the other answers that could cause its failure: earlier suspects, and those not yet tested.
@@ -55,12 +61,42 @@ def advice_for_part(job: Job, failure: Verdict) -> str:
             return fix_first(exercise)
         suspects.append(exercise)
 
+    if slip := next(filter(None, map(slip_in, suspects)), ""):
+        return _fix_slip_first(slip)
+    if any(file.startswith("exercise ") for file, _ in read_exception(failure.what).frames):
+        return ""
     if exercise := _fixed_by_reference(failed_check):
         return f"exercise {exercise}: this check passes when the reference solution replaces yours"
     return fix_first(suspects[0]) if suspects else ""
 
 
-def advice_for_exercise(job: Job) -> str:
+def advice_on_earlier(job: Job, called: Collection[str], slip_in: SlipFinder) -> str:
+    """Return advice that names the first earlier exercise that is at fault, or "" if there is none.
+
+    `called` has the exercises that the failed check calls.
+    """
+    for exercise in _written_exercises(job):
+        if _number(exercise) >= _number(job.exercise):
+            break
+        if exercise not in called or not _is_failing(job, exercise):
+            continue
+        if slip := slip_in(exercise):
+            return _fix_slip_first(slip)
+        if _fails_own_checks(job, exercise, _written_after(job, exercise)):
+            return fix_first(exercise)
+    return ""
+
+
+def _fix_slip_first(slip: str) -> str:
+    return f"{slip} That exercise fails its own checks: fix it first."
+
+
+def _is_failing(job: Job, exercise: str) -> bool:
+    """Whether `exercise` fails its own checks. They are not run again on an answer that has passed them."""
+    return standing(job.lab, job.bundle, exercise) is not Standing.PASSED and _fails_own_checks(job, exercise)
+
+
+def advice_for_exercise(job: Job, slip_in: SlipFinder = lambda _: "") -> str:
     """Return advice that names a later exercise, if only that one is at fault. Otherwise, return ""."""
     later = _written_after(job, job.exercise)
     if not later or _fails_own_checks(job, job.exercise, later):
@@ -70,6 +106,8 @@ def advice_for_exercise(job: Job) -> str:
         # The second run confirms that the stubs themselves did not cause the failure.
         if _fails_own_checks(job, exercise, stubbed) and _fails_own_checks(job, exercise):
             return fix_first(exercise)
+        if (slip := slip_in(exercise)) and _fails_own_checks(job, exercise):
+            return _fix_slip_first(slip)
     return ""
 
 

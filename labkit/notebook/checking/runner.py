@@ -16,8 +16,10 @@ import ast
 import sys
 from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import cache
 from pathlib import Path
 
+from labkit.interpreter import breakpoints
 from labkit.judging.verdicts.causes import main_cause
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.evidence import Cause
@@ -30,10 +32,11 @@ from labkit.loading.analysis.syntax import find_nodes
 from labkit.loading.bundle import Bundle
 from labkit.loading.loaded import Loaded, is_in_file
 from labkit.loading.sections import Section
-from labkit.nodes.exception_text import read_exception
 from labkit.notebook.checking import failures, workers
-from labkit.notebook.checking.blame import advice_for_exercise, advice_for_part
+from labkit.notebook.checking.answer_calls import AnswerCalls
+from labkit.notebook.checking.blame import advice_for_exercise, advice_for_part, advice_on_earlier
 from labkit.notebook.checking.replay_executor import replaying
+from labkit.notebook.checking.slips import EXPLAINED, first_slip, with_slip, with_slips
 from labkit.notebook.checking.suite import Job, Suite
 from labkit.notebook.course.cell_answers import answered_in
 from labkit.notebook.course.cell_kinds import is_part
@@ -151,7 +154,11 @@ def with_advice(suite: Suite, verdicts: tuple[Verdict, ...]) -> tuple[Verdict, .
     """
     verdicts = _with_return_value_advice(suite, verdicts)
     verdicts = _with_cause_first(verdicts)
-    return _with_blame(suite.job, verdicts)
+    is_project = project_of(suite.job.lab) is not None
+    if not is_project:  # a project is one whole program, and its checks are too slow to rerun
+        with breakpoints.ignored():
+            verdicts = _with_blame(suite.job, verdicts)
+    return with_slips(verdicts, suite.job.bundle, is_project=is_project)
 
 
 def _with_return_value_advice(suite: Suite, verdicts: tuple[Verdict, ...]) -> tuple[Verdict, ...]:
@@ -176,26 +183,40 @@ def _with_cause_first(verdicts: Sequence[Verdict]) -> tuple[Verdict, ...]:
 
 
 def _with_blame(job: Job, verdicts: tuple[Verdict, ...]) -> tuple[Verdict, ...]:
-    """If another exercise causes the first failure, make that exercise the advice of every failure.
-
-    A project lab is one whole program, so it has no other exercise to blame.
-    """
-    first_failure = next((verdict for verdict in verdicts if verdict.status == "failed"), None)
-    if first_failure is None or project_of(job.lab) or not _should_search_for_blame(first_failure):
+    """Rerun the first failure. If another exercise or a result's type causes it, make that the advice."""
+    unsuccessful = [verdict for verdict in verdicts if verdict.status in EXPLAINED]
+    failure = min(unsuccessful, key=lambda verdict: verdict.status != "failed", default=None)
+    if failure is None or not _should_search_for_blame(failure):
         return verdicts
-    blame = advice_for_part(job, first_failure) if is_part(job.exercise) else advice_for_exercise(job)
+    calls = cache(lambda: AnswerCalls(replace(job, names=(failure.check.name,))))  # a part rarely needs it
+
+    def slip_in(exercise: str) -> str:
+        if exercise not in calls().called:
+            return ""
+        return first_slip(job.bundle, exercise) or calls().wrong_result(exercise)
+
+    if is_part(job.exercise):
+        return _blamed(verdicts, advice_for_part(job, failure, slip_in) if failure.status == "failed" else "")
+
+    blame = advice_on_earlier(job, calls().called, slip_in)
+    if not blame and calls().called - {job.exercise} and failure.status == "failed":
+        blame = advice_for_exercise(job, slip_in)
+    if blame:
+        return _blamed(verdicts, blame)
+    slip = slip_in(job.exercise)
+    return tuple(with_slip(verdict, slip) for verdict in verdicts)
+
+
+def _blamed(verdicts: Iterable[Verdict], blame: str) -> tuple[Verdict, ...]:
     return tuple(
-        replace(verdict, blame=blame) if verdict.status == "failed" else verdict for verdict in verdicts
+        replace(verdict, blame=blame) if verdict.status in EXPLAINED else verdict for verdict in verdicts
     )
 
 
 def _should_search_for_blame(failure: Verdict) -> bool:
     """Whether the search, which runs the program again in this process, is both safe and needed."""
-    frames = read_exception(failure.what).frames
-    traceback_names_exercise = any(file.startswith("exercise ") for file, _ in frames)
-    is_explained = traceback_names_exercise or main_cause(failure) is not None
     exits_or_hangs = Cause.NEVER_RETURNED in failure.causes
-    return failure.check.runtime == "simulation" and not exits_or_hangs and not is_explained
+    return failure.check.runtime == "simulation" and not exits_or_hangs and not main_cause(failure)
 
 
 def _unused_return_value(sections: Iterable[Section], exercise: str, messages: Container[str]) -> str:
@@ -240,7 +261,7 @@ def _load_warnings(loaded: Loaded) -> Iterator[str]:
         subject = "The file" if is_in_file(problem) else "A cell"
         yield f"{subject} failed to load: {problem}"
     if missing := loaded.missing_names():
-        yield f"Not defined in your program: {', '.join(missing)}. Add the definition or import."
+        yield f"Not defined in your program: {', '.join(missing)}."
 
 
 def _cause_warnings(verdicts: Sequence[Verdict]) -> Iterator[str]:

@@ -148,7 +148,7 @@ class Outline:
     def _result_summary(self) -> str:
         total = len(self.verdicts) + self.left
         if self.is_unwritten:
-            return self.verdicts[0].what
+            return _why_blocked(self.verdicts[0])
         # If one problem breaks many checks, such as code that does not load, their failures arrive merged
         # into one verdict. It has a ``main_cause``, and its title names the problem.
         if self.first and main_cause(self.first):
@@ -236,7 +236,9 @@ class Outline:
         if repeats := len(self.failures) - bool(self.first) - len(self.further) - stopped:
             yield f"{counted(repeats, 'more check')} failed in a similar way"
         if not self.is_unwritten:
-            blocked = Counter(verdict.what for verdict in self.verdicts if verdict.status in NOT_STARTED)
+            blocked = Counter(
+                _why_blocked(verdict) for verdict in self.verdicts if verdict.status in NOT_STARTED
+            )
             for reason, count in blocked.items():
                 yield f"{counted(count, 'check')} did not finish: {reason}"
         if self.left:
@@ -270,6 +272,10 @@ class Outline:
         others = [verdict for verdict in self.verdicts if not _is_failure(verdict)]
         candidates = [*self._explainable_failures(), *others]
         return next((verdict for verdict in candidates if verdict.printed), None)
+
+
+def _why_blocked(verdict: Verdict) -> str:
+    return f"{verdict.what}: {verdict.blame}" if verdict.blame else verdict.what
 
 
 def _is_failure(verdict: Verdict) -> bool:

@@ -18,6 +18,7 @@ import dis
 import inspect
 import re
 from collections.abc import Callable, Iterable
+from contextvars import ContextVar
 from itertools import pairwise
 from typing import Any, TypeVar
 
@@ -27,6 +28,8 @@ from labkit.nodes.node import Node
 from labkit.nodes.node_class_rules import why_it_never_runs
 
 F = TypeVar("F", bound=Callable[..., Any])
+answer_wrapper: ContextVar[Callable[[str, Any], Any] | None] = ContextVar("answer_wrapper", default=None)
+"""If it is set, ``@exercise`` installs ``wrapper(id, function)`` in place of a function, to observe calls."""
 
 
 def exercise(id: str, into: type | None = None) -> Callable[[F], F]:
@@ -44,6 +47,8 @@ def exercise(id: str, into: type | None = None) -> Callable[[F], F]:
         if not is_class:
             _require_usable_function(id, function, into)
         _refuse_async_handler(function)
+        if not is_class and (wrapper := answer_wrapper.get()):
+            function = wrapper(id, function)
 
         if into is not None:
             setattr(into, function.__name__, function)

@@ -26,7 +26,7 @@ from labkit.notebook.program.current import current_bundle as current_bundle
 from labkit.notebook.program.current import current_code
 from labkit.notebook.program.decorator import exercise as exercise
 from labkit.notebook.program.decorator import unwritten as unwritten
-from labkit.notebook.program.not_run import NOT_RUN_ADVICE, not_run
+from labkit.notebook.program.not_run import NOT_RUN_ADVICE, advice_on_undefined, not_run
 from labkit.notebook.program.pending import Pending, replace_output
 from labkit.notebook.program.source_listing import show_source as show_source
 
@@ -66,6 +66,8 @@ def _after_cell(result: Any, shell: Any, pending: Pending) -> None:
     source = result.info.raw_cell
     original_id = recorder.note(source, getattr(result.info, "cell_id", None) or cell_id(shell))
     notice = pending.after_cell(shell.transform_cell(source), original_id, shell.user_ns)
+    if not notice and isinstance(error := result.error_in_exec, NameError):
+        notice = advice_on_undefined(error.name or "", source)
     if notice and result.success:
         replace_output(notice)
     elif notice:  # keep the traceback: the error may have another cause

@@ -17,6 +17,7 @@ from labkit.notebook.course.cell_kinds import kind_of
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import lab_of
 from labkit.notebook.program.dataflow import Dataflow
+from labkit.notebook.program.not_run import RUN_ABOVE
 
 RESULT_KINDS = ("run", "chart", "cluster")
 """The kinds of cell that show results. The id of a cell that came with the notebook starts with its kind."""
@@ -95,7 +96,7 @@ def _notice(exercises: list[str], cell_id: str, variable: str, is_not_run: Calla
     elif all(map(is_not_run, exercises)):
         return (
             f"No result yet: this needs {names}, which you have written but not run in this kernel.\n"
-            f"Run {them}, then rerun this cell."
+            f"{RUN_ABOVE}"
         )
     else:
         advice = f"Solve {them}, then rerun this cell."

@@ -19,16 +19,41 @@ class VerbatimText:
 
 
 class RevealedOutcome(VerbatimText):
-    """Text that wraps at word boundaries. By default, JupyterLab may break lines in the middle of a word."""
+    """The question's card again, with the outcome marked among its options, and the learner's guess."""
 
-    def __init__(self, text: str, paragraph: str) -> None:
-        super().__init__(text)
-        self.paragraph = paragraph
+    def __init__(self, asked: PosedQuestion, outcome: Any, detail: str) -> None:
+        self._asked = asked
+        self._outcome = asked.label(outcome)
+        self._detail = detail
+        guess = asked.guess()
+        self._guess = f"Your guess: {'none yet' if guess is None else asked.label(guess)}"
+        self._tone = "lk-hint"
+        if guess is not None and asked.options:
+            self._guess += " (correct)" if guess == outcome else " (the run disagrees)"
+            self._tone = "lk-pass" if guess == outcome else "lk-warning"
+
+        lines = [asked.text, self._guess, f"Outcome:    {self._outcome}", detail]
+        super().__init__("\n".join(filter(None, lines)))
+        self.paragraph = f"{asked.text} {self._guess}. Outcome: {self._outcome} {detail}"
         """The same content as running text, for the narration of a guided tour (``notebook.tour``)."""
 
     def _repr_html_(self) -> str:
-        style = "white-space: pre-wrap; word-break: normal; overflow-wrap: anywhere; margin: 0"
-        return f'<pre class="tex2jax_ignore mathjax_ignore" style="{style}">{html.escape(self.text)}</pre>'
+        from labkit.figures.assets import stylesheet  # imported late: a terminal needs no figures
+
+        choices = " ".join(map(self._choice, self._asked.options.values() or [self._outcome]))
+        return (
+            f"<style>{stylesheet('base')}{stylesheet('prediction')}</style>"
+            '<div class="lk lk-outcome tex2jax_ignore mathjax_ignore">'
+            f'<div class="lk-title">{html.escape(self._asked.text)}</div>'
+            f'<div class="lk-bar">{choices}</div>'
+            f'<div class="lk-evidence">{html.escape(self._detail or "")}</div>'
+            f'<div class="{self._tone}">{html.escape(self._guess)}\n</div></div>'
+        )
+
+    def _choice(self, label: str) -> str:
+        if label == self._outcome:
+            return f'<b class="lk-choice">Outcome: {html.escape(str(label))}</b>'
+        return f'<span class="lk-choice">{html.escape(str(label))}</span>'
 
 
 class PredictionPrompt(VerbatimText):

@@ -69,14 +69,7 @@ def reveal(key: str, outcome: Any, detail: str = "") -> Any:
         return VerbatimText(f"Run the cell with the question ({key}) first, then run this cell again.")
 
     outcome = question.option(outcome)
-    guess = question.guess()
-    guess_text = "none yet" if guess is None else question.label(guess)
-    if guess is not None and question.options:
-        guess_text += " (correct)" if guess == outcome else " (the run disagrees)"
-
-    lines = [question.text, f"Your guess: {guess_text}", f"Outcome:    {question.label(outcome)}", detail]
-    paragraph = f"{question.text} Your guess: {guess_text}. Outcome: {question.label(outcome)} {detail}"
-    return RevealedOutcome("\n".join(filter(None, lines)), paragraph)
+    return RevealedOutcome(question, outcome, detail)
 
 
 def saved_guess(lab: str, key: str) -> Any:

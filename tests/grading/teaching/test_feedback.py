@@ -201,3 +201,16 @@ def test_a_part_that_passes_without_points_says_why(instructor, tmp_path):
     record["questions"] = {"90.A": {"points": 0.0, "max": check["max"], "checks": [check]}}
     page = Page(write_pages([record], tmp_path)["bob"])
     assert "all checks passed, but they earn points only if an exercise in this notebook does" in page.text
+
+
+@pytest.mark.slow
+def test_a_page_names_the_line_of_a_slip(instructor):
+    below_stub = DOUBLE.replace(
+        "    return", '    raise NotImplementedError("Exercise 90.2: write it")\n    return'
+    )
+    instructor.submit("ada", ex1=ADD.replace("+=", "=="), ex2=below_stub)
+    instructor.grade()
+    instructor.run("feedback", "grades")
+    text = Page("grades/feedback/ada.html").text
+    assert "exercise 90.1, line 3: this comparison has no effect" in text
+    assert "not answered: exercise 90.2, line 3 still raises NotImplementedError" in text

@@ -88,14 +88,12 @@ def test_after_a_restart_a_written_exercise_is_not_run_yet(lab: Lab, monkeypatch
         lab, exercise, part, SIMULATE, STUB, exercise, open_other, exercise, SOLVED, exercise
     ).nb.cells
     first, waiting, simulated, _, stale, _, untouched, _, solved = ("".join(texts(c)) for c in cells[1:])
-    assert (
-        first
-        == stale
-        == "○ Exercise 5.1: not run yet. Run the cell with your answer, then run this cell again."
-    )
+    assert first == stale
+    assert first.startswith("○ Exercise 5.1: not run yet. This kernel has not run your answer to 5.1.")
+    assert all("Run > Run All Above Selected Cell" in text for text in (first, waiting, simulated))
     assert waiting.startswith("○ Part 5.C: waits for 5.1 (not run yet).")
     assert "exercise 5.1, which you have written but not run" in simulated
-    assert untouched == "○ Exercise 5.1: not written yet"
+    assert untouched.startswith("○ Exercise 5.1: not written yet: replace the raise line")
     assert solved.startswith("✓")
 
 

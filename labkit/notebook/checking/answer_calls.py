@@ -1,0 +1,95 @@
+"""Rerun a failed check to see which answers it calls, and whether their results match their annotations.
+
+Only the outer type is compared: any tuple matches ``tuple[int, str]``. Many checks accept a similar type,
+such as a list for a tuple. Such a result is reported only if converting it makes the check pass.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import wraps
+from types import NoneType, SimpleNamespace, UnionType
+from typing import Any, Union, get_args, get_origin, get_type_hints
+
+from labkit.notebook.checking.blame import rerun_gives
+from labkit.notebook.checking.suite import Job
+from labkit.notebook.program.decorator import answer_wrapper
+from labkit.state.text import readable
+
+NUMBERS = (int, float)
+VALUE_MAX = 60
+
+
+class AnswerCalls:
+    """The calls of answers during one rerun of `failed_check`."""
+
+    def __init__(self, failed_check: Job) -> None:
+        self.called: set[str] = set()
+        """The ids of the exercises."""
+        self._job = failed_check
+        self._wrong: dict[str, str] = {}  # by exercise, the first result that cannot be converted
+        self._similar: dict[str, str] = {}  # and the first that can
+        self._converted_exercise = ""
+        self._fails_again = not self._passes()
+
+    def wrong_result(self, exercise: str) -> str:
+        """Describe a result of the answer to `exercise` that has the wrong type, or return ""."""
+        if exercise in self._wrong:
+            return self._wrong[exercise]
+        self._converted_exercise = exercise
+        is_cause = exercise in self._similar and self._fails_again and self._passes()
+        return self._similar[exercise] if is_cause else ""
+
+    def _passes(self) -> bool:
+        token = answer_wrapper.set(self._observed)
+        try:
+            return rerun_gives(self._job, "passed")
+        finally:
+            answer_wrapper.reset(token)
+
+    def _observed(self, exercise: str, function: Callable[..., Any]) -> Callable[..., Any]:
+        expected = _result_types(function)
+
+        @wraps(function)
+        def observed(*args: Any, **kwargs: Any) -> Any:
+            self.called.add(exercise)
+            result = function(*args, **kwargs)
+            if not expected or isinstance(result, expected):
+                return result
+            is_similar = _is_similar(result, expected[0])
+            findings = self._similar if is_similar else self._wrong
+            if exercise not in findings:
+                findings[exercise] = f"exercise {exercise}: {_mismatch(function.__name__, result, expected)}"
+            return expected[0](result) if is_similar and exercise == self._converted_exercise else result
+
+        return observed
+
+
+def _result_types(function: Callable[..., Any]) -> tuple[type, ...]:
+    """Return the classes in a function's return annotation, or () if there is nothing to compare."""
+    try:
+        only_result = SimpleNamespace(__annotations__={"return": function.__annotations__["return"]})
+        hint = get_type_hints(only_result, function.__globals__)["return"]
+        options = get_args(hint) if get_origin(hint) in (Union, UnionType) else (hint,)
+        classes = tuple(get_origin(option) or option for option in options)
+        isinstance(object(), classes)  # raises for Any or Literal
+    except Exception:  # an annotation may be missing, or be any expression
+        return ()
+    return () if classes == (NoneType,) else classes
+
+
+def _is_similar(result: object, expected: type) -> bool:
+    """Whether code that expects an instance of `expected` might work with `result` too."""
+    if expected is bool or (expected in NUMBERS and isinstance(result, NUMBERS)):
+        return True
+    if result is None:
+        return False
+    return expected is str or not isinstance(result, (*NUMBERS, str))
+
+
+def _mismatch(name: str, result: object, expected: tuple[type, ...]) -> str:
+    wanted = " or ".join("None" if cls is NoneType else cls.__name__ for cls in expected)
+    if result is None:
+        return f"{name} returned None, but its return type is {wanted}. Is a return missing?"
+    value = f"the {type(result).__name__} {readable(result, VALUE_MAX)}"
+    return f"{name} returned {value}, but its return type is {wanted}."

@@ -1,0 +1,53 @@
+"""Lab 01 tells a beginner what to do next, at the first exercise and after a restart of the kernel."""
+
+from __future__ import annotations
+
+import nbformat
+import pytest
+from playwright.sync_api import expect
+
+from tests.browser.acts import output_of
+from tests.browser.course import copy_course
+from tests.browser.harness import chromium, jupyterlab, open_notebook
+from tests.labkit.notebook.first_lab import LAB, solutions
+
+pytestmark = pytest.mark.browser
+
+RUN = """([index, command]) => {
+  jupyterapp.shell.currentWidget.content.activeCellIndex = index;
+  return jupyterapp.commands.execute(command);
+}"""
+
+
+def test_a_new_kernel_names_every_answer_to_run_and_the_menu_command(tmp_path):
+    labs = copy_course(tmp_path)
+    name = f"{LAB}/{LAB}.ipynb"
+    saved = nbformat.read(labs / name, 4)
+    for cell in saved.cells:
+        if cell.id in [f"ex-01-{number}" for number in range(3, 8)]:
+            cell.source = solutions()[f"1.{cell.id[-1]}"]
+    nbformat.write(saved, labs / name)
+
+    with jupyterlab(labs) as lab, chromium() as browser:
+        notebook = open_notebook(browser, lab, name)
+
+        def run(code, command="notebook:run-cell"):
+            index = next(index for index, cell in enumerate(saved.cells) if code in cell.source)
+            notebook.page.evaluate(RUN, [index, command])
+            return index
+
+        def output(code):
+            return output_of(notebook, run(code))
+
+        run("from given import *")
+        expect(output('check("1.1")')).to_contain_text("replace the raise line")
+        part = output('check("1.A")')
+        expect(part).to_contain_text("1.3, 1.4, 1.5, 1.6 and 1.7")
+        expect(part).to_contain_text("Run > Run All Above Selected Cell")
+
+        reveal = 'report_tab(run, "naive_tab")'
+        index = run(reveal)
+        assert "A cell above defines `run`" in str(notebook.cells()[index]["outputs"])
+        run(reveal, "notebook:run-all-above")
+        output(reveal)
+        expect(notebook.page.locator(".lk-outcome")).to_contain_text("Outcome: one order twice")

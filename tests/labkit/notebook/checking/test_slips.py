@@ -1,0 +1,194 @@
+"""A failing report names a mistake in plain Python, and does not accuse correct code."""
+
+from __future__ import annotations
+
+from textwrap import indent
+
+import pytest
+
+from labkit.judging.verdicts.explanation import look_at
+from labkit.loading.bundle import Bundle
+from labkit.loading.sections import Section
+from labkit.nodes.exception_text import read_exception
+from labkit.nodes.tracebacks import explain
+from labkit.notebook.checking.slips import first_slip
+from tests.labkit.notebook.checking.seeded_slips import (
+    lab_with,
+    later_exercises,
+    named_exercises,
+    report_of,
+    sample,
+    until_first_failure,
+)
+from tests.testkit.course_files import ROOT
+
+GIVEN = """
+def majority(count):
+    return count // 2 + 1
+def first(items):
+    items = list(items)
+    return items[0]
+class Store:
+    def __init__(self):
+        self.pending, self.votes = None, []
+    def persist(self): ...
+    @property
+    def loaded(self): ...
+"""
+HEAD = 'from labkit import exercise\nfrom given import *\n@exercise("1.1", into=Store)\n'
+
+
+@pytest.fixture
+def without_solutions(tmp_path, monkeypatch):
+    (tmp_path / "labs").symlink_to(ROOT / "labs")
+    monkeypatch.setenv("LABKIT_ROOT", str(tmp_path))
+
+
+def answer(body, returns="None", helper=""):
+    source = f"{HEAD}def handle(self, request) -> {returns}:\n{indent(body, '    ')}"
+    return Bundle(GIVEN, (Section("cell 1", helper), Section("exercise 1.1", source)))
+
+
+def error_of(body):
+    with pytest.raises((NameError, AttributeError, TypeError, IndexError)) as raised:
+        answer(body).load().namespace["Store"]().handle("n1")
+    return explain(raised.value)
+
+
+@pytest.mark.parametrize(
+    ("body", "advice"),
+    [
+        ("pending = request", "Did you mean self.pending?"),
+        ("self.votes, pending = [], None", "Did you mean self.pending?"),
+        ("self.pendng = request", "Did you mean self.pending?"),
+        ("self.votes[0] == request", "Did you mean = instead of ==?"),
+        ("self.persist", "persist is not called"),
+        ("self.votes.clear", "clear is not called"),
+        ("self.pending + 1", "value is not used"),
+    ],
+)
+def test_a_line_without_effect_is_named(body, advice):
+    slip = first_slip(answer(body), "1.1")
+    assert slip.startswith("exercise 1.1, line 5: ")
+    assert advice in slip
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        "self.loaded",
+        "self.votes[request]",
+        "request and self.persist()",
+        "try:\n    request + 1\nexcept TypeError:\n    ...",
+        "self.pendings = getattr(self, 'pendings', 0) + 1",
+        "self.for_debugging = request",
+        "pending = self.pending",
+        "pending, votes = request",
+        "votes = request.votes\nvotes += [1]",
+        "pending = request\nself.votes.sort(key=lambda vote: vote == pending)",
+        "global pending\npending = request",
+    ],
+)
+def test_a_line_that_may_be_intended_is_not_named(body):
+    assert first_slip(answer(body), "1.1") == ""
+
+
+def test_a_function_needs_a_return_unless_it_is_a_generator():
+    assert "Is a return missing?" in first_slip(answer("sorted(request)", "list"), "1.1")
+    assert first_slip(answer("yield request", "list"), "1.1") == ""
+
+
+def test_a_helper_is_searched_only_if_the_answer_uses_it_or_in_a_project():
+    helper = "def reset(node):\n    node.pending == None"
+    assert first_slip(answer("reset(self)", helper=helper), "1.1").startswith("cell 1, line 2")
+    assert first_slip(answer("pass", helper=helper), "1.1") == ""
+    assert first_slip(answer("pass", helper=helper), None).startswith("cell 1, line 2")
+
+
+@pytest.mark.parametrize(
+    ("body", "meant"),
+    [
+        ("persist()", "self.persist?"),
+        ("votes += [1]", "self.votes?"),
+        ("any(pending for _ in request)", "self.pending?"),
+        ("self.vots", "self.votes?"),
+        ("self.votes.apend(1)", "append?"),
+        ("reqest", "request?"),
+        ("self.majority(3)", "majority, without self?"),
+        ("self.pending.value", ""),
+        ("timer = 1\ntime.time()", ""),
+    ],
+)
+def test_an_unknown_name_gets_a_suggestion(body, meant):
+    assert error_of(body).splitlines()[0].partition("Did you mean ")[2] == meant
+
+
+def test_an_exception_in_given_code_names_the_call_and_its_argument():
+    text = error_of("majority([request])")
+    assert "That line called majority(count=['n1'])" in text
+    assert "return count // 2 + 1" in text
+    assert read_exception(text).frames[-1] == ("exercise 1.1", 5)
+    assert "first(items=...)" in error_of("first(())")
+
+
+def with_body(exercise, body):
+    head = lab_with(exercise).exercises[exercise].solved.partition('    """')[0]
+    return {exercise: head + indent(body, "    ")}
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("without_solutions")
+class TestReports:
+    @pytest.mark.parametrize(
+        ("body", "advice"),
+        [
+            ("tag = max(known)[0] + 1, self.id", "choose_tag never returns a value"),
+            ("if not known:\n    return 1, self.id", "choose_tag returned None"),
+            ("return max(known)[0] + 1", "choose_tag returned the int"),
+            ("return [max(known)[0] + 1, self.id]", "choose_tag returned the list"),
+        ],
+    )
+    def test_a_result_of_the_wrong_type_is_named_in_place_of_its_user(self, body, advice):
+        report = report_of("5.3", with_body("5.3", body))
+        assert advice in look_at(report.first)
+        assert named_exercises(report) == {"5.3"}
+
+    @pytest.mark.parametrize("question", ["5.2", "5.4", "5.Q"])
+    def test_another_check_names_the_wrong_answer_and_not_the_one_in_the_traceback(self, question):
+        assert named_exercises(report_of(question, with_body("5.3", "return 1"))) == {"5.3"}
+
+    @pytest.mark.parametrize("body", ["return [1, 1]", "return None if n else (1, 1)", "yield from (1, 1)"])
+    def test_a_type_that_does_not_cause_the_failure_is_not_named(self, body):
+        report = report_of("5.5", with_body("5.5", body))
+        assert report.has_failed
+        assert not report.first.blame
+
+    @pytest.mark.parametrize("line", [3, 4])
+    def test_a_raise_above_or_below_the_answer_is_named(self, line):
+        lines = ["self.send(source, EchoReply(request.text))"]
+        lines.insert(line - 3, 'raise NotImplementedError("Exercise 1.1: use self.send")')
+        report = report_of("1.1", with_body("1.1", "\n".join(lines)))
+        assert report.is_unwritten
+        assert f"line {line} still raises NotImplementedError" in str(report)
+
+    def test_seeded_slips_are_traced_to_their_exercise(self):
+        named = []
+        later_failures = 0
+        for slip in sample(seed="slips", per_kind=10):
+            answers = {slip.exercise: slip.source}
+            report = report_of(slip.exercise, answers, until_first_failure)
+            if report.passed:
+                continue
+            named.append((slip, named_exercises(report)))
+            for later in later_exercises(slip.exercise):
+                report = report_of(later, answers, until_first_failure)
+                later_failures += report.has_failed
+                assert report.passed or slip.exercise in named_exercises(report), f"{slip}\n{report}"
+
+        misled = [slip for slip, exercises in named if exercises and slip.exercise not in exercises]
+        located = sum(slip.exercise in exercises for slip, exercises in named)
+        print(f"{located} of {len(named)} located, {len(misled)} misled, {later_failures} later failures")
+        assert len(named) >= 100
+        assert later_failures >= 20
+        assert len(misled) <= len(named) / 100, misled
+        assert located >= 0.9 * len(named)
