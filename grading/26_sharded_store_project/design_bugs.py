@@ -167,3 +167,47 @@ bug(
         ],
     },
 )
+bug(
+    "26.5",
+    misconception="a no vote aborts a transaction even after the decision to commit",
+    rejected_by="conflicts",
+    edits={
+        "reference": [
+            (
+                "if record is None or record.decision is not None or vote",
+                "if record is None or (record.decision is not None and vote.values is not None) or vote",
+            )
+        ],
+    },
+)
+bug(
+    "26.5",
+    misconception="a repeated abort releases the locks of its client's later transactions",
+    rejected_by="conflicts",
+    edits={
+        "reference": [
+            (
+                "        keys = self.prepared.pop(decision.id, ())\n",
+                "        keys = self.prepared.pop(decision.id, ())\n"
+                "        if not keys and not decision.writes:\n"
+                "            self.prepared = {id: held for id, held in self.prepared.items() if id[0] != "
+                "client or id < decision.id}\n",
+            )
+        ],
+    },
+)
+bug(
+    "26.5",
+    misconception="a group that has no shards left forgets its finished transactions",
+    rejected_by="transactions_across_moves",
+    edits={
+        "reference": [
+            (
+                "            del self.sessions[installed.shard]\n",
+                "            del self.sessions[installed.shard]\n"
+                "            if not self.sessions:\n"
+                "                self.finished = {}\n",
+            )
+        ],
+    },
+)

@@ -11,6 +11,7 @@ from given import ViewReply
 from checks.driver import WRITERS, Driver, checks, run_scenario
 from checks.milestone2_backup import audit_before_retries, warm_up
 from checks.milestone3_new_backups import CAUSES, crash_on_acknowledgement, replace_server
+from checks.milestone4_delayed import sweep_delayed_messages
 from checks.sweeps import sweep_earlier_incarnations, sweep_old_messages
 from checks.unchanged_writes import UNCHANGING, unchanged_write_at_deposed_primary
 from labkit import NodeId
@@ -261,3 +262,4 @@ def old_messages(program: Program) -> None:
         with_partitions(program, same_pair_again, UNCONFIRMED, replayed, servers=2, runs=4)
     sweep_old_messages(program)
     sweep_earlier_incarnations(program)
+    sweep_delayed_messages(program)

@@ -241,6 +241,9 @@ class LogMonitor(ElectionMonitor):
                     f"up to index {match_index}, but it has "
                     f"never received that leader's entry at index {index}"
                 )
+                request = self._last_request.get((node, self.leaders[term], False))
+                if request is not None and (asked_in := self.rows[request][4].term) < term:
+                    what += f" in a request that it may accept: the last one had the older term {asked_in}"
                 self.fail(
                     "a follower acknowledges only entries that it holds", what, node, self.leaders[term]
                 )

@@ -12,6 +12,7 @@ from checks.election_invariants import FROM_LEADER, TO_LEADER
 from checks.faults import random_faults
 from checks.leader_changes import bare_majority_after_faults
 from checks.milestone2_replication import WRITES
+from checks.second_terms import delayed_acknowledgements, delayed_entries
 from checks.sweeps import sweep_replication
 from labkit import NodeId
 from labkit.nodes.program import Program
@@ -105,6 +106,11 @@ def late_messages(program: Program) -> None:
     for late in True, False:
         drive(program, 2, partial(replayed_replies, late=late), servers=(5,), clients="c1 o1", runs=2)
     drive(program, 2, overwritten_commands, clients="c1 p1 p2 p3", runs=2)
+    for caught_up in False, True:
+        drive(program, 2, partial(delayed_entries, caught_up=caught_up), clients="c1 o1", runs=4)
+    for apart_ms in 1, 20:
+        scenario = partial(delayed_acknowledgements, apart_ms=apart_ms)
+        drive(program, 2, scenario, servers=(5,), clients="c1 o1", runs=2)
 
 
 def figure_8(driver: Driver, *, entries: int, crashes: bool = False) -> None:

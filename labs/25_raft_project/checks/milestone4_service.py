@@ -12,6 +12,7 @@ from checks.election_invariants import TO_LEADER
 from checks.faults import random_faults
 from checks.leader_changes import overtaken_write, read_in_a_second_term
 from checks.milestone2_replication import FAST, cheap_commands, concurrent_commands
+from checks.second_terms import delayed_confirmations
 from checks.sweeps import sweep_service
 from labkit import Link, NodeId
 from labkit.nodes.program import Program
@@ -257,6 +258,8 @@ def no_stale_reads(program: Program) -> None:
     for late_replies in False, True:
         scenario = partial(read_between_heartbeats, late_replies=late_replies)
         drive(program, 4, scenario, servers=(3, 5), clients="c1 p1", runs=2)
+    for reads in 0, 1:
+        drive(program, 4, partial(delayed_confirmations, reads=reads), clients="c1 p1 p2", runs=2)
 
 
 @checks(

@@ -19,6 +19,7 @@ from checks.election_invariants import FROM_LEADER, TO_LEADER
 from checks.limits import ATTRIBUTE_BYTES, STORAGE_BYTES, TIMEOUT_MS, size_of
 from checks.milestone2_replication import FAST, cheap_commands
 from checks.milestone3_persistence import crash_on_acknowledgement
+from checks.second_terms import delayed_snapshots
 from labkit import NodeId, expect
 from labkit.nodes.program import Program
 
@@ -299,3 +300,4 @@ def late_snapshots(program: Program) -> None:
         drive(program, 5, partial(late_snapshot, duplicate=duplicate), runs=5)
     drive(program, 5, snapshot_of_a_prefix, clients="c1 o1", runs=3)
     drive(program, 5, snapshot_before_a_conflict, servers=(5,), clients="c1 o1", runs=3)
+    drive(program, 5, delayed_snapshots, clients="c1 c2 o1", runs=4)

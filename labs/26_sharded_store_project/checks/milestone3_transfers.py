@@ -7,6 +7,7 @@ from functools import partial
 
 from given import CONTROLLER, GroupId
 
+from checks.delayed_messages import same_move_again
 from checks.driver import ADMIN, Driver, checks, drive
 from checks.lost_entries import WHEN, lead_again, strand_leader
 from checks.milestone3_handover import (
@@ -146,6 +147,7 @@ def stale_migration_messages(program: Program) -> None:
     route = "g2", "g3", "g2", "g1", "g3", "g1", "g2"
     drive(program, partial(tour_with_duplicates, route=route), groups=(1, 3, 1), clients=CLIENTS)
     sweep_old_migration_messages(program)
+    drive(program, same_move_again)
 
 
 @checks(

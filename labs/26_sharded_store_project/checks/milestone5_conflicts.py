@@ -6,6 +6,7 @@ from functools import partial
 
 from given import CONTROLLER, shard_of
 
+from checks.delayed_messages import deliver_at_each_step, one_of_each_kind
 from checks.driver import Driver, checks, drive
 from checks.milestone5_steps import (
     HOP_MS,
@@ -26,6 +27,7 @@ from checks.milestone5_steps import (
     transact,
 )
 from labkit.nodes.program import Program
+from labkit.nodes.trace import DATA, KIND, NODE, PEER
 from labkit.runs.interception import Rule
 
 WHEN = "after a transaction met a lock, and its client stopped"
@@ -168,6 +170,52 @@ def move_while_waiting(driver: Driver) -> None:
         driver.wait(QUIET_MS)
 
 
+def messages_of_an_abort(driver: Driver) -> None:
+    """c1's transaction meets a lock, and may abort. Its messages arrive during c1's later transactions."""
+    x, *rest = start(driver)
+    y, partner = lockable_first(driver, *rest)
+    blocker, since = lock(driver, y, partner), len(driver.run.trace)
+    transact(driver, "c1", each("append", (x, y)))
+    driver.wait(QUIET_MS)
+    blocker.release()
+    complete(driver)
+    driver.wait(QUIET_MS)
+    for late in one_of_each_kind(driver, since, ("g1", owner_of(driver, y))):
+        transact(driver, "c1", each("append", (x, y)))
+        when = deliver_at_each_step(driver, late)
+        complete(driver, when=when)
+        audit(driver, (x, y), when)
+        driver.wait(QUIET_MS)
+
+
+def overtaken_refusal(driver: Driver, *, first_step: int) -> None:
+    """Each message in turn is delayed until a lock is gone, so a no vote can arrive after a later yes."""
+    x, *rest = start(driver)
+    y, partner = lockable_first(driver, *rest)
+    groups = "g1", owner_of(driver, y)
+    blockers: list[Rule] = []
+
+    def begin() -> None:
+        blockers.append(lock(driver, y, partner))
+        transact(driver, "c1", each("append", (x, y)))
+
+    for held in sweep_messages(driver, begin, stops="message", groups=groups, most=4):
+        lost = driver.drop(groups, groups)
+        blockers.pop().release()
+        driver.wait(3 * HOP_MS)
+        lost.lift()
+        when = ""
+        if held.messages:
+            rows = reversed(driver.run.trace.rows)
+            late = next(
+                r for r in rows if (r[KIND], r[NODE], r[PEER], r[DATA]) == ("send", *held.messages[0])
+            )
+            when = deliver_at_each_step(driver, late, first_step=first_step)
+        driver.repair()
+        complete(driver, when=when)
+        audit(driver, (x, y), when)
+
+
 @checks(
     "26.5",
     "a transaction that meets a lock aborts for good, or waits and commits",
@@ -182,3 +230,8 @@ def conflicts(program: Program) -> None:
         drive(program, partial(conflict, then=then, most=most), groups=(1,) * 4, clients="c1 c2 c3")
     drive(program, abort_before_moves, groups=(1, 1, 1))
     drive(program, move_while_waiting, groups=(1, 1, 1), clients="c1 c2 c3")
+    drive(program, messages_of_an_abort, groups=(1, 1, 1), clients="c1 c2 c3")
+    for first_step in 1, 2, 3:
+        drive(
+            program, partial(overtaken_refusal, first_step=first_step), groups=(1, 1, 1), clients="c1 c2 c3"
+        )

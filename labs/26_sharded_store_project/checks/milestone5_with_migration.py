@@ -167,6 +167,18 @@ def retry_after_moves(driver: Driver, *, first: int, to: GroupId = "g3") -> None
         )
 
 
+def old_messages_after_rejoining(driver: Driver, *, group: GroupId) -> None:
+    """A group gives up all its shards, and joins again. Then the messages of old transactions arrive."""
+    keys = start(driver)
+    copies = record(driver, "c1", each("append", keys))
+    driver.leave(group)
+    driver.settle()
+    driver.join(group)
+    for key, home in zip(keys, driver.groups, strict=True):
+        move_and_audit(driver, key, home, keys)
+    replay_and_audit(driver, copies, keys, f"after {group} had left and joined, and an old message arrived")
+
+
 @checks(
     "26.5",
     "a transaction commits atomically and once, however its shards move",
@@ -209,6 +221,8 @@ def transactions_across_moves(program: Program) -> None:
         drive(program, partial(unchanged_at_old_owner, call=call))
     sweep_moving_locks(program)
     sweep_aborts_across_configurations(program)
+    for group in "g1", "g2":
+        drive(program, partial(old_messages_after_rejoining, group=group))
 
 
 def leave_at_each_message(driver: Driver, *, group: GroupId) -> None:
