@@ -68,6 +68,8 @@ def message(cls: Any = None, **options: bool) -> Any:
     ``@message(order=True)``. Only ``frozen=False`` and ``eq=False`` are refused.
 
     Reports abbreviate large messages. To customize the text, define ``short_form()`` to return a string.
+    A diagram writes the class's name on an arrow, or its ``__label__``: a format string such as
+    ``"term {0.term}"``, or a method that returns a string.
     """
     if cls is None:
         return lambda cls: message_class(cls, options)

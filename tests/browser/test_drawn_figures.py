@@ -82,6 +82,7 @@ def notebook(lab: Lab, browser: Browser) -> Iterator[Notebook]:
     opened = open_notebook(browser, lab, "figures.ipynb")
     assert opened.run_all()
     opened.page.set_default_timeout(60_000)
+    press(output(opened, "steps").locator("summary"), "Enter")  # unfolds the player
     yield opened
     opened.close()
 

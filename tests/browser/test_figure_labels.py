@@ -14,6 +14,7 @@ from playwright.sync_api import Page
 from labkit.consistency.linearizability import check_linearizable
 from labkit.consistency.models import Register
 from labkit.figures import Figure, history_figure, spacetime
+from labkit.figures.diagrams.picture import ScenePicture
 from labkit.nodes.history import History
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.trace import Trace
@@ -131,10 +132,14 @@ def page() -> Iterator[Page]:
 def measure(page: Page, figure: Figure, width: int | None) -> dict[str, Any]:
     """Draw the interactive view at this width, or the static picture, and return what was drawn."""
     if width is None:
-        page.set_content(figure.svg())
+        scene = getattr(figure, "scene", None)  # test_message_diagram_page.py measures a short run's picture
+        page.set_content(ScenePicture(scene, scene).svg() if scene else figure.svg())
         page.evaluate(READ_SVG)
     else:
         page.set_content(f'<div style="width: {width}px">{figure.html()}</div>')
+        page.wait_for_selector("[data-live]")
+        for fold in page.locator(".lk-explore > summary").all():
+            fold.click()
         page.wait_for_selector(".lk[data-drawn]")
     return dict(page.evaluate(MEASURE))
 

@@ -33,6 +33,8 @@ def tab() -> Iterator[Page]:
 def page(tab: Page, request: pytest.FixtureRequest) -> Page:
     """A page that shows one figure, whose container is in the global variable `output`."""
     tab.set_content(FIGURES[request.param]().html())
+    if request.param == "diagram":
+        tab.get_by_text("Explore this run").click()
     tab.wait_for_function("document.querySelector('.lk[data-drawn]') !== null")
     run(tab, "window.output = document.querySelector('.lk-figure')")
     return tab

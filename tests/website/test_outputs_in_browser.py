@@ -24,6 +24,8 @@ def page(built_site):
 
 def test_a_space_time_diagram_can_be_stepped_through(page):
     expect(page.locator(".lk-figure:not([data-live])")).to_have_count(0)
+    expect(page.locator(".lk-diagram img").first).to_be_visible()
+    page.locator(".lk-explore > summary").first.click()
     diagram = page.locator(".lk-spacetime").first
     diagram.get_by_role("button", name="First event").click()
     first = diagram.locator(".lk-what").inner_text()

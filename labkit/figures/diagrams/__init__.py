@@ -10,8 +10,10 @@ Reading order:
 
 1. ``spacetime`` is the entry point for space-time diagrams, and ``scene`` is their data model.
 2. ``reading`` builds the scene of a trace, and ``step_scene`` that of a counterexample.
-3. ``lanes`` renders a scene as text. ``picture`` renders it as SVG, with ``picture_geometry``, ``axis`` and
-   ``signs``. Its labels come from ``step_labels``, ``labels`` and ``label_layout``.
-4. ``history`` is the history figure, with ``places``, ``fault_intervals`` and ``bars``.
-5. ``failure`` chooses the views of a counterexample for a report.
+3. ``columns`` lays out a short run, with ``repeats``, ``partitions`` and ``causes``. ``message_diagram``
+   draws it, and places its text with ``text_boxes``.
+4. ``lanes`` renders a scene as text. ``picture`` draws it on a time axis, with ``picture_geometry``, ``axis``
+   and ``signs``. Its labels come from ``step_labels``, ``labels`` and ``label_layout``.
+5. ``history`` is the history figure, with ``places``, ``fault_intervals`` and ``bars``.
+6. ``failure`` chooses the views of a counterexample for a report.
 """

@@ -208,11 +208,15 @@ class _Layout:
         return grouped_by_side(names or self._scene.nodes, self._scene.spans)
 
     def _omitted(self, names: Sequence[str]) -> Omitted:
-        events = sum(
-            moment.node != NETWORK and moment.kind != "deliver" and bool(moment.marks)
-            for index, moment in enumerate(self._scene.moments)
-            if index not in self._drawn and index not in self._selected_ends
-        )
+        """Count what is left out, except for the nodes' first starts and the network's initial settings."""
+        events = 0
+        for index, moment in enumerate(self._scene.moments):
+            if moment.node == NETWORK:
+                events += moment.at > self._times[0] and index + 0.5 not in self._columns
+            elif index not in self._drawn and index not in self._selected_ends:
+                events += (
+                    moment.kind not in ("deliver", "send", "start") or MarkerCode.RESTART in moment.marks
+                )
         nodes = tuple(name for name in self._scene.nodes if name not in names)
         return Omitted(self._omitted_messages, events, nodes)
 

@@ -137,6 +137,8 @@ def width_of(text: str) -> float:
 def _character_width(character: str) -> float:
     if character in " ,.:;'()[]ijltfr":
         return 4.4
-    if character in "mwMW=→…":
+    if ord(character) > 0x2E7F:  # Chinese, Japanese, Korean and emoji
+        return 15.0
+    if character in "mwMW=→…@%":
         return 10.6
     return 7.4

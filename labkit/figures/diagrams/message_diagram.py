@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import math
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Hashable, Iterable, Iterator
+from itertools import groupby
 from typing import NamedTuple
 
 from labkit.figures import svg
@@ -164,7 +165,13 @@ class MessageDiagram(ScenePicture):
         self._pointers: list[Layer] = []
         self._texts = [*self._callouts(), *self._labels(), *self._span_labels(), *self._captions()]
         self.bottom = round(
-            max([self._last_lane + 24, *(box.y + box.half_height + 4 for box in self.layout.boxes)])
+            max(
+                [
+                    self._last_lane + 24,
+                    *(y + 8 for _, y in symbols),
+                    *(box.y + box.half_height + 4 for box in self.layout.boxes),
+                ]
+            )
         )
 
     def layers(self) -> list[Layer]:
@@ -296,7 +303,7 @@ class MessageDiagram(ScenePicture):
             if text := _text(arrows[0]):
                 shafts = [self.geometry.arrow_ends(arrow) for arrow in arrows]
                 column = min(arrow.received for arrow in arrows)
-                candidates = on_arrows(Box.around(text, lines_max=6), shafts)
+                candidates = on_arrows(Box.around(text, lines_max=4, line_max=40), shafts)
                 yield column, self._place(column, candidates, shafts).draw(PAPER)
 
     def _callouts(self) -> Iterator[Layer]:
@@ -368,22 +375,27 @@ def _text(arrow: Arrow) -> str:
 def _sharing_a_label(arrows: Iterable[Arrow]) -> Iterator[list[Arrow]]:
     """Group the arrows that need only one label: an equal broadcast, or the equal replies to one.
 
-    A *wave* is the messages of one type that are sent at about the same column, upwards or downwards.
+    A *wave* is the messages that are sent at about the same column, upwards or downwards. Arrows never share
+    a label across a different message, since a reader could not tell which label is theirs.
     """
     waves: list[list[Arrow]] = []
-    latest: dict[tuple[str, bool], list[Arrow]] = {}
+    latest: dict[bool, list[Arrow]] = {}
     for arrow in sorted(arrows, key=lambda arrow: arrow.sent):
-        key = arrow.type, arrow.source < arrow.destination
-        if key not in latest or arrow.sent - latest[key][0].sent > 0.3:
-            latest[key] = []
-            waves.append(latest[key])
-        latest[key].append(arrow)
+        is_downwards = arrow.source < arrow.destination
+        if is_downwards not in latest or arrow.sent - latest[is_downwards][0].sent > 0.3:
+            latest[is_downwards] = []
+            waves.append(latest[is_downwards])
+        latest[is_downwards].append(arrow)
 
     for wave in waves:
-        groups = defaultdict(list)
-        is_uniform = len({_text(arrow) for arrow in wave}) == 1
-        first_arrival = min(arrow.received for arrow in wave)
-        for arrow in wave:
-            lateness = int(arrow.received - first_arrival + 0.05)  # a slow message gets its own label
-            groups[None if is_uniform else arrow.source, _text(arrow), lateness].append(arrow)
-        yield from groups.values()
+        for _, neighbours in groupby(
+            sorted(wave, key=lambda arrow: (arrow.source, arrow.destination)), _text
+        ):
+            equal = list(neighbours)
+            converge = len({arrow.destination for arrow in equal}) < len(equal) == len(wave)
+            first_arrival = min(arrow.received for arrow in equal)
+            groups: defaultdict[Hashable, list[Arrow]] = defaultdict(list)
+            for arrow in equal:
+                lateness = int(arrow.received - first_arrival + 0.05)  # a slow message gets its own label
+                groups[None if converge else arrow.source, lateness].append(arrow)
+            yield from groups.values()

@@ -15,6 +15,7 @@ Counterexamples are passed on to step_scene.py.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
+from itertools import pairwise
 from typing import Any
 
 from labkit.figures.diagrams.scene import (
@@ -35,7 +36,7 @@ from labkit.figures.diagrams.step_scene import scene_of_steps
 from labkit.nodes.history import Annotation
 from labkit.nodes.network_change import NetworkChange, read_network_change
 from labkit.nodes.schedule_step import ScheduleStep
-from labkit.nodes.trace import ENDS, KIND, Event, Trace
+from labkit.nodes.trace import ENDS, HANDLERS, KIND, NODE, TIME, Event, Trace
 from labkit.nodes.wording import Wording
 from labkit.reports.counterexample import Counterexample
 from labkit.state.text import cut, readable
@@ -140,7 +141,7 @@ class _EventTexts:
         if event.kind != "ok":
             return "fails" if event.kind == "fail" else "outcome unknown"
         result = self.value(event.data)
-        return f"returns\n{result}" if event.data is not None and len(result) <= CAPTION_MAX else "returns"
+        return f"returns\n{result}" if len(result) <= CAPTION_MAX else "returns …"
 
 
 class _TraceReader:
@@ -160,6 +161,13 @@ class _TraceReader:
         self._timers = timers
         self._labels = labels
         self._is_scripted = all(row[KIND] in ("send", "deliver", "drop", "crash") for row in trace.rows)
+        # On a real cluster, a handler takes time, and other nodes' events come between its effects.
+        self._has_instant_handlers = any(
+            row[KIND] in HANDLERS
+            and (row[TIME], row[NODE]) == (effect[TIME], effect[NODE])
+            and effect[KIND] == "send"
+            for row, effect in pairwise(trace.rows)
+        )
         self._texts = _EventTexts(trace)
         self._node_indexes = {name: index for index, name in enumerate(trace.nodes)}
 
@@ -198,7 +206,7 @@ class _TraceReader:
         self.spans.end_all(self._now)
         leaders = [span for span in self.spans.finished if span.kind == "leads"]
         faults = [span for span in self.spans.finished if span.kind != "leads"]
-        annotated = [_span_of(annotation, self._now) for annotation in annotations]
+        annotated = [_span_of(annotation, self._now, faults) for annotation in annotations]
         if annotated:
             faults = [span for span in faults if span.node != NETWORK] + annotated
         return Scene(
@@ -235,7 +243,8 @@ class _TraceReader:
         latest = self._latest_moment.get(effect.node)
         if latest is None:
             return True
-        return self._is_scripted and self._now - self.moments[latest].at >= 1
+        is_later = self._now - self.moments[latest].at >= 1
+        return is_later and effect.kind == "send" and (self._is_scripted or self._has_instant_handlers)
 
     def _begin_moment(self, event: Event, marks: str = "") -> None:
         node_index = self._node_indexes.get(event.node, NETWORK)
@@ -368,9 +377,12 @@ _EFFECT_MARKS = {
 }
 
 
-def _span_of(annotation: Annotation, until: float) -> Span:
+def _span_of(annotation: Annotation, until: float, traced: list[Span]) -> Span:
+    """Return an annotation's span. It has the links of a `traced` network fault with the same interval."""
     end = until if annotation.end_us is None else annotation.end_us / 1000
-    return Span("cut", NETWORK, annotation.start_us / 1000, end, annotation.text)
+    interval = "cut", NETWORK, annotation.start_us / 1000, end
+    same = next((span for span in traced if span[:4] == interval), None)
+    return same._replace(text=annotation.text) if same else Span(*interval, annotation.text)
 
 
 # -- Collecting spans ------------------------------------------------------------------------------
@@ -439,22 +451,25 @@ class NetworkSpans:
         self._partly_healed: set[str] = set()
 
     def apply(self, change: NetworkChange, now: float) -> None:
-        """Update the faults. If their label changes, end the current span and begin the next."""
-        old_label = self._label()
+        """Update the faults. If they change, end the current span and begin the next."""
+        old_label, old_links = self._label(), self._links()
         if change.action == "heal":
             self._heal(change)
         elif change.links or change.nodes:
             self._faults.append(change)
             self._partly_healed.discard(change)
         new_label = self._label()
-        if new_label == old_label:
+        if (new_label, self._links()) == (old_label, old_links):
             return
 
         if change.action == "heal":  # several heals may happen at one instant
             self._spans.discard_if_empty("cut", old_label, now)
         self._spans.end("cut", old_label, now)
         if new_label:
-            self._spans.begin("cut", new_label, now, {link for fault in self._faults for link in fault.links})
+            self._spans.begin("cut", new_label, now, self._links())
+
+    def _links(self) -> set[tuple[str, str]]:
+        return {link for fault in self._faults for link in fault.links}
 
     def _label(self) -> str:
         return ", ".join(

@@ -8,7 +8,7 @@ replies are then repeats too. Messages without a declared label must have the sa
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Collection, Hashable
 
 from labkit.figures.diagrams.scene import Arrow, MarkerCode, Scene
@@ -26,6 +26,7 @@ def find_repeats(scene: Scene, landmarks: Collection[float], faults: Collection[
             sent_by[arrow.start].append(index)
     classes = _equivalence_classes(scene, sent_by, landmarks, faults)
     news = _news_received(scene)
+    copies = Counter((arrow.start, _content(arrow)) for arrow in scene.arrows)
 
     originals: dict[int, int] = {}
     latest: dict[tuple[int, int, str], int] = {}  # the last arrow that is no repeat, by link and type
@@ -33,14 +34,13 @@ def find_repeats(scene: Scene, landmarks: Collection[float], faults: Collection[
         if index in originals or arrow.start < 0:
             continue
         link = arrow.source, arrow.destination, arrow.type
-        previous = latest.get(link)
-        sender = scene.moments[arrow.start]
-        is_routine = sender.marks == MarkerCode.TIMER and arrow.start not in landmarks
-        if (
-            previous is None
-            or not is_routine
-            or (classes[index], news[index]) != (classes[previous], news[previous])
-        ):
+        if copies[arrow.start, _content(arrow)] > 1:  # a duplicated message is drawn with all its copies
+            latest.pop(link, None)
+            continue
+        previous = latest.get(link, index)
+        is_routine = scene.moments[arrow.start].marks == MarkerCode.TIMER and arrow.start not in landmarks
+        is_equal = classes[index] == classes[previous] and news[index] == news[previous]
+        if previous == index or not (is_routine and is_equal):
             latest[link] = index
             continue
         pairs = [(index, previous)]

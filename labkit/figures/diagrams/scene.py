@@ -122,7 +122,7 @@ class Omitted(NamedTuple):
     """The parts of a run that a message diagram leaves out.
 
     >>> print(Omitted(messages=3, events=1, nodes=("n4",)))
-    Not shown: 3 messages, 1 local event, node n4.
+    Not shown: 3 messages, 1 other event, node n4.
     """
 
     messages: int = 0
@@ -130,7 +130,7 @@ class Omitted(NamedTuple):
     nodes: tuple[str, ...] = ()
 
     def __str__(self) -> str:
-        counts = (self.messages, "message"), (self.events, "local event")
+        counts = (self.messages, "message"), (self.events, "other event")
         parts = [counted(count, noun) for count, noun in counts if count]
         if self.nodes:
             parts.append(f"node {self.nodes[0]}" if len(self.nodes) == 1 else f"{len(self.nodes)} nodes")

@@ -33,6 +33,8 @@ ARROWS_MAX = 400
 
 That part has about ARROWS_MAX events. The same limit on events applies to compressing the interactive axis.
 """
+FOLDED_MAX = 2_000
+"""A run of more messages than this counts as long, without a search for repeats."""
 EVENTS_AFTER_VIOLATION = 9
 """The static image of a long run includes this many events after a violation."""
 
@@ -51,12 +53,13 @@ class SpaceTime(Figure):
         self.scene = scene
         self.title = scene.title
         self.nothing = nothing
-        self._columns = in_columns(scene, None if nothing else nodes, to_scale=to_scale)
+        may_be_short = sum(arrow.is_selected for arrow in scene.arrows) <= FOLDED_MAX or nodes
+        self._columns = in_columns(scene, nodes, to_scale=to_scale) if may_be_short and not nothing else None
 
     @cached_property
     def _diagram(self) -> MessageDiagram | None:
         """The message diagram, unless the run is too long for one."""
-        return MessageDiagram(self._columns) if is_short(self._columns) else None
+        return MessageDiagram(self._columns) if self._columns and is_short(self._columns) else None
 
     def text(self) -> str:
         return as_text(self.scene)

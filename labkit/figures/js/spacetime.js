@@ -279,6 +279,10 @@ function renderFolded(model, el, picture) {
   const root = element("div", { class: "lk lk-plain lk-diagram" }, el);
   element("div", { class: "lk-diagram-picture", tabindex: 0, role: "group", "aria-label": "Diagram" }, root)
     .append(picture);
+  // In a narrow window, the picture scrolls before its text gets too small to read.
+  const limitShrinking = () => { picture.style.minWidth = `${0.76 * picture.naturalWidth}px`; };
+  picture.addEventListener("load", limitShrinking);
+  limitShrinking();
   const fold = element("details", { class: "lk-explore" }, root);
   keepKeys(element("summary", {}, fold, "Explore this run"));
   fold.addEventListener("toggle", () => render({ model, el: fold }), { once: true });

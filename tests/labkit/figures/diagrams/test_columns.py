@@ -1,0 +1,153 @@
+"""Properties of seeded runs: a message diagram keeps the order, folds only repeats and counts the rest."""
+
+import random
+from collections import Counter
+from functools import cache
+from itertools import combinations, pairwise
+
+import pytest
+
+from labkit.figures.diagrams.columns import in_columns
+from labkit.figures.diagrams.message_diagram import MessageDiagram
+from labkit.figures.diagrams.reading import scene_of
+from labkit.figures.diagrams.repeats import find_repeats
+from labkit.nodes.trace import ENDS, HANDLERS
+from tests.browser.elections import cluster
+
+SEEDS = range(24)
+VAGUE = dict.fromkeys(("Put", "Append", "Appended", "RequestVote"), "message")
+"""With these labels, only their consequences tell messages apart."""
+
+
+@cache
+def faulty_run(seed, until_ms=1200):
+    choose = random.Random(seed)
+    delay_ms = choose.choice([(5, 5), (1, 10), (1, 70)])
+    loss, duplication = choose.choice([0, 0.15]), choose.choice([0, 0.1])
+    run = cluster(nodes=3, calls=3, seed=seed, delay_ms=delay_ms, loss=loss, duplication=duplication)
+    alone, *rest = choose.sample(run.trace.nodes, 5)
+    cut_ms, crash_ms = choose.randrange(until_ms // 2), choose.randrange(until_ms)
+    run.at(cut_ms, run.partition, (alone,), tuple(rest)).at(cut_ms + until_ms // 3, run.heal)
+    run.at(crash_ms, run.crash, "n2").at(crash_ms + 120, run.restart, "n2")
+    return run.run(until_ms)
+
+
+def laid_out(seed):
+    """Return a scene and its columns. An event's text is its index. Two in three seeds have a selection."""
+    show = [None, lambda send: "c" in send.node + send.peer, lambda send: send.id % 3][seed % 3]
+    scene = scene_of(faulty_run(seed), show=show, labels=VAGUE)
+    for index, moment in enumerate(scene.moments):
+        moment.text = str(index)
+    return scene, in_columns(scene)
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_left_to_right_is_the_true_order(seed):
+    _, columns = laid_out(seed)
+    events = sorted(columns.moments, key=lambda event: int(event.text))
+    assert all(earlier.at <= later.at for earlier, later in pairwise(events))
+    assert len({(event.node, event.at) for event in events}) == len(events) > 10
+    for arrow in columns.arrows:
+        assert columns.moments[arrow.start].at == arrow.sent < arrow.received
+        assert arrow.end < 0 or columns.moments[arrow.end].at == arrow.received
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_an_operation_is_drawn_after_those_that_had_returned_and_after_no_other(seed):
+    run = faulty_run(seed)
+    ends = {"invoke": "from", **dict.fromkeys(ENDS, "to")}
+    scene = scene_of(
+        run, notes=lambda event: f"{ends[event.kind]} {event.id}" if event.kind in ends else None
+    )
+    column = {event.note: event.at for event in in_columns(scene).moments}
+    pairs = [(one, other) for one in run.history if one.returned is not None for other in run.history]
+    assert pairs
+    for one, other in pairs:
+        assert (column[f"to {one.id}"] < column[f"from {other.id}"]) == (one.returned < other.invoked)
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_every_message_is_drawn_or_counted(seed):
+    scene, columns = laid_out(seed)
+    drawn = Counter()
+    for arrow in columns.arrows:
+        link = columns.nodes[arrow.source], columns.nodes[arrow.destination]
+        drawn[*link, arrow.type, arrow.fate] += arrow.repeats
+    selected = (arrow for arrow in scene.arrows if arrow.is_selected)
+    assert drawn == Counter(
+        (scene.nodes[a.source], scene.nodes[a.destination], a.type, a.fate) for a in selected
+    )
+
+    trace = faulty_run(seed).trace
+    copies = Counter((event.peer, event.id) for event in trace.of_kind("deliver", "drop"))
+    total = sum(max(1, copies[send.node, send.id]) for send in trace.of_kind("send"))
+    assert drawn.total() + columns.omitted.messages == total
+    assert {*columns.nodes, *columns.omitted.nodes} == set(trace.nodes)
+
+
+def consequences(trace):
+    """For each send, return what its first copy led to, as nested lists. This reads only the trace."""
+    outcomes, effects, disks = {}, {}, {}
+    for index, event in enumerate(trace):
+        if event.kind in (*HANDLERS, "drop"):
+            outcome = [event.kind]
+            if event.peer and not outcomes[event.peer, event.id]:
+                outcomes[event.peer, event.id].append(outcome)
+            if event.kind != "drop":
+                effects[event.node] = outcome
+        elif event.kind == "send":
+            outcome = outcomes[event.node, event.id] = []
+            effects[event.node].append([event.peer, type(event.data), outcome])
+        elif event.kind in ENDS:
+            effects[event.node].append(index)
+        elif event.kind == "save" and not event.data.items() <= disks.setdefault(event.node, {}).items():
+            disks[event.node] |= event.data
+            effects[event.node].append(index)
+    return list(outcomes.values())
+
+
+def test_only_messages_with_the_same_label_and_consequences_are_folded():
+    fates = Counter()
+    for seed in SEEDS:
+        trace = faulty_run(seed).trace
+        scene = scene_of(trace, labels=VAGUE if seed % 2 else None)
+        first_copies = {}
+        for index, arrow in enumerate(scene.arrows):
+            first_copies.setdefault((arrow.start, arrow.destination, arrow.text), index)
+        if len(first_copies) < len(trace.of_kind("send")):  # a handler sent the same message twice
+            continue
+        outcomes = dict(zip(first_copies.values(), consequences(trace), strict=True))
+        for repeat, original in find_repeats(scene, landmarks=(), faults=()).items():
+            one, other = scene.arrows[repeat], scene.arrows[original]
+            assert (one.source, one.destination) == (other.source, other.destination)
+            assert (one.label or one.text) == (other.label or other.text)
+            assert outcomes.get(repeat) == outcomes.get(original), seed
+            fates[one.fate] += 1
+    assert min(fates["lost"], fates["arrived"]) > 50
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_an_event_is_drawn_within_a_fault_only_if_it_happened_then(seed):
+    scene, columns = laid_out(seed)
+    (true,) = (span for span in scene.spans if span.kind == "cut")
+    for band in (span for span in columns.spans if span.kind == "cut"):
+        for event in columns.moments:
+            time = scene.moments[int(event.text)].at
+            if time not in (true.start, true.end):
+                assert (band.start < event.at < band.end) == (true.start < time < true.end)
+    (outage,) = (span for span in columns.spans if span.kind == "down")
+    assert not any(
+        event.node == outage.node and outage.start < event.at < outage.end for event in columns.moments
+    )
+
+
+@pytest.mark.parametrize("seed", SEEDS[:8])
+def test_every_label_is_drawn_and_none_overlap(seed):
+    columns = in_columns(scene_of(faulty_run(seed, 330)))
+    diagram = MessageDiagram(columns)
+    boxes = diagram.layout.boxes
+    assert {box.lines[0].split()[0] for box in boxes} >= set(columns.types)
+    assert all(box.half_width <= box.x <= diagram.frame.width - box.half_width for box in boxes)
+    for one, other in combinations(boxes, 2):
+        is_beside = abs(one.x - other.x) >= one.half_width + other.half_width
+        assert is_beside or abs(one.y - other.y) >= one.half_height + other.half_height

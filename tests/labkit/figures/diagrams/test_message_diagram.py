@@ -1,0 +1,221 @@
+"""A short run's diagram: labels, selections, bands, bars and untidy input."""
+
+import os
+import subprocess
+import sys
+
+import pytest
+
+from labkit import message, show_source, spacetime
+from labkit.figures.diagrams.causes import caused_by
+from labkit.figures.diagrams.columns import in_columns
+from labkit.figures.diagrams.message_diagram import MessageDiagram
+from labkit.figures.diagrams.reading import scene_of
+from labkit.nodes.message import encode
+from labkit.nodes.trace import Trace
+from labkit.notebook.scripted_runs import scripted
+from tests.browser.elections import cluster
+from tests.labkit.figures.sample_runs import HOSTILE, Done, lost_reply, svg_texts
+
+NODES = "n1", "n2", "n3"
+TIMES = "\N{MULTIPLICATION SIGN}"
+
+
+@message
+class Say:
+    text: str
+
+    __label__ = "{0.text}"
+
+
+@message
+class Shout(Say):
+    pass
+
+
+@message
+class Share:
+    parts: int
+
+    def __label__(self):
+        return f"{12 // self.parts} each"
+
+
+def sent(ms, source, destination, text, *fates):
+    """Return the rows of a timer that sends a message. Its copies meet their `fates` 1 ms apart."""
+    rows = [
+        (ms * 1000, "timer", source, None, "beat", 0),
+        (ms * 1000, "send", source, destination, Say(text), ms),
+    ]
+    return rows + [
+        ((ms + n) * 1000, fate, destination, source, Say(text), ms) for n, fate in enumerate(fates, 1)
+    ]
+
+
+def net(ms, change):
+    return [(ms * 1000, "net", "", None, change, 0)]
+
+
+def trace_of(*parts):
+    return Trace(NODES, [row for part in parts for row in part])
+
+
+def texts(source, **options):
+    return svg_texts(spacetime(source, **options).svg())
+
+
+UNTIDY = {
+    "markup": (lambda: trace_of(sent(1, "n1", "n2", "<b>$x$ & {0}</b>", "deliver")), "<b>$x$ & {0}</b>"),
+    "long label": (lambda: trace_of(sent(1, "n1", "n2", "x" * 5000, "deliver")), "x" * 28 + "…"),
+    "long names": (lambda: scripted(("W" * 90, HOSTILE), [(0, "W" * 90, HOSTILE, Say("hi"))]), "hi"),
+    "to oneself": (
+        lambda: trace_of(sent(1, "n1", "n1", "me", "deliver"), sent(5, "n3", "n3", "x", "drop")),
+        "me",
+    ),
+    "duplicate": (lambda: trace_of(sent(1, "n1", "n2", "hi", "deliver", "deliver")), "(duplicate)"),
+    "in flight": (lambda: trace_of(sent(1, "n1", "n2", "hi")), "still in flight"),
+    "one-way cut": (
+        lambda: trace_of(
+            net(0, "n1 ✗ n2"), sent(1, "n1", "n2", "a", "drop"), sent(5, "n2", "n1", "b", "deliver")
+        ),
+        "cut: n1 ✗ n2",
+    ),
+    "three sides": (lambda: trace_of(net(0, "n1 | n2 | n3"), sent(1, "n3", "n1", "a", "drop")), "partition"),
+    "only a crash": (lambda: trace_of([(5, "crash", "n2", None, None, 0)]), "crash"),
+    "no events": (trace_of, "n3"),
+    "unknown node": (lambda: trace_of(sent(1, "n1", "n9", "hi")), "Not shown: 1 message, 1 other event."),
+    "no class": (lambda: scripted(NODES, [(0, "n1", "n2", ("ping", 1))]), "message"),
+}
+
+
+@pytest.mark.parametrize("to_scale", [False, True])
+@pytest.mark.parametrize("name", UNTIDY)
+def test_untidy_runs_are_drawn(name, to_scale):
+    make, expected = UNTIDY[name]
+    assert expected in texts(make(), to_scale=to_scale)
+
+
+@pytest.mark.parametrize(
+    ("content", "label"),
+    [
+        (Say("hi"), "hi"),
+        (Share(3), "4 each"),
+        (Share(0), "Share"),
+        (Shout("hi"), "Shout"),
+        (Done("x"), "Done"),
+    ],
+)
+def test_an_arrow_has_its_declared_label_or_else_its_class_name(content, label):
+    assert label in texts(scripted(NODES, [(0, "n1", "n2", content)]))
+
+
+def test_a_label_is_no_part_of_the_message_or_of_its_listing(capsys):
+    assert encode(Say("hi")) == {"message": ["Say", "hi"]}
+    listing = show_source(Say, Share)
+    source = listing.data if listing else capsys.readouterr().out
+    assert source.strip() == "@message\nclass Say:\n    text: str\n\n\n@message\nclass Share:\n    parts: int"
+
+
+def test_the_alt_text_tells_the_run():
+    alt = spacetime(lost_reply(), labels={"Put": "put {0.value}"}).alt()
+    assert alt.endswith(
+        "c1: put('x', 'a'). c1 to n1: put a. n1 to c1: Done (lost). c1 to n1: put a. n1 to c1: Done. "
+        "c1: returns None."
+    )
+
+
+def test_a_selection_is_counted_and_the_player_has_the_whole_run():
+    figure = spacetime(lost_reply(), show=lambda send: send.node == "c1")
+    assert "Not shown: 2 messages." in svg_texts(figure.svg())
+    assert "Done" not in svg_texts(figure.svg())
+    assert figure.data() == spacetime(lost_reply()).data()
+
+
+def test_an_unknown_lane_is_an_error():
+    with pytest.raises(ValueError, match="no node 'n7'; its nodes are n1, c1"):
+        spacetime(lost_reply(), nodes=["n7"])
+
+
+def test_repeats_are_folded_but_not_across_a_fault_or_another_message():
+    def labels(*between):
+        first, second, third = (sent(ms, "n1", "n2", "hi", "deliver") for ms in (10, 20, 40))
+        return sorted(text for text in texts(trace_of(first, second, *between, third)) if "hi" in text)
+
+    assert labels() == [f"hi {TIMES}3"]
+    for between in (
+        net(30, "n3 ✗ n1"),
+        sent(30, "n1", "n2", "no", "deliver"),
+        sent(30, "n3", "n2", "no", "deliver"),
+    ):
+        assert labels(between) == ["hi", f"hi {TIMES}2"]
+
+
+def test_equal_messages_share_no_label_across_a_different_one():
+    def count(*words):
+        messages = [(0, "c1", node, Say(word)) for node, word in zip(NODES, words, strict=True)]
+        return texts(scripted(("c1", *NODES), messages)).count("yes")
+
+    assert (count("yes", "yes", "yes"), count("yes", "no", "yes")) == (1, 2)
+
+
+def test_a_partition_groups_its_sides_and_stops_messages_between_them():
+    columns = in_columns(scene_of(trace_of(net(0, "n1 n3 | n2"), sent(1, "n1", "n2", "hi", "drop"))))
+    geometry = MessageDiagram(columns).geometry
+    assert columns.nodes == ("n1", "n3", "n2")
+    assert geometry.arrow_ends(columns.arrows[0]).y2 == (geometry.y(1) + geometry.y(2)) / 2
+
+
+def test_each_partial_heal_ends_the_cut_of_its_links():
+    trace = trace_of(net(0, "n1 | n2 n3"), net(1, "n1 → n2 healed"), net(2, "n2 → n1 healed"))
+    assert scene_of(trace).spans[-1].links == (("n1", "n3"), ("n3", "n1"))
+
+
+def test_a_timer_bar_starts_where_the_timer_was_last_set():
+    beats = [
+        [
+            *sent(ms, "n1", "n2", "hi", "deliver"),
+            (ms * 1000 + 1000, "set_timer", "n2", None, ("dead", 9, 9), 0),
+        ]
+        for ms in (5, 10, 15)
+    ]
+    trace = trace_of(*beats, [(25_000, "timer", "n2", None, "dead", 0)])
+    columns = in_columns(scene_of(trace, timers=lambda event: "timeout" if event.data == "dead" else None))
+    (bar,) = columns.timers
+    assert [arrow.repeats for arrow in columns.arrows] == [2, 1]
+    assert (bar.text, bar.start, bar.end) == ("timeout", columns.arrows[-1].received, columns.moments[-1].at)
+
+
+def test_columns_can_be_proportional_to_time():
+    events = in_columns(scene_of(lost_reply()), to_scale=True).moments
+    assert [57 * event.at / events[-1].at for event in events] == pytest.approx([0, 4, 50, 54, 57])
+
+
+def test_a_send_whose_timer_was_filtered_out_keeps_its_place():
+    trace = lost_reply()
+    trace.rows = [row for row in trace.rows if row[1] != "timer"]
+    _, lost, retry, _ = in_columns(scene_of(trace)).arrows
+    assert retry.sent > lost.received
+
+
+def test_a_request_causes_its_replication_but_no_election_or_heartbeat():
+    trace = cluster(nodes=3, calls=2).run(1000).trace
+    request = trace.of_kind("invoke")[-1]
+    sends = filter(caused_by(trace, [request]), trace.of_kind("send"))
+    names = sorted(type(send.data).__name__ for send in sends)
+    # The same round of replication commits the other client's entry.
+    assert names == ["Append"] * 2 + ["Appended"] * 2 + ["Done"] * 2 + ["Put"] * 3
+
+
+@pytest.mark.slow
+def test_the_output_does_not_depend_on_the_hash_seed():
+    code = (
+        "from labkit import spacetime\n"
+        "from tests.labkit.figures.diagrams.test_columns import faulty_run\n"
+        "for seed in range(3): print(ascii(spacetime(faulty_run(seed, 330)).still()))"
+    )
+    first, second = (
+        subprocess.check_output([sys.executable, "-c", code], env={**os.environ, "PYTHONHASHSEED": seed})
+        for seed in "12"
+    )
+    assert b"lk-picture" in first
+    assert first == second
