@@ -321,7 +321,7 @@ def test_the_grader_has_no_import_cycle() -> None:
 @pytest.mark.parametrize("old", grader_paths.MOVED)
 def test_a_released_import_path_of_the_grader_gives_the_current_module(old: str) -> None:
     current = grader_paths.MOVED[old]
-    assert current in GRADER
+    assert current in FILES
     assert import_module(old) is import_module(current)
 
 

@@ -84,15 +84,17 @@ class _Geometry(DiagramGeometry):
         self.bands = [(span, band_lanes(span, scene.nodes)) for span in scene.spans if span.kind == "cut"]
         self._lanes_below_bands = {lane for _, lanes in self.bands for lane in lanes}
 
-        first, last = scene.ends
+        first, self._last = scene.ends
         self._first = min(
             [first, *(arrow.sent for arrow in scene.arrows), *(max(0, bar.start) for bar in scene.timers)]
         )
         self._padding = (self.right - self.left) / 24
         room = self.right - self.left - 2 * self._padding
-        self._hop_width = min(HOP_WIDTH_MAX, room / max(last - self._first, 1))
+        self._hop_width = min(HOP_WIDTH_MAX, room / max(self._last - self._first, 1))
 
     def x(self, time: float) -> float:
+        if time > self._last + 0.9:  # the end of a span that outlasts the run
+            return float(self.right)
         x = self.left + self._padding + (time - self._first) * self._hop_width
         return float(min(max(x, self.left), self.right))
 
@@ -295,7 +297,7 @@ class MessageDiagram(ScenePicture):
     # -- Text --
 
     def _labels(self) -> Iterator[Layer]:
-        groups = _sharing_a_label(self.scene.arrows)
+        groups = _sharing_a_label(_needing_a_label(self.scene.arrows))
         # Short arrows have the fewest places for a label, so they choose first.
         for arrows in sorted(
             groups, key=lambda group: sum(abs(each.source - each.destination) for each in group)
@@ -361,7 +363,7 @@ def _in_flight(ends: ArrowEnds, colour: str) -> str:
 
 
 def _fault_text(span: Span) -> str:
-    return f"cut: {span.text}" if span.links else span.text
+    return f"cut: {span.text.replace('✗', '→')}" if span.links else span.text
 
 
 def _text(arrow: Arrow) -> str:
@@ -370,6 +372,16 @@ def _text(arrow: Arrow) -> str:
     if arrow.repeats > 1:
         label += f" {_TIMES}{arrow.repeats}"
     return f"{label}\n(duplicate)" if arrow.fate == "again" else label
+
+
+def _needing_a_label(arrows: Iterable[Arrow]) -> Iterator[Arrow]:
+    """Leave out the lost copies of a broadcast, if another copy has room for the label."""
+    sent_together = defaultdict(list)
+    for arrow in arrows:
+        sent_together[arrow.source, arrow.sent].append(arrow)
+    for group in sent_together.values():
+        not_lost = [arrow for arrow in group if arrow.fate != "lost"]
+        yield from not_lost if not_lost and len(set(map(_text, group))) == 1 else group
 
 
 def _sharing_a_label(arrows: Iterable[Arrow]) -> Iterator[list[Arrow]]:
@@ -393,9 +405,10 @@ def _sharing_a_label(arrows: Iterable[Arrow]) -> Iterator[list[Arrow]]:
         ):
             equal = list(neighbours)
             converge = len({arrow.destination for arrow in equal}) < len(equal) == len(wave)
+            all_arrive = all(arrow.fate in ARRIVED for arrow in equal)
             first_arrival = min(arrow.received for arrow in equal)
             groups: defaultdict[Hashable, list[Arrow]] = defaultdict(list)
             for arrow in equal:
                 lateness = int(arrow.received - first_arrival + 0.05)  # a slow message gets its own label
-                groups[None if converge else arrow.source, lateness].append(arrow)
+                groups[None if converge and all_arrive else arrow.source, lateness].append(arrow)
             yield from groups.values()

@@ -149,12 +149,20 @@ def on_arrows(box: Box, shafts: Iterable[ArrowEnds]) -> list[Candidate]:
     for shaft, twentieths in product(shafts, range(3, 18)):
         x, y = along(shaft, twentieths / 20)
         cost = abs(twentieths - 10) / 5
-        hides_arrow = box.at(*along(shaft, 0.5)).covers(shaft.x1, shaft.y1, margin=14)
-        candidates.append(Candidate(cost + 10 * hides_arrow, box.at(x, y), (x, y)))
+        hiding = 14 * box.at(*along(shaft, 0.5)).covers(shaft.x1, shaft.y1, margin=18)
+        candidates.append(Candidate(cost + hiding, box.at(x, y), (x, y)))
+        slant = min(16, box.half_height * (shaft.x2 - shaft.x1) / max(abs(shaft.y2 - shaft.y1), 1))
         for side in (1, -1):
-            candidates.append(Candidate(cost + 2, box.at(x + side * box.half_width * 0.6, y), (x, y)))
-            candidates.append(Candidate(cost + 4, box.at(x + side * (box.half_width + 5), y), (x, y)))
-            candidates.append(Candidate(cost + 5, box.at(x, y + side * (box.half_height + 5)), (x, y)))
+            clear_x = x + side * slant  # from here on, the box does not touch the shaft
+            candidates.append(
+                Candidate(cost + 2 + hiding, box.at(x + side * box.half_width * 0.6, y), (x, y))
+            )
+            candidates.append(
+                Candidate(cost + 4, box.at(clear_x + side * (box.half_width + 3), y), (clear_x, y))
+            )
+            candidates.append(
+                Candidate(cost + 5 + hiding, box.at(x, y + side * (box.half_height + 5)), (x, y))
+            )
     return candidates
 
 

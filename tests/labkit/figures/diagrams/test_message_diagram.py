@@ -78,7 +78,7 @@ UNTIDY = {
         lambda: trace_of(
             net(0, "n1 ✗ n2"), sent(1, "n1", "n2", "a", "drop"), sent(5, "n2", "n1", "b", "deliver")
         ),
-        "cut: n1 ✗ n2",
+        "cut: n1 → n2",
     ),
     "three sides": (lambda: trace_of(net(0, "n1 | n2 | n3"), sent(1, "n3", "n1", "a", "drop")), "partition"),
     "only a crash": (lambda: trace_of([(5, "crash", "n2", None, None, 0)]), "crash"),
@@ -163,6 +163,7 @@ def test_a_partition_groups_its_sides_and_stops_messages_between_them():
     geometry = MessageDiagram(columns).geometry
     assert columns.nodes == ("n1", "n3", "n2")
     assert geometry.arrow_ends(columns.arrows[0]).y2 == (geometry.y(1) + geometry.y(2)) / 2
+    assert geometry.x(columns.spans[0].end) == geometry.right  # it never heals
 
 
 def test_each_partial_heal_ends_the_cut_of_its_links():
