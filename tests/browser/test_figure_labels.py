@@ -14,6 +14,8 @@ from playwright.sync_api import Page
 from labkit.consistency.linearizability import check_linearizable
 from labkit.consistency.models import Register
 from labkit.figures import Figure, history_figure, spacetime
+from labkit.figures.diagrams.columns import in_columns
+from labkit.figures.diagrams.message_diagram import MessageDiagram
 from labkit.figures.diagrams.picture import ScenePicture
 from labkit.nodes.history import History
 from labkit.nodes.schedule_step import ScheduleStep
@@ -23,6 +25,7 @@ from labkit.reports.formatted_step import FormattedStep
 from labkit.reports.legacy_text import sendings
 from tests.browser.elections import Done, Put, cluster
 from tests.browser.harness import chromium
+from tests.labkit.figures.diagrams.untidy_runs import UNTIDY, faulty_run
 from tests.labkit.figures.sample_runs import lost_reply, stale_read
 
 pytestmark = pytest.mark.browser
@@ -132,7 +135,7 @@ def page() -> Iterator[Page]:
 def measure(page: Page, figure: Figure, width: int | None) -> dict[str, Any]:
     """Draw the interactive view at this width, or the static picture, and return what was drawn."""
     if width is None:
-        scene = getattr(figure, "scene", None)  # test_message_diagram_page.py measures a short run's picture
+        scene = getattr(figure, "scene", None)  # the picture on a time axis, as long runs get
         page.set_content(ScenePicture(scene, scene).svg() if scene else figure.svg())
         page.evaluate(READ_SVG)
     else:
@@ -201,6 +204,16 @@ def test_a_node_that_stays_down_has_no_line_and_messages_to_it_end_in_the_pictur
       return new Set(new Uint32Array(data.buffer)).size;
     })""")
     assert [count > 1 for count in colours_at_right_edge] == [True, False]
+
+
+@pytest.mark.parametrize("run", [*UNTIDY, *range(4)])
+def test_no_text_of_a_message_diagram_covers_another_or_is_cut_off(page, run):
+    scene = spacetime(UNTIDY[run][0]() if run in UNTIDY else faulty_run(run, 330)).scene
+    page.set_content(MessageDiagram(in_columns(scene)).svg())
+    page.evaluate(READ_SVG)
+    found = page.evaluate(MEASURE)
+    assert any(text.endswith("→") for text in found["texts"])
+    assert found["problems"] == []
 
 
 def test_the_measurement_detects_overlaps(page: Page) -> None:

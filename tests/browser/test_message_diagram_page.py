@@ -9,12 +9,7 @@ pytest.importorskip("playwright.sync_api", reason="needs Playwright, which is no
 from playwright.sync_api import expect
 
 from labkit import spacetime
-from labkit.figures.diagrams.columns import in_columns
-from labkit.figures.diagrams.message_diagram import MessageDiagram
 from tests.browser.harness import chromium
-from tests.browser.test_figure_labels import MEASURE, READ_SVG
-from tests.labkit.figures.diagrams.test_columns import faulty_run
-from tests.labkit.figures.diagrams.test_message_diagram import UNTIDY
 from tests.labkit.figures.sample_runs import HOSTILE, lost_reply
 
 pytestmark = pytest.mark.browser
@@ -32,16 +27,6 @@ BRIGHTNESS = """async url => {
 def page():
     with chromium() as browser:
         yield browser.new_page()
-
-
-@pytest.mark.parametrize("run", [*UNTIDY, *range(4)])
-def test_no_text_covers_another_or_is_cut_off(page, run):
-    scene = spacetime(UNTIDY[run][0]() if run in UNTIDY else faulty_run(run, 330)).scene
-    page.set_content(MessageDiagram(in_columns(scene)).svg())
-    page.evaluate(READ_SVG)
-    found = page.evaluate(MEASURE)
-    assert any(text.endswith("→") for text in found["texts"])
-    assert found["problems"] == []
 
 
 def test_the_player_is_folded_below_the_picture(page):

@@ -1,8 +1,6 @@
 """Properties of seeded runs: a message diagram keeps the order, folds only repeats and counts the rest."""
 
-import random
 from collections import Counter
-from functools import cache
 from itertools import combinations, pairwise
 
 import pytest
@@ -12,24 +10,11 @@ from labkit.figures.diagrams.message_diagram import MessageDiagram
 from labkit.figures.diagrams.reading import scene_of
 from labkit.figures.diagrams.repeats import find_repeats
 from labkit.nodes.trace import ENDS, HANDLERS
-from tests.browser.elections import cluster
+from tests.labkit.figures.diagrams.untidy_runs import faulty_run
 
 SEEDS = range(24)
 VAGUE = dict.fromkeys(("Put", "Append", "Appended", "RequestVote"), "message")
 """With these labels, only their consequences tell messages apart."""
-
-
-@cache
-def faulty_run(seed, until_ms=1200):
-    choose = random.Random(seed)
-    delay_ms = choose.choice([(5, 5), (1, 10), (1, 70)])
-    loss, duplication = choose.choice([0, 0.15]), choose.choice([0, 0.1])
-    run = cluster(nodes=3, calls=3, seed=seed, delay_ms=delay_ms, loss=loss, duplication=duplication)
-    alone, *rest = choose.sample(run.trace.nodes, 5)
-    cut_ms, crash_ms = choose.randrange(until_ms // 2), choose.randrange(until_ms)
-    run.at(cut_ms, run.partition, (alone,), tuple(rest)).at(cut_ms + until_ms // 3, run.heal)
-    run.at(crash_ms, run.crash, "n2").at(crash_ms + 120, run.restart, "n2")
-    return run.run(until_ms)
 
 
 def laid_out(seed):

@@ -12,20 +12,12 @@ from labkit.figures.diagrams.columns import in_columns
 from labkit.figures.diagrams.message_diagram import MessageDiagram
 from labkit.figures.diagrams.reading import scene_of
 from labkit.nodes.message import encode
-from labkit.nodes.trace import Trace
 from labkit.notebook.scripted_runs import scripted
 from tests.browser.elections import cluster
-from tests.labkit.figures.sample_runs import HOSTILE, Done, lost_reply, svg_texts
+from tests.labkit.figures.diagrams.untidy_runs import NODES, UNTIDY, Say, net, sent, trace_of
+from tests.labkit.figures.sample_runs import Done, lost_reply, svg_texts
 
-NODES = "n1", "n2", "n3"
 TIMES = "\N{MULTIPLICATION SIGN}"
-
-
-@message
-class Say:
-    text: str
-
-    __label__ = "{0.text}"
 
 
 @message
@@ -41,51 +33,8 @@ class Share:
         return f"{12 // self.parts} each"
 
 
-def sent(ms, source, destination, text, *fates):
-    """Return the rows of a timer that sends a message. Its copies meet their `fates` 1 ms apart."""
-    rows = [
-        (ms * 1000, "timer", source, None, "beat", 0),
-        (ms * 1000, "send", source, destination, Say(text), ms),
-    ]
-    return rows + [
-        ((ms + n) * 1000, fate, destination, source, Say(text), ms) for n, fate in enumerate(fates, 1)
-    ]
-
-
-def net(ms, change):
-    return [(ms * 1000, "net", "", None, change, 0)]
-
-
-def trace_of(*parts):
-    return Trace(NODES, [row for part in parts for row in part])
-
-
 def texts(source, **options):
     return svg_texts(spacetime(source, **options).svg())
-
-
-UNTIDY = {
-    "markup": (lambda: trace_of(sent(1, "n1", "n2", "<b>$x$ & {0}</b>", "deliver")), "<b>$x$ & {0}</b>"),
-    "long label": (lambda: trace_of(sent(1, "n1", "n2", "x" * 5000, "deliver")), "x" * 28 + "…"),
-    "long names": (lambda: scripted(("W" * 90, HOSTILE), [(0, "W" * 90, HOSTILE, Say("hi"))]), "hi"),
-    "to oneself": (
-        lambda: trace_of(sent(1, "n1", "n1", "me", "deliver"), sent(5, "n3", "n3", "x", "drop")),
-        "me",
-    ),
-    "duplicate": (lambda: trace_of(sent(1, "n1", "n2", "hi", "deliver", "deliver")), "(duplicate)"),
-    "in flight": (lambda: trace_of(sent(1, "n1", "n2", "hi")), "still in flight"),
-    "one-way cut": (
-        lambda: trace_of(
-            net(0, "n1 ✗ n2"), sent(1, "n1", "n2", "a", "drop"), sent(5, "n2", "n1", "b", "deliver")
-        ),
-        "cut: n1 → n2",
-    ),
-    "three sides": (lambda: trace_of(net(0, "n1 | n2 | n3"), sent(1, "n3", "n1", "a", "drop")), "partition"),
-    "only a crash": (lambda: trace_of([(5, "crash", "n2", None, None, 0)]), "crash"),
-    "no events": (trace_of, "n3"),
-    "unknown node": (lambda: trace_of(sent(1, "n1", "n9", "hi")), "Not shown: 1 message, 1 other event."),
-    "no class": (lambda: scripted(NODES, [(0, "n1", "n2", ("ping", 1))]), "message"),
-}
 
 
 @pytest.mark.parametrize("to_scale", [False, True])
@@ -211,7 +160,7 @@ def test_a_request_causes_its_replication_but_no_election_or_heartbeat():
 def test_the_output_does_not_depend_on_the_hash_seed():
     code = (
         "from labkit import spacetime\n"
-        "from tests.labkit.figures.diagrams.test_columns import faulty_run\n"
+        "from tests.labkit.figures.diagrams.untidy_runs import faulty_run\n"
         "for seed in range(3): print(ascii(spacetime(faulty_run(seed, 330)).still()))"
     )
     first, second = (
