@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from itertools import product
+from itertools import permutations, product
 
 import pytest
 
@@ -73,7 +73,7 @@ def test_a_timeout_below_the_round_trip_fails_everything_and_is_named():
 @pytest.mark.slow
 def test_two_or_three_operations_prove_each_violation():
     for r, w, write_back in CHOICES:
-        found = load("counterexamples").counterexample(r, w, write_back)
+        found = load("counterexamples").with_cuts(r, w, write_back)
         if r + w > 5 and (write_back or r == 5):
             assert found is None
             continue
@@ -83,6 +83,22 @@ def test_two_or_three_operations_prove_each_violation():
         )
         assert check_linearizable(found.operations, Register("€3")).verdict == "violation"
         assert check_linearizable(found.operations[:-1], Register("€3"))
+
+
+@pytest.mark.slow
+def test_a_counterexample_has_no_cut_if_any_two_regions_give_one(monkeypatch):
+    search, pairs = load("counterexamples"), list(permutations(explorer.REGIONS.values(), 2))
+    assert measure(1, 1).counterexample == search.without_cuts(1, 1, False) != search.with_cuts(1, 1, False)
+    monkeypatch.setattr("labkit.Simulation.partition", lambda *_: pytest.fail("a link was cut"))
+    broken = [choice for choice in CHOICES if search.without_cuts(*choice, pairs)]
+    assert len(broken) == 18
+    for choice in broken:
+        found = search.counterexample(*choice)
+        write, *reads = found.operations
+        is_stale = write.returned < reads[-1].invoked
+        expected = ("stale read", ["€3"]) if is_stale else ("new-old inversion", ["€4", "€3"])
+        assert (found.anomaly, [read.result for read in reads]) == expected
+        assert check_linearizable(found.operations, Register("€3")).verdict == "violation"
 
 
 @pytest.mark.slow
@@ -133,7 +149,7 @@ def test_the_timing_controls_work_although_they_are_not_displayed():
     timeout, partition = pacelc.controls["timeout_ms"], pacelc.controls["partition_ms"]
     timeout.value, partition.value = 100, 500
     assert pacelc.point == measure(timeout_ms=100, partition_ms=500) != measure()
-    row, output = pacelc._box.children
+    _, row, output = pacelc._box.children
     assert "timeout 100 ms" in output.value
     assert not {timeout, partition} & set(row.children)
     pacelc.update(timeout_ms=700, partition_ms=549)

@@ -6,6 +6,8 @@ send requests: the results come from the store, and the verdict from the checker
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+from itertools import product
 from typing import NamedTuple
 
 from labkit import History, Operation, history_figure
@@ -20,11 +22,14 @@ N = len(NAMES)
 MINORITY = len(ASIA)
 NEW_PRICE = "€4"
 TICK_MS = 5
+REACTION_MS = 2
 PAUSE_MS = 50
 ROUND_TRIP_MS = 350
 """Enough for a round trip between any two regions."""
 BRIEF_CONTACT_MS = 100
 """Enough for one round trip between Amsterdam and Virginia."""
+RACES = (("São Paulo", "Singapore"), ("Tokyo", "Virginia"))
+"""The writers and readers to try on a healthy network. No other pair breaks a further choice of R and W."""
 
 
 class Counterexample(NamedTuple):
@@ -45,15 +50,54 @@ class Counterexample(NamedTuple):
 
 
 def counterexample(r: int, w: int, write_back: bool) -> Counterexample | None:
-    """Try to break the demonstration store; None if its history stays linearizable."""
-    store = Deployment("The store", tunable_store(r, w, TIMEOUT_MS, write_back), clients=2)
-    store.initialize()
+    """Try to break the demonstration store, if possible without a cut; None if it stays linearizable."""
+    return without_cuts(r, w, write_back) or with_cuts(r, w, write_back)
+
+
+def without_cuts(
+    r: int, w: int, write_back: bool, races: Iterable[tuple[str, str]] = RACES
+) -> Counterexample | None:
+    """Let a distant read overtake an update, once the write or a read beside the writer has returned."""
+    for anomaly, (writer, reader) in product(("stale read", "new-old inversion"), races):
+        store = _started(r, w, write_back)
+        store.submit(writer, NEW_PRICE)
+        first = f"The write in {writer} is acknowledged as soon as it has W = {w} of the replicas."
+        if anomaly == "new-old inversion":
+            store.advance(1)
+            store.submit(writer)
+            first = f"While the write waits for W = {w} replicas, a read in {writer} returns the new price."
+        store.advance(REACTION_MS)
+        while not store.operations[-1].returned_us:
+            store.advance(REACTION_MS)
+        store.submit(reader)
+        cause = (
+            f"No link is cut. {first} A later read in {reader} overtakes the update, "
+            f"which is still in flight to its quorum of R = {r}."
+        )
+        if found := _judged(store, anomaly, cause):
+            return found
+    return None
+
+
+def with_cuts(r: int, w: int, write_back: bool) -> Counterexample | None:
+    """Cut links at the worst moments."""
+    store = _started(r, w, write_back)
     if r + w <= N:
         anomaly, cause = "stale read", _disjoint_quorums(store, r, w)
     elif r <= MINORITY:
         anomaly, cause = "new-old inversion", _write_reaches_one_side(store)
     else:
         anomaly, cause = "new-old inversion", _write_reaches_one_replica(store)
+    return _judged(store, anomaly, cause)
+
+
+def _started(r: int, w: int, write_back: bool) -> Deployment:
+    store = Deployment("The store", tunable_store(r, w, TIMEOUT_MS, write_back), clients=2)
+    store.initialize()
+    return store
+
+
+def _judged(store: Deployment, anomaly: str, cause: str) -> Counterexample | None:
     store.advance(TIMEOUT_MS)
     if metrics.linearizable(store.operations) is not False:
         return None

@@ -9,7 +9,7 @@ from functools import lru_cache
 from itertools import count
 
 from . import availability, metrics
-from .counterexamples import Counterexample, counterexample
+from .counterexamples import Counterexample, with_cuts, without_cuts
 from .deployment import FIRST_PRICE, Deployment
 from .metrics import Report
 from .regions import ASIA, NAMES, components, links_around
@@ -42,6 +42,7 @@ def measure(
     """Measure the demonstration store with these settings. `write_back` turns on ABD's two phases.
 
     Stale reads and the verdict also cover a third, scripted run, which always has the default timeout.
+    The counterexample is that run, unless there is one without a cut.
     """
     limits = {"r": (1, 5), "w": (1, 5), "timeout_ms": TIMEOUT_RANGE_MS, "partition_ms": PARTITION_RANGE_MS}
     for (name, (least, most)), value in zip(limits.items(), (r, w, timeout_ms, partition_ms), strict=True):
@@ -51,8 +52,9 @@ def measure(
         raise ValueError(f"write_back must be True or False, not {write_back!r}.")
     store = tunable_store(r, w, timeout_ms, write_back)
     measured = measure_store("The store", store, partition_ms, timeout_ms)
-    if found := counterexample(r, w, write_back):
+    if found := with_cuts(r, w, write_back):
         stale = sum(each.status == "stale" for each in metrics.requests_of(found.operations, now_ms=0))
+        found = without_cuts(r, w, write_back) or found
         return replace(
             measured, stale_reads=measured.stale_reads + stale, linearizable=False, counterexample=found
         )

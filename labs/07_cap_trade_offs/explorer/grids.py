@@ -19,8 +19,8 @@ WHOLE, UPPER_HALF, LOWER_HALF = (-EDGE, EDGE), (0, EDGE), (-EDGE, 0)
 
 GOOD, WARNING, BAD, NEUTRAL = "#8fd6c4", "#ffd469", "#f7b9b4", "#d8dee4"
 PALE = "#fbe3e1"
-SHARE_LEGEND = "Green with a word is 100%, and pink is 0%."
-OVERLAP_LEGEND = "Above the black steps, R + W > N."
+SHARE_LEGEND = "Green with a word is 100%, and an empty red box is 0%."
+OVERLAP_LEGEND = "Above the steps, R + W > N."
 CAP_LEGEND = "In the dashed box, both sides read and write, so the CAP theorem rules out linearizability."
 SHARES = ("west_reads", "west_writes", "asia_reads", "asia_writes")
 """The fields with each side's availability, in percent. The west is the side with Amsterdam."""

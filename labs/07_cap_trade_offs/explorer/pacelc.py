@@ -16,7 +16,7 @@ from .availability import DEFINITION, percent
 from .chart import GUARANTEED, UNREFUTED, VIOLATED, Point, specification
 from .deployment import Deployment
 from .experiment import PARTITION_RANGE_MS, STEP_MS, TIMEOUT_RANGE_MS, Measurement, measure, measure_store
-from .grids import CAP_LEGEND, OVERLAP_LEGEND, SHARE_LEGEND
+from .grids import OVERLAP_LEGEND, SHARE_LEGEND
 from .overview import N, point_of
 from .page import STATIC_NOTE, banner, element
 from .stores import StoreLike
@@ -32,7 +32,12 @@ BANNERS: dict[str, tuple[str, bool | None]] = {
     VIOLATED: ("✕ not linearizable", False),
 }
 COLUMNS = ("Availability, majority side", "Availability, minority side", "Median latency, no partition")
-LEGEND = f"{DEFINITION} {SHARE_LEGEND} {OVERLAP_LEGEND} {CAP_LEGEND}"
+LEGEND = f"{DEFINITION} {SHARE_LEGEND} {OVERLAP_LEGEND} In the dashed box, both sides read and write."
+INSTRUCTIONS = (
+    "<b>Click a cell to choose R and W.</b> All four grids outline that choice, and its results appear below them. "
+    "Try R = W = 1, then R = W = 3, then R = 2 with W = 4. Then tick <i>Two phases (ABD)</i>. "
+    "<b>Can you get a ✓ into the dashed box?</b>"
+)
 TRAIL_LENGTH = 6
 WORKLOAD = (
     f"The grids show recorded runs of the simulator, with a timeout of {DEFAULTS['timeout_ms']} ms; the table "
@@ -41,7 +46,7 @@ WORKLOAD = (
     f"its replies agree. In a second run, each region sends {1000 // (STEP_MS * N)} requests per second. "
     "Tokyo and Singapore are cut off until every request that was sent since the cut has succeeded or "
     "timed out, so waiting longer does not help. For each R and W, a third run cuts links at the worst "
-    "moments to look for a violation."
+    "moments to look for a violation. If a read can also overtake an update without any cut, that run is shown."
 )
 
 
@@ -190,7 +195,9 @@ class PacelcExplorer:
 
         def slider(name: str, description: str, limits: tuple[int, int] = (1, N), step: int = 1) -> Any:
             value = self.settings[name]
-            return ipywidgets.IntSlider(value, *limits, step, description=description, continuous_update=False)
+            return ipywidgets.IntSlider(
+                value, *limits, step, description=description, continuous_update=False
+            )
 
         self.controls = {
             "r": slider("r", "R (read quorum)"),
@@ -207,7 +214,8 @@ class PacelcExplorer:
             control.observe(lambda change, name=name: self._moved(**{name: change["new"]}), "value")
         shown = [self.controls[name] for name in ("r", "w", "write_back")]  # the grids have a fixed timing
         row = ipywidgets.Box(shown).add_class("cx-sliders")
-        return ipywidgets.VBox([row, ipywidgets.HTML(self.html())]).add_class("cx-pacelc")
+        instructions = ipywidgets.HTML(element("div", INSTRUCTIONS, class_="lk-callout"))
+        return ipywidgets.VBox([instructions, row, ipywidgets.HTML(self.html())]).add_class("cx-pacelc")
 
     def _repr_mimebundle_(self, **_: Any) -> Any:
         pictures = overview.pictures(self.settings["write_back"])
