@@ -6,8 +6,14 @@ from grading.authoring.notes import Picture, Reference, table
 from grading.authoring.scripted_run import ScriptedRun
 from labkit import Operation, Simulation, System, node_harness
 from labkit.figures import svg
+from labkit.figures.diagrams.columns import in_columns
+from labkit.figures.diagrams.message_diagram import MessageDiagram
+from labkit.figures.diagrams.reading import scene_of
+from labkit.figures.diagrams.scene import MarkerCode
 from labkit.figures.theme import FAINT, HIGHLIGHT, INK, NODE_COLOURS, PAPER, VIOLATION, WASH
 from labkit.nodes.program import LocalProgram
+from labkit.nodes.trace import Trace
+from labkit.notebook.course.lab_package import lab_package
 
 REPLICAS = ("n1", "n2", "n3")
 REPLICA_ROLES = dict.fromkeys(REPLICAS, "TunableReplica")
@@ -19,21 +25,23 @@ def _outcome(operation: Operation) -> str:
     return f"returns {operation.result}" if operation.result else "completes"
 
 
-def _across_partition(program: LocalProgram, write_level: str, read_level: str) -> list[str]:
-    """Return the outcomes of a write on the majority side and a later read on the minority side."""
+def _across_partition(program: LocalProgram, write_level: str, read_level: str) -> Simulation:
+    """Run a write on the majority side and a later read on the minority side."""
     run = Simulation(program, System.of(REPLICA_ROLES, client="TunableClient", workload={"c1": [], "c3": []}))
     run.at(0, run.invoke, "c1", "write ALL", "tea", "€3")
     run.at(100, run.partition, ["n1", "n2", "c1"], ["n3", "c3"])
     run.at(200, run.invoke, "c1", f"write {write_level}", "tea", "€4")
     run.at(700, run.invoke, "c3", f"read {read_level}", "tea")
-    _, write, read = run.run(1_200).history
-    return [_outcome(write), _outcome(read)]
+    return run.run(1_200)
 
 
 def partition(program: LocalProgram) -> str:
     """Each choice of levels gives up the write, the read or freshness."""
     levels = [("ONE", "ONE"), ("LINEARIZABLE", "LINEARIZABLE"), ("ALL", "ONE")]
-    rows = [[write, read, *_across_partition(program, write, read)] for write, read in levels]
+    rows = []
+    for pair in levels:
+        _, write, read = _across_partition(program, *pair).history
+        rows.append([*pair, _outcome(write), _outcome(read)])
     assert [row[2:] for row in rows] == [
         ["completes", "returns €3"],
         ["completes", "times out"],
@@ -44,26 +52,34 @@ def partition(program: LocalProgram) -> str:
 
 def stale_side(program: LocalProgram) -> Picture:
     """A replica that answers during a partition misses a completed write."""
-    run = _store(program, {"c1": "TunableClient", **REPLICA_ROLES, "c3": "TunableClient"})
-    write = run.invoke("c1", "write QUORUM", "tea", "€4")
-    run.round_trip("Look", "Found", "c1", "n1 n2")
-    run.start_picture("c1 n1 n2 n3 c3")
-    run.note("c1", "writes €4")
-    run.round_trip("Keep", "Kept", "c1", "n1 n2")
-    run.note("c1", "the write completes")
-    run.fire("n2", "gossip", has_icon=False)
-    run.lose("Rumour", "n2", "n3")
-    run.note("n2", "no message\nreaches n3")
-    run.wait()
-    read = run.invoke("c3", "read ONE", "tea")
-    run.round_trip("Look", "Found", "c3", "n3")
-    run.note("n3", "cannot know\nof the write")
-    run.note("c3", "stale read", is_violation=True)
-    assert (run.nodes["c1"].outcome(write), run.nodes["c3"].outcome(read)) == (("ok", None), ("ok", "€3"))
-    return run.picture(
-        "If both sides of a partition answer, a read can be stale",
-        "c1 writes €4 to n1 and n2. No message reaches n3, which later answers a read with €3.",
+    run = _across_partition(program, "QUORUM", "ONE")
+    assert [_outcome(operation) for operation in run.history][1:] == ["completes", "returns €3"]
+    callouts = {
+        ("invoke", "c1"): "writes €4",
+        ("ok", "c1"): "the write completes",
+        ("invoke", "c3"): "reads",
+        ("ok", "c3"): "stale read: €3",
+    }
+    title = "If both sides of a partition answer, a read can be stale"
+    cut = next(index for index, event in enumerate(run.trace) if event.kind == "net")
+    scene = scene_of(
+        Trace(run.trace.nodes, run.trace.rows[cut:]),
+        title,
+        notes=lambda event: callouts.get((event.kind, event.node)),
+        show=lambda send: (
+            type(send.data).__name__ in ("Keep", "Kept") or {send.node, send.peer} == {"c3", "n3"}
+        ),
     )
+    columns = in_columns(scene, ("n1", "n2", "c1", "n3", "c3"))
+    columns.moments[-1].marks += MarkerCode.VIOLATION
+    description = "c1 writes €4 to n1 and n2. No message reaches n3, which later answers a read with €3."
+    return Picture(MessageDiagram(columns).svg(), f"{title}. {description}")
+
+
+def two_worlds(program: LocalProgram) -> Picture:
+    """The picture of the proof from the CAP explorer's tour."""
+    worlds = lab_package("07", "explorer").worlds
+    return Picture(worlds.svg(), worlds.DESCRIPTION)
 
 
 def session(program: LocalProgram) -> Picture:
@@ -91,6 +107,4 @@ def session(program: LocalProgram) -> Picture:
 def _store(program: LocalProgram, roles: dict[str, str]) -> ScriptedRun:
     """Return a run whose replicas all have the price €3."""
     disk = {"kept": (("tea", ((1, "c1"), "€3")),)}
-    value = "{0.value}, tag {0.tag[0]}"
-    labels = {"Look": "query", "Found": value, "Keep": f"update\n{value}", "Kept": "ok", "Rumour": value}
-    return ScriptedRun(program, roles, clients="c1 c3", storage=dict.fromkeys(REPLICAS, disk), labels=labels)
+    return ScriptedRun(program, roles, clients="c1 c3", storage=dict.fromkeys(REPLICAS, disk))

@@ -109,6 +109,9 @@ class Keyed:
     key: str
     about: Query | QueryReply | Update | UpdateReply
 
+    def __label__(self) -> str:
+        return f"{self.key}: {type(self.about).__name__}"
+
 
 class Keys:
     """A mixin that gives a single-register replica one register per key."""
@@ -642,6 +645,8 @@ class Look:
     phase: int
     key: str
 
+    __label__ = "query"
+
 
 @message
 class Found:
@@ -650,6 +655,8 @@ class Found:
     phase: int
     tag: tuple[int, str]
     value: str | None
+
+    __label__ = "{0.value}, tag {0.tag[0]}"
 
 
 @message
@@ -661,12 +668,16 @@ class Keep:
     tag: tuple[int, str]
     value: str | None
 
+    __label__ = "update\n{0.value}, tag {0.tag[0]}"
+
 
 @message
 class Kept:
     """Update acknowledgement: the replica now has this tag or a higher one."""
 
     phase: int
+
+    __label__ = "ok"
 
 
 @message
@@ -676,6 +687,8 @@ class Rumour:
     key: str
     tag: tuple[int, str]
     value: str | None
+
+    __label__ = "gossip\n{0.value}, tag {0.tag[0]}"
 
 
 class TunableReplica(Node):

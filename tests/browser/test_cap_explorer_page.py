@@ -30,6 +30,14 @@ RUN_THROUGH = """async ([wanted, replacement]) => {
   await jupyterapp.commands.execute("notebook:run-cell");
   await notebook.scrollToItem(index, "start");
 }"""
+OPACITY_BEFORE_LAST_ARRIVAL = """root => {
+  root.querySelector(".cx-replay").click();
+  const all = root.getAnimations({subtree: true});
+  const moves = all.filter(each => each.animationName === "cx-move");
+  const last = Math.max(...moves.map(each => each.effect.getComputedTiming().endTime));
+  for (const each of all) each.currentTime = last - 1;
+  return getComputedStyle(root.querySelector(".cx-conclusion")).opacity;
+}"""
 COUNT_TRAVELLING = """root => {
   root.querySelector(".cx-replay").click();
   return root.getAnimations({subtree: true}).filter(each => each.animationName === "cx-move").length;
@@ -95,6 +103,7 @@ class View:
 
 
 def partition_write_read_and_heal(view):
+    view.click("Skip the tour")
     assert view.replicas() == ["€3 €3 €3 €3 €3"] * 2
     for other in ("Amsterdam", "Virginia", "São Paulo", "Tokyo"):
         assert not view.texts(".cx-network")[0].startswith("Partition")
@@ -122,7 +131,7 @@ def partition_write_read_and_heal(view):
     assert (cp.locator("[fill*=unavailable]").count() > 0, cp.locator("[fill*=stale]").count()) == (True, 0)
     assert ap.locator("[fill*=stale]").count() > 0
 
-    view.click("Reset")
+    view.click(re.compile("^Reset$"))
     assert view.replicas() == ["€3 €3 €3 €3 €3"] * 2
     assert view.texts("[data-figure='lost writes'] b") == ["0", "0"]
 
@@ -130,19 +139,17 @@ def partition_write_read_and_heal(view):
 def take_the_tour_on_a_laptop(view):
     view.root.page.set_viewport_size({"width": 1280, "height": 800})
     view.root.evaluate("root => root.scrollIntoView()")
-    parts = view.root.locator(".lk-guide, .cx-map, .cx-results").all()
-    assert len(parts) == 5
-    for step in range(1, 8):
-        view.click("Start the tour" if step == 1 else "Next")
-        assert view.texts(".lk-guide-words b")[0].startswith(f"Step {step} of 7")
-        for part in parts:
-            expect(part).to_be_in_viewport(ratio=1)
-        if step == 4:
+    for step in range(1, 11):
+        view.click({1: "Start the tour", 5: "Wait until"}.get(step, "Next"))
+        assert view.texts(".lk-guide-words b")[0].startswith(f"Step {step} of 10")
+        expect(view.root.locator(".cx-tour")).to_be_in_viewport(ratio=1)
+        if step == 5:
             cp, ap = view.root.locator(".cx-map").all()
             assert (cp.locator("[data-kind=lost]").count(), ap.locator("[data-route]").count()) == (3, 0)
             assert view.texts(".cx-tally") == ["2 of 3", "1 of 1"]
-        if step == 6:
+        if step == 8:
             assert view.texts(".cx-lost") == ["€4"] * 3
+    assert "Read: €6, fresh" in view.texts(".cx-race")[0]
 
 
 def test_the_explorer_runs_in_the_simulator(notebook, environment):
@@ -153,7 +160,13 @@ def test_the_explorer_runs_in_the_simulator(notebook, environment):
     assert view.root.evaluate("root => root.scrollWidth <= root.clientWidth")
 
     press(view.button("Start the tour"), "Enter", "Enter", "Space", "Enter")  # the button keeps the focus
-    expect(view.root.get_by_role("status")).to_contain_text("That is the CAP theorem.", timeout=60_000)
+    expect(view.button("Answer €3")).to_be_focused(timeout=60_000)
+    notebook.page.keyboard.press("Enter")
+    expect(view.button("Next: Can any store")).to_be_focused(timeout=60_000)
+    notebook.page.keyboard.press("Enter")
+    expect(view.root.locator(".cx-lesson")).to_contain_text("That is the CAP theorem.", timeout=60_000)
+    view.click("Skip the tour")
+    view.click("Cut off Asia")
     press(view.button("Cut the link between Amsterdam and Tokyo"), "Space")
     view.wait()
     assert view.button("Cut the link between Amsterdam and Tokyo").get_attribute("aria-pressed") == "false"
@@ -169,7 +182,11 @@ def test_the_explorer_runs_in_the_simulator(notebook, environment):
 @needs_axe
 def test_axe_finds_no_accessibility_violations_in_the_explorer(notebook):
     view = View(notebook, "cap_explorer()")
-    for name in ("Cut off Asia", "Write in Amsterdam", "Read in Singapore"):
+    notebook.page.emulate_media(reduced_motion="reduce")
+    for _ in range(10):
+        view.click(re.compile("Start the tour|Next|Answer"))
+        assert violations_in(view.root) == []
+    for name in ("Explore on your own", "Cut off Asia", "Write in Amsterdam", "Read in Singapore"):
         view.click(name)
     assert violations_in(view.root) == []
 
@@ -182,8 +199,12 @@ def test_the_tour_fits_a_laptop_screen(notebook, has_file_browser):
     take_the_tour_on_a_laptop(View(notebook, "cap_explorer()"))
 
 
-def test_messages_travel_unless_motion_is_reduced(notebook):
+def test_messages_travel_before_the_conclusion_unless_motion_is_reduced(notebook):
     view = View(notebook, "cap_explorer()")
+    view.click("Start the tour")
+    assert view.root.evaluate(OPACITY_BEFORE_LAST_ARRIVAL) == "0"
+    expect(view.root.locator(".cx-conclusion")).to_have_css("opacity", "1")
+    view.click("Skip the tour")
     view.click("Cut off Asia")
     view.click("Read in Singapore")
     assert view.root.evaluate(COUNT_TRAVELLING) == 11  # to Tokyo and back, and three times to three regions

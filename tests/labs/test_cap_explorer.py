@@ -60,7 +60,8 @@ def test_the_tour_shows_a_timeout_a_stale_read_and_a_lost_write(cap):
 
 
 def test_the_tour_draws_no_conclusion_that_the_run_does_not_support():
-    text = repr(explorer.cap_explorer(ap=explorer.CP_STORE, ap_name="second").tour())
+    tour = explorer.cap_explorer(ap=explorer.CP_STORE, ap_name="second").tour("race")
+    text = repr(tour).replace(tour.steps["proof"].text, "")  # the proof has runs of its own
     assert "The second store timed out" in text
     assert not [word for word in ("stale", "lost", "not linearizable", "CAP theorem") if word in text]
 
@@ -106,7 +107,7 @@ def test_the_tours_first_stale_read_is_the_learners_own(cap):
     for _ in range(3):
         cap.perform("tour")
     assert (cap.ap.stale_reads, cap.ap.linearizable) == (0, True)
-    assert cap.html().count("? no read since the write") == 2
+    assert repr(cap).count("? no read since the write") == 2
     assert 'data-verdict="True"' not in cap.html()
     assert cap.read("Singapore")[1].status == "stale"
     assert cap.ap.linearizable is False
@@ -137,6 +138,7 @@ def test_a_strip_resumes_after_a_pause_only_with_its_next_request():
 
 
 def test_an_isolate_button_keeps_earlier_cuts_but_the_method_restores_them(cap):
+    cap.perform("reset")  # leaves the tour
     for region in ("Tokyo", "São Paulo"):
         button = ElementTree.fromstring(cap.html()).find(f".//*[@aria-label='Isolate {region}']")
         cap.perform(*json.loads(button.get("data-command")))
@@ -215,6 +217,9 @@ def test_the_stores_of_other_labs_plug_in(given, name, read, lost):
     assert (tour.steps["read"].cp.status, tour.cp.lost_writes) == (read, lost)
     assert tour.cp.linearizable == (read == "unavailable")
     assert tour.cp.replicas["Amsterdam"] == ("€5" if lost else "€4")
+    last = tour.run("race").steps["race"]
+    assert (last.cp.value, "costs latency" in last.text) == (("€5", False) if lost else ("€6", True))
+    assert load("stages").stage(tour).count("Write €6: OK") == 2
 
 
 def test_a_store_that_hides_its_values_gets_no_count_of_lost_writes():

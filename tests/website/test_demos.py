@@ -62,10 +62,13 @@ def button(page, name):
 def test_the_cap_page_says_what_the_live_explorer_says(built, width):
     explorer = cap_explorer.load().cap_explorer()
     with opened(built / "cap/index.html", width) as page:
-        for step in explorer.tour().steps.values():
-            page.locator(".lk-next").click()
-            assert page.locator(".lk-guide-text").inner_text() == step.text
-        button(page, "Reset").click()
+        for stop in cap_explorer.load("tour").STOPS:
+            explorer.perform(*(("tour", "wait") if stop.name == "read" else ("tour",)))
+            page.locator(".lk-next, .cx-choice button").last.click()
+            assert page.locator(".lk-guide-text").inner_text() == stop.setup
+            assert "".join(page.locator(".cx-lesson").all_inner_texts()) == explorer._tour.conclusion
+            assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
+        button(page, "Explore on your own").click()
         for name in "Isolate Virginia", "Write in Tokyo", "Write in Virginia":
             button(page, name).click()
         assert page.locator(".lk-guide-text").evaluate("text => text.getBoundingClientRect().top") >= 0
@@ -81,7 +84,7 @@ def test_the_cap_page_says_what_the_live_explorer_says(built, width):
         button(page, "Replay").click()
         assert page.evaluate("document.getAnimations().some(each => each.animationName === 'cx-move')")
         page.locator(".cx-controls").get_by_text("Reset").click()
-        assert "click a link" not in page.locator(".lk-guide-text").inner_text()
+        assert "Click a link" not in page.locator(".lk-guide-text").inner_text()
         assert page.locator(".cx-map [role=button]").count() == 0
         button(page, "Cut off Asia").press("Enter")  # this disables the button
         assert page.evaluate("document.activeElement.matches('.cx-controls button:enabled')")
@@ -95,14 +98,13 @@ def test_the_cap_page_says_what_the_live_explorer_says(built, width):
         {"Write in Tokyo": "Now read", "Read in Virginia": "Press Reset"},
         {"Cut off Asia": "Now write", "Write in Tokyo": "other side", "Heal": "Press Reset"},
         {"Isolate Tokyo": "Now write", "Read in Tokyo": "Now heal", "Heal": "Press Reset"},
-        {"Start the tour: Read in Singapore": "press Reset"},
     ],
     ids=lambda clicks: next(iter(clicks)),
 )
 def test_the_cap_page_prompts_for_the_next_click_and_keeps_the_focus_on_a_button(built, clicks):
     with opened(built / "cap/index.html", 390) as page:
         prompt = page.locator(".cx-prompt:has(+ .cx-controls)")
-        for name, expected in (clicks | {"Reset": "start by isolating"}).items():
+        for name, expected in ({"Skip the tour": "start by isolating"} | clicks | {"Reset": "start by isolating"}).items():
             button(page, name).click()
             assert expected in prompt.inner_text()
             assert "disabled if its result was not recorded" in prompt.inner_text()

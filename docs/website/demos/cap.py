@@ -15,11 +15,6 @@ from docs.website.demos.layout import page
 from labkit.notebook.course.lab_package import lab_package
 
 Command = tuple[str, ...]
-INTRODUCTION = (
-    "Two stores keep the price of tea in five regions. When the network breaks, a CP store stays consistent "
-    "and an AP store stays available. Take the tour, or use the buttons below the maps."
-)
-"""The explorer's own introduction also offers to cut single links, which would need too many recordings."""
 
 
 def experiments(explorer: Any) -> Iterator[tuple[Command, ...]]:
@@ -27,7 +22,8 @@ def experiments(explorer: Any) -> Iterator[tuple[Command, ...]]:
     regions = explorer.REGIONS.values()
     reads, writes, isolations = ([(verb, at) for at in regions] for verb in ("read", "write", "cut"))
     partitions, heal = [("cut", *explorer.regions.ASIA), *isolations], [("heal",)]
-    yield (("tour",),) * len(explorer.tour.STOPS)
+    for choice in explorer.lessons.CHOICES:
+        yield tuple(("tour", choice) if stop.name == "read" else ("tour",) for stop in explorer.tour.STOPS)
     yield from product(partitions, writes, reads + writes, heal)
     yield from product(partitions, reads + writes, heal)
     yield from product(partitions, heal)
@@ -45,7 +41,10 @@ def write(folder: Path) -> None:
         parts = re.split(r'(?=<g |<div class=|<svg )|(?<=ms">)|(?<=px">)|(?=--at:)', html)
         return {"view": [pieces.setdefault(part, len(pieces)) for part in parts], "next": {}}
 
-    root = node(package.cap_explorer().html().replace(package.page.INTRODUCTION, INTRODUCTION))
+    explorer = package.cap_explorer()
+    root = node(explorer.html())
+    explorer.perform("reset")
+    free_play = node(explorer.html().replace(package.cap.CLICK_A_LINK, ""))["view"]  # too many to record
     for commands in experiments(package):
         explorer, place = package.cap_explorer(), root
         for command in commands:
@@ -55,5 +54,5 @@ def write(folder: Path) -> None:
             place = place["next"][key]
     own = Path(package.__file__).parent
     style, script = ((own / f"explorer.{kind}").read_text(encoding="utf-8") for kind in ("css", "js"))
-    html = page("cap", tree=root, pieces=list(pieces), style=style, script=script)
+    html = page("cap", tree=root, free_play=free_play, pieces=list(pieces), style=style, script=script)
     (folder / "index.html").write_text(html, encoding="utf-8")

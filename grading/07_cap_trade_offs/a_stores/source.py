@@ -2,7 +2,7 @@
 
 # %% [markdown]
 # # Lab 07a: CAP and PACELC
-# > A tea shop keeps its price list in five regions. The cable to Asia breaks, and Amsterdam raises the price of tea from €3 to €4. Then a customer in Singapore asks for the price. One store does not respond. Another responds at once with €3. Which one is broken?
+# > A tea shop keeps its price list in five regions. The cable to Asia breaks, and Amsterdam raises the price of tea from €3 to €4. Then a customer in Singapore asks for the price. What should the shop do?
 #
 # | | |
 # |---|---|
@@ -33,13 +33,15 @@ cap = cap_explorer()
 cap
 
 # %% [markdown]
-# In the tour, the read in Singapore times out on the CP store and returns the stale price of €3 on the AP store.
-# The CP store gets only two of the three replies that it needs, while the AP store asks no other region.
-# The AP store also accepts a write on each side: €4 in Amsterdam and €5 in Singapore.
-# When the partition heals, its replicas converge on €5, and the acknowledged write of €4 is lost.
+# <details><summary>What the tour showed (open it after the tour)</summary>
 #
-# Neither store is broken.
-# A replica in Singapore cannot tell whether Amsterdam has changed the price, so it must either respond and risk a stale value, or not respond.
+# The read in Singapore times out on the CP store and returns the stale price of €3 on the AP store.
+# The CP store gets only two of the three replies that it needs, while the AP store asks no other region.
+# Neither store is broken, and no store can avoid both outcomes.
+#
+# ![Two runs. Amsterdam writes €4 in only one of them, but Singapore receives the same messages in both, and answers €3.](../notes/figures/07_two_worlds.svg)
+#
+# Singapore receives the same messages whether or not Amsterdam has changed the price, so whatever it answers is wrong in one of the two worlds.
 # This is the **CAP theorem** (Gilbert and Lynch 2002): no store can guarantee both of these properties during a partition (P).
 #
 # - **Consistency** (C), in the sense of **linearizability**: the store behaves like a single copy, and each operation takes effect at one instant between its request and its response.
@@ -49,10 +51,16 @@ cap
 # A store can also have neither property.
 # The short proof is in [the notes on the CAP theorem](../notes/07_cap_trade_offs.md#The-CAP-theorem).
 #
+# The AP store also loses a write.
+# It acknowledges a rise of €1 in Amsterdam, and then one of €2 in Singapore, which starts from the stale €3.
+# When the partition heals, its replicas converge on €5, whereas a single copy would end at €6.
+#
 # This lab measures availability as the share of requests that succeed, of those that start and end during the partition.
 # It counts reads and writes separately, for each side.
 # Where a store gets a single number, that is the lowest of these shares, because CAP asks for *every* request to succeed.
 # So the CP store scores 0%, although its majority side keeps working.
+#
+# </details>
 
 # %% claim
 tour = cap.tour()
@@ -67,12 +75,13 @@ assert (tour.cp.availability, tour.ap.availability) == (0, 1) and tour.cp.sides[
 
 # %% [markdown]
 # ## 2. PACELC: latency or consistency
-# Partitions are rare, but consistency has a cost even without one: reads, writes or both must wait for other regions.
+# Partitions are rare, so the tour's last step asked what consistency costs without one.
 # **PACELC** (Abadi 2012) names both trade-offs: during a **P**artition, choose **A**vailability or **C**onsistency; **E**lse, choose **L**atency or **C**onsistency.
 #
 # The store below has N = 5 replicas.
 # A read waits for R of them, its **read quorum**, and a write waits for W.
 # Again, a partition leaves three replicas on Amsterdam's side and two on Singapore's.
+# With *Two phases (ABD)*, the algorithm of Attiya, Bar-Noy and Dolev, every operation first queries R replicas, and then makes sure that W replicas have its value.
 # Make two predictions, and then look at all 25 choices.
 
 # %% predict
@@ -101,10 +110,6 @@ display(reveal("inversion", "yes" if found else "no",
                "Choose R = W = 3 above, without ABD, to see the run."))
 
 # %% [markdown]
-# Click a cell or move the sliders: try R = W = 1, then R = W = 3, and then R = 2 with W = 4.
-# Then tick *Two phases (ABD)*, the algorithm of Attiya, Bar-Noy and Dolev: every operation first queries R replicas, and then makes sure that W replicas have its value.
-# Can you get a ✓ into the dashed box?
-#
 # <details><summary>Explanation (open it after you predict)</summary>
 #
 # **During a partition**, a side with k replicas can read if R ≤ k, and can write if W ≤ k.
@@ -119,7 +124,7 @@ display(reveal("inversion", "yes" if found else "no",
 # Every operation then needs max(R, W) ≤ k, so R = W = 3 is the only ✓ that keeps even one side working.
 # It is the CP store of section 1, and R = W = 1 without ABD is the AP store.
 #
-# **Without a partition**, the AP store responds in 2 ms.
+# **Without a partition**, the AP store responds in 2 ms, but a read can overtake an update and be stale.
 # The CP store needs about 190 ms for a read, which is one round trip to a majority, and twice that for a write.
 # Its reads skip the second phase when their replies show that W replicas already have the value.
 # Without ABD, a write has only one phase, because it takes its timestamp from a clock instead of a query.
@@ -136,6 +141,7 @@ proven = [row for row in pacelc.choices() if row["consistency"] == "linearizable
 assert [(row["r"], row["w"]) for row in proven if row["west_reads"] or row["west_writes"]] == [(3, 3)]
 fast, atomic = pacelc.measure(r=1, w=1), pacelc.measure(r=3, w=3, write_back=True)
 assert round(fast.read_ms) == round(fast.write_ms) == 2
+assert fast.counterexample.anomaly == "stale read" and "No link is cut" in fast.counterexample.cause
 assert 185 < atomic.read_ms < 195 and 1.95 < atomic.write_ms / atomic.read_ms < 2.05
 
 # %% [markdown]

@@ -11,7 +11,9 @@ Both use:
 
 The CAP explorer, in ``cap``:
 
-    session, tour                     two stores side by side; the guided tour
+    session                           two stores side by side
+    tour, lessons, stages             the guided tour: its steps; their conclusions; their views
+    worlds, race                      the runs and pictures of the proof, and of the step without a partition
     messages, quorum, scene           what an action did, read from the trace
     geometry, arrows, maps, replay    the maps and their animation
     drawing, captions                 the strips; the words around a map

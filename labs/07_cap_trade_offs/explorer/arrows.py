@@ -37,7 +37,11 @@ def draw_messages(scene: Scene, cuts: frozenset[Link], replay: Replay) -> str:
 
 def sample(kind: str) -> str:
     """A short arrow for the legend."""
-    start, end = Point(0, 7), Point(16 if kind == "lost" else 22, 7)
+    return straight(kind, Point(0, 7), Point(16 if kind == "lost" else 22, 7))
+
+
+def straight(kind: str, start: Point, end: Point) -> str:
+    """An arrow that does not move."""
     return _shaft(kind, start, end) + _tip(kind, start, end)
 
 
@@ -62,9 +66,14 @@ def _arrow(hops: list[Hop], kind: str, start: Point, end: Point, replay: Replay)
 
 def _price(hop: Hop) -> str:
     start, end = lane(*hop.route, 0)
-    x, y = end.towards(start, 30)
+    return price_tag(end.towards(start, 30), hop.value)
+
+
+def price_tag(at: Point, value: str) -> str:
+    """The price that a message carries."""
+    x, y = at
     pill = rect(x - 14, y - 8, 28, 16, color("accent"), rx=8, stroke=color("paper"))
-    return pill + label(x, y + 4, hop.value, 11, "paper", font_weight=700)
+    return pill + label(x, y + 4, value, 11, "paper", font_weight=700)
 
 
 def _shaft(kind: str, start: Point, end: Point) -> str:

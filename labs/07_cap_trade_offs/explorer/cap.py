@@ -6,11 +6,13 @@ import asyncio
 from collections import deque
 from collections.abc import Sequence
 from contextlib import suppress
+from copy import copy
 from typing import Any
 
 from labkit.cluster.idle import when_idle
 from labkit.figures.display import image
 from labkit.figures.guide import Narration
+from labkit.figures.html_tree import markup
 from labkit.figures.tour import narration_html
 from labkit.judging.watchdog import watched
 from labkit.nodes.bundle import loading
@@ -19,15 +21,25 @@ from labkit.notebook.start_cluster import close_cluster, has_processes, on_next_
 
 from . import page
 from .deployment import StoreError
+from .lessons import CHOICES
 from .metrics import Report, Request
 from .picture import Picture
 from .regions import ASIA, checked, link_between, links_around, listed
 from .session import DEMO_AP, DEMO_CP, TICK_MS, Contender, Session, Ticks
+from .stages import stage
 from .stores import StoreLike
 from .tour import STOPS, Tour, narrate
 
 STARTING = "Starting one process for each replica and client. This can take a minute."
-BEFORE_START = "Each replica and each client gets a process of its own, 20 in all. Starting them can take a minute."
+BEFORE_START = (
+    "Each replica and each client gets a process of its own, 20 in all. Starting them can take a minute."
+)
+CLICK_A_LINK = " Click a link to cut it."
+FREE_PLAY = Narration(
+    "Explore on your own",
+    "Cut off some regions, write on one side, and read on the other. "
+    f"Each link shows its round-trip time.{CLICK_A_LINK}",
+)
 
 
 def cap_explorer(
@@ -84,6 +96,7 @@ class CapExplorer:
         self.session, self._on = session, on or session.on
         self._tour = Tour(session)
         self._start_caption, self._is_played = "", False
+        self._is_free_play = False
         self._queue: deque[Ticks] = deque()
         self._commands = 0
         self._widget: Any = None
@@ -126,8 +139,11 @@ class CapExplorer:
         finally:
             self._redraw()
 
-    def tour(self, until: str = STOPS[-1].name) -> Tour:
-        """Run the guided tour on the same stores in a separate, simulated session."""
+    def tour(self, until: str = "verdict") -> Tour:
+        """Run the guided tour on the same stores in a separate, simulated session.
+
+        By default, it ends with the verdict on the partition. ``tour("race")`` adds the step without one.
+        """
         return Tour(Session(*self.session.contenders)).run(until)
 
     def picture(self) -> Picture:
@@ -146,10 +162,27 @@ class CapExplorer:
 
     def html(self) -> str:
         """The live view as it is now."""
-        guide = self._tour.guide
-        caption = "Reset for the tour" if guide.is_abandoned else "Restart the tour"
-        bar = guide.html(self._start_caption if self.session.is_closed else caption)
-        return page.render(self.session, bar, commands=self._commands, is_busy=bool(self._queue))
+        is_guided = not self._is_free_play and (self._tour.stop is None or not self.session.is_closed)
+        shown = stage(self._tour) if is_guided else ""
+        return page.render(
+            self.session, self._bar(), shown, commands=self._commands, is_busy=bool(self._queue)
+        )
+
+    def _bar(self) -> str:
+        """During the tour, the guide only sets the scene. The outcome appears below the picture."""
+        tour, guide = self._tour, copy(self._tour.guide)
+        if self.session.is_closed:
+            return guide.html(self._start_caption)
+        if self._is_free_play:
+            return guide.html("Reset for the tour")
+        others = [("Skip the tour" if guide.has_next else FREE_PLAY.title, "reset")]
+        if self.session.on != "simulator":
+            others.append(("Stop processes", "close"))
+        if tour.stop:
+            guide.shown = Narration(guide.shown.title, tour.stop.setup)
+        if tour.is_asking:  # the two answers replace the button for the next step
+            guide.abandon(guide.shown)
+        return markup(guide.bar("" if tour.is_asking else "Restart the tour", others))
 
     def _stop(self, title: str, text: str, start_caption: str = "") -> None:
         """Stop the stores. With a `start_caption`, the next command starts new processes."""
@@ -164,7 +197,7 @@ class CapExplorer:
         yield
         close_cluster()
         self.session = Session(*self.session.contenders, self._on)
-        self._tour = Tour(self.session)
+        self._tour, self._is_free_play = Tour(self.session), False
         self._stop_when_unused()
 
     def _stop_when_unused(self) -> None:
@@ -184,14 +217,15 @@ class CapExplorer:
         """Start the processes, run the whole tour, and stop them."""
         try:
             self.perform("reset")
-            self._tour.run()
+            self._tour.run(STOPS[-1].name)
         finally:
             self._is_played = True
             self.session.close()
 
     def _ticks(self, command: Sequence[str]) -> Ticks:
         """Run a command, and let the guide explain it."""
-        is_reset = tuple(command) == ("reset",) or (tuple(command) == ("tour",) and not self._tour.next_stop)
+        is_restart = tuple(command) == ("tour",) and not self._tour.next_stop
+        is_reset = is_restart or tuple(command) == ("reset",)
         self._commands += 1
         if self._start_caption:
             yield from self._start_processes()
@@ -201,10 +235,19 @@ class CapExplorer:
         if is_reset:
             self.session.reset()
             self._tour = Tour(self.session)
+            self._is_free_play = not is_restart
+            if self._is_free_play:
+                self._tour.guide.shown = FREE_PLAY
         elif tuple(command) == ("tour",):
+            self._is_free_play = False
             yield from self._tour.advance()
+        elif tuple(command) in [("tour", choice) for choice in CHOICES]:
+            if self._tour.is_asking:  # ignore the second half of a double click
+                self._tour.choice = command[1]
+                yield from self._tour.advance()
         else:
             title, ticks = self._action(command)
+            self._is_free_play = True
             self._tour.guide.abandon(Narration(title, "Running…"))
             yield from ticks
             self._tour.guide.abandon(Narration(title, narrate(self.session)))

@@ -7,7 +7,7 @@ from typing import NamedTuple
 from labkit.figures.guide import counted, duration
 
 from .availability import percent
-from .metrics import Report
+from .metrics import Report, Request
 from .regions import NAMES, listed
 from .scene import Scene
 from .session import Session, Side
@@ -51,17 +51,21 @@ def caption(session: Session, side: Side) -> Caption:
     request = session.outcome(side)
     if request is None:
         return waiting(session, side)._replace(cause="The client is still busy with an earlier request.")
+    has_answer = request.status not in ("unavailable", "pending")
+    cause = _cause(side.scene, request.region, has_answer)
+    return Caption(request.status, f"{_asked(*session.last_request)}: {result_of(request)}", cause)
+
+
+def result_of(request: Request) -> str:
+    """What a client got, and how long that took."""
     took, value = duration(request.latency_ms), request.value or "no value"
-    result = {
+    return {
         "fresh": f"{value}, fresh ({took})",
         "stale": f"{value}, stale ({took})",
         "acknowledged": f"OK ({took})",
         "unavailable": f"timeout ({took})",
         "pending": "waiting",
     }[request.status]
-    has_answer = request.status not in ("unavailable", "pending")
-    cause = _cause(side.scene, request.region, has_answer)
-    return Caption(request.status, f"{_asked(*session.last_request)}: {result}", cause)
 
 
 def routes(scene: Scene) -> list[str]:
@@ -121,7 +125,7 @@ def _cause(scene: Scene, region: str, has_answer: bool) -> str:
         last, number = scene.phases[-1], len(scene.phases)
         count = f"{region} got {len(last.replies)} of the {counted(last.needed, 'reply', 'replies')} that it needs"
         if number > 1:
-            return f"{count} in phase {number}."
+            return f"{count} in round trip {number}."
         return f"{count}, counting its own." if region in last.replies else f"{count}."
     if not has_answer and (lost := sum(hop.is_lost for hop in scene.hops)):
         return f"The cut dropped {counted(lost, 'message')} of this request."

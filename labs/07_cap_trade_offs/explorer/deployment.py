@@ -33,6 +33,7 @@ VALUE_ATTRIBUTES = ("data", "kept", "value")
 """The attributes in which the explorer looks for a replica's value, in this order."""
 
 STEP_MS = 50
+POLL_MS = 20
 SETUP_MS = 20_000
 SETTLE_MS = 1000
 
@@ -119,6 +120,14 @@ class Deployment:
         """Have all requests in this region finished?"""
         return all(self._submitted[id] == self._finished[id] for id in self.clients[region])
 
+    def await_response(self, region: str, limit_ms: float) -> None:
+        """Wait until the region's requests have ended. Unlike `advance`, this does not stop to ask the replicas."""
+        deadline_ms = self.now_ms + limit_ms
+        while not self.is_idle(region) and self.now_ms < deadline_ms:
+            if not self.is_simulated:
+                time.sleep(POLL_MS / 1000)
+            self._advance_history(POLL_MS)
+
     def submitted(self, region: str) -> int:
         """How many requests were submitted in this region since the first price was written."""
         started = sum(region_of(op.client) == region for op in self.operations[1:] if op.returned_us)
@@ -144,14 +153,7 @@ class Deployment:
 
     def advance(self, duration_ms: float) -> None:
         """Let simulated time pass (on Ray it passes by itself), then record the state of the store."""
-        if self.is_simulated:
-            self.run.run(self.now_ms + duration_ms)
-        if violation := self.run.violation:
-            advice = "Write it first, or use the default stores." if violation.is_unwritten else ""
-            raise StoreError(f"{self.name} stopped: {violation.what.rstrip('.')}. {advice}".rstrip())
-        history = self.run.history.operations
-        self.operations = history[self._first :]
-        self._finished = Counter(op.client for op in history if op.returned_us is not None)
+        self._advance_history(duration_ms)
         if self.is_simulated:
             views = {id: self.run.observe(id) for id in REGIONS}
         else:
@@ -163,6 +165,16 @@ class Deployment:
     def close(self) -> None:
         """Stop the store's processes, if it has any."""
         self.run.close()
+
+    def _advance_history(self, duration_ms: float) -> None:
+        if self.is_simulated:
+            self.run.run(self.now_ms + duration_ms)
+        if violation := self.run.violation:
+            advice = "Write it first, or use the default stores." if violation.is_unwritten else ""
+            raise StoreError(f"{self.name} stopped: {violation.what.rstrip('.')}. {advice}".rstrip())
+        history = self.run.history.operations
+        self.operations = history[self._first :]
+        self._finished = Counter(op.client for op in history if op.returned_us is not None)
 
     def _wait(self, duration_ms: float) -> None:
         if not self.is_simulated:

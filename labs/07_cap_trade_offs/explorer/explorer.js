@@ -15,12 +15,14 @@ function showHtml(model, root) {
   const draw = () => {
     const template = document.createElement("template");
     template.innerHTML = model.get("html").replace(/(id="|"url\(#)cx-fill-/g, `$1${prefix}`);
-    update(root, template.content, ".cx-controls button:enabled");
+    const isTour = template.content.firstElementChild.matches(".cx-tour");
+    update(root, template.content, isTour ? ".lk-next, .cx-choice button" : ".cx-controls button:enabled");
     if (root.firstElementChild.matches("[aria-busy=false]:not([data-closed])")) replay(root);
     else root.classList.remove("cx-playing");
   };
   root.addEventListener("click", (event) => {
     if (event.target.closest(".cx-replay")) replay(root);
+    else if (event.target.closest(".cx-tour svg")) root.classList.remove("cx-playing"); // skips to the end
   });
   onCommand(root, (command) => {
     root.firstElementChild.setAttribute("aria-busy", "true");
@@ -28,6 +30,7 @@ function showHtml(model, root) {
   });
   model.on("change:html", draw);
   draw();
+  scrollToNewOutput(root);
   return () => model.off("change:html", draw);
 }
 
@@ -47,6 +50,7 @@ async function showChild(model, root) {
   for (const slider of root.querySelectorAll(".widget-slider")) { // ipywidgets gives a slider's handle no name
     slider.querySelector("[role=slider]")?.setAttribute("aria-label", slider.querySelector("label").textContent);
   }
+  scrollToNewOutput(root);
   return () => {
     root.replaceChildren(view.el.cloneNode(true)); // the last chart stays if the kernel has ended
     view.remove();

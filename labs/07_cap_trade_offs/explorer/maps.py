@@ -30,11 +30,11 @@ LAND = (
 SYMBOLS = {"fresh": "✓", "acknowledged": "✓", "stale": "⚠", "unavailable": "✕", "lost": "✕", "pending": "…"}
 
 
-def draw_map(session: Session, side: Side, replay: Replay, tab_index: int | None = None) -> str:
+def draw_map(
+    session: Session, side: Side, replay: Replay, tab_index: int | None = None, *, has_latencies: bool = True
+) -> str:
     """One store on the map, below the outcome of the latest action. With `tab_index`, links are buttons."""
     scene, result = side.scene, caption(session, side)
-    land = {"fill": color("band"), "stroke": color("band"), "stroke_width": 10, "stroke_linejoin": "round"}
-    outlines = tag("path", d="".join(LAND), transform="translate(0 14) scale(1 0.84)", opacity=0.6, **land)
     asked = session.last_request[0] if session.last_request else None
     minority = [region for group in components(session.cuts) if len(group) < 3 for region in group]
     parts = [_wall(wall(session.cuts)), draw_messages(scene, session.cuts, replay)]
@@ -47,7 +47,18 @@ def draw_map(session: Session, side: Side, replay: Replay, tab_index: int | None
             parts.append(label(x, y + 4, "minority", 11.5, "bad"))
     parts.append(replay.during(0, scene.end_ms, _banner(waiting(session, side), is_final=False)))
     parts.append(replay.after(scene.end_ms, _banner(result, is_final=True)))
-    return outlines + _links(session, scene, tab_index) + tag("g", parts, pointer_events="none")
+    return _land() + _links(session, scene, tab_index, has_latencies) + tag("g", parts, pointer_events="none")
+
+
+def draw_regions(session: Session, prices: dict[str, str]) -> str:
+    """A map with nothing but the links and these prices."""
+    boxes = [_box(region, Held(price, False), "", is_final=True) for region, price in prices.items()]
+    return _land() + _links(session, Scene({}, {}), None, False) + _wall(wall(session.cuts)) + "".join(boxes)
+
+
+def _land() -> str:
+    land = {"fill": color("band"), "stroke": color("band"), "stroke_width": 10, "stroke_linejoin": "round"}
+    return tag("path", d="".join(LAND), transform="translate(0 14) scale(1 0.84)", opacity=0.6, **land)
 
 
 def _banner(words: Caption, is_final: bool) -> str:
@@ -71,7 +82,7 @@ def _banner(words: Caption, is_final: bool) -> str:
     return "".join(parts)
 
 
-def _links(session: Session, scene: Scene, tab_index: int | None) -> str:
+def _links(session: Session, scene: Scene, tab_index: int | None, has_latencies: bool) -> str:
     """Links fade behind an action's messages. A cut link needs no label if a wall or a lost message marks it."""
     is_faint = bool(session.last_request or scene.hops)
     barrier, used = wall(session.cuts), [set(hop.route) for hop in scene.hops]
@@ -86,7 +97,8 @@ def _links(session: Session, scene: Scene, tab_index: int | None) -> str:
             wires.append(line(x1, y1, x2, y2, paint, stroke_dasharray="2 5", opacity=0.5 if is_walled else 1))
         else:
             wires.append(line(x1, y1, x2, y2, color("wire"), 1.6, opacity=0.3 if is_faint else 1))
-        labels.append(_link(link, is_cut, not (is_marked if is_cut else is_faint), tab_index))
+        has_label = not is_marked if is_cut else has_latencies and not is_faint
+        labels.append(_link(link, is_cut, has_label, tab_index))
     return "".join(wires + labels)
 
 

@@ -26,6 +26,8 @@ BACKGROUND_READS = (
     f"every region reads every {READ_EVERY_MS} ms."
 )
 STATIC_NOTE = "<p><i>This is a static picture of a simulated run.</i></p>"
+REPLAY = '<button type="button" class="cx-replay">Replay</button>'
+"""explorer.js handles this button without the kernel."""
 
 
 def element(name: str, content: Iterable[str] | str = "", /, **attributes: Any) -> str:
@@ -33,33 +35,67 @@ def element(name: str, content: Iterable[str] | str = "", /, **attributes: Any) 
     return tag(name, "".join(content) or " ", **attributes)
 
 
-def render(session: Session, guide: str, *, commands: int, is_busy: bool) -> str:
-    """The whole view, below the markup of the tour's `guide`.
+def render(session: Session, guide: str, stage: str = "", *, commands: int, is_busy: bool) -> str:
+    """The whole view: the markup of the `guide`, and then a `stage` of the tour, or else everything.
 
     The number of `commands` so far makes every answer to a click differ, which ends the view's busy state.
     """
     replay = Replay(side.scene for side in session.sides)
-    maps = [_map(session, side, replay, index) for index, side in enumerate(session.sides)]
+    parts = [
+        tag("svg", drawing.patterns(), class_="cx-patterns", aria_hidden="true"),
+        guide,
+        stage or _free_play(session, replay),
+    ]
+    state = {"data_commands": commands, "data_closed": session.is_closed or None}
+    look = {"class_": "cx-tour" if stage else "cx-free", "style": f"--end:{replay.end_ms}ms"}
+    return element("div", parts, aria_busy=str(is_busy).lower(), **state, **look)
+
+
+def _free_play(session: Session, replay: Replay) -> str:
+    measured = [results(session), columns(map(_measurements, session.sides))]
+    parts = [
+        maps(session, replay, is_free_play=True),
+        "" if session.is_closed else _controls(session),
+        element("div", measured, class_="cx-conclusion"),
+        element("div", f"{DEFINITION} {BACKGROUND_READS}", class_="cx-note-reads lk-caption"),
+        strip_legend(),
+        _definitions(session),
+    ]
+    return "".join(parts)
+
+
+def columns(parts: Iterable[str]) -> str:
+    """Two parts side by side."""
+    return element("div", parts, class_="cx-columns")
+
+
+def maps(session: Session, replay: Replay, *, is_free_play: bool = False) -> str:
+    """Both maps. Only in free play do the links show their latencies and take clicks."""
+    both = [
+        _map(session, side, replay, -index if is_free_play else None)
+        for index, side in enumerate(session.sides)
+    ]
     is_partitioned = len(components(session.cuts)) > 1
     network = element(
         "div", clean(session.describe_network()), class_="cx-network", data_partitioned=is_partitioned
     )
-    parts = [
-        tag("svg", drawing.patterns(), class_="cx-patterns", aria_hidden="true"),
-        guide,
-        element("div", maps, class_="cx-columns"),
-        element("div", [network, _arrow_legend(replay)], class_="cx-below-maps"),
-        element("div", [_results(session, side) for side in session.sides], class_="cx-columns"),
-        "" if session.is_closed else _controls(session),
-        element("div", [_measurements(side) for side in session.sides], class_="cx-columns"),
-        element("div", f"{DEFINITION} {BACKGROUND_READS}", class_="cx-note-reads lk-caption"),
-        _legend(session),
-    ]
-    state = {"data_commands": commands, "data_closed": session.is_closed or None}
-    return element("div", parts, aria_busy=str(is_busy).lower(), **state)
+    return columns(both) + element("div", [network, _arrow_legend(replay)], class_="cx-below-maps")
 
 
-def _button(text: str, *command: str, **attributes: Any) -> str:
+def results(session: Session, *, has_headings: bool = False) -> str:
+    """Both stores' verdicts, availability and strips."""
+    return columns(_results(session, side, has_headings) for side in session.sides)
+
+
+def heading(side: Side) -> str:
+    """A store's name and description."""
+    return element(
+        "div", [element("b", clean(side.name)), element("span", clean(side.description))], class_="cx-heading"
+    )
+
+
+def button(text: str, *command: str, **attributes: Any) -> str:
+    """A button that sends `command` to the kernel."""
     return element("button", clean(text), type="button", data_command=json.dumps(command), **attributes)
 
 
@@ -68,42 +104,46 @@ def _controls(session: Session) -> str:
         return element("div", [element("span", clean(name)), *buttons], class_="cx-row", role="group")
 
     def per_region(command: str, name: str) -> list[str]:
-        return [_button(region, command, region, aria_label=f"{name} {region}") for region in NAMES]
+        return [button(region, command, region, aria_label=f"{name} {region}") for region in NAMES]
 
-    network = [_button("Cut off Asia", "cut", *ASIA), _button("Heal", "heal"), _button("Reset", "reset")]
+    network = [button("Cut off Asia", "cut", *ASIA), button("Heal", "heal"), button("Reset", "reset")]
     if session.on != "simulator":
-        network.append(_button("Stop processes", "close"))
+        network.append(button("Stop processes", "close"))
     rows = [
         row(f"Write {session.next_value} in", per_region("write", "Write in")),
         row("Read in", per_region("read", "Read in")),
         row("Isolate", per_region("cut", "Isolate")),
-        row("Network", network),
     ]
-    return element("div", rows, class_="cx-controls")
+    parts = [
+        element("legend", "These buttons act on both stores"),
+        element("div", rows, class_="cx-rows"),
+        element("div", network, class_="cx-network-buttons"),
+    ]
+    return element("fieldset", parts, class_="cx-controls")
 
 
-def _map(session: Session, side: Side, replay: Replay, index: int) -> str:
+def _map(session: Session, side: Side, replay: Replay, tab_index: int | None) -> str:
     """One store on its map. Both maps take clicks, but only the first is in the tab order."""
-    heading = [element("b", clean(side.name)), element("span", clean(side.description))]
+    drawn = draw_map(session, side, replay, tab_index, has_latencies=tab_index is not None)
     size, words = f"0 0 {WIDTH} {MAP_HEIGHT}", " ".join(captions.routes(side.scene))
     parts = [
-        element("div", heading, class_="cx-heading"),
-        tag("svg", draw_map(session, side, replay, -index), viewBox=size, role="group", aria_label=words),
+        heading(side),
+        tag("svg", drawn, viewBox=size, role="group", aria_label=words),
     ]
     return element("div", parts, class_="cx-store cx-map", role="group", aria_label=f"{side.name}: replicas")
 
 
 def _arrow_legend(replay: Replay) -> str:
-    """The kinds of arrow, and a button that explorer.js handles without the kernel."""
+    """The kinds of arrow, once there is something to replay."""
+    if not replay.has_motion:
+        return ""
     samples = [
         element("span", [tag("svg", arrows.sample(kind), width=24, height=14), kind]) for kind in arrows.TONES
     ]
-    disabled = None if replay.has_motion else "disabled"
-    button = element("button", "Replay", type="button", class_="cx-replay", disabled=disabled)
-    return element("div", [*samples, button], class_="cx-legend")
+    return element("div", [*samples, REPLAY], class_="cx-legend")
 
 
-def _results(session: Session, side: Side) -> str:
+def _results(session: Session, side: Side, has_heading: bool) -> str:
     """One store's verdicts, availability and strips."""
     name = f"{side.name}: what clients saw"
     size, words = f"0 0 {WIDTH} {STRIPS_HEIGHT}", _strips_in_words(session, side)
@@ -112,7 +152,7 @@ def _results(session: Session, side: Side) -> str:
         for quality, (text, is_refuted) in captions.verdicts(side).items()
     ]
     parts = [
-        element("b", clean(name)),
+        heading(side) if has_heading else element("b", clean(name)),
         element("div", verdicts, class_="cx-verdicts"),
         _availability(side.report),
         tag("svg", drawing.draw_strips(session, side), viewBox=size, role="img", aria_label=words),
@@ -168,11 +208,16 @@ def _strips_in_words(session: Session, side: Side) -> str:
     return " ".join(told) or "No requests yet."
 
 
-def _legend(session: Session) -> str:
+def strip_legend() -> str:
+    """The fills and the markers of the strips."""
     swatches = [
         element("span", [tag("svg", rect(0, 0, 22, 13, drawing.fill(name)), width=22, height=13), name])
         for name in LEGEND
     ]
+    return element("div", [*swatches, element("span", MARKER_LEGEND)], class_="cx-legend")
+
+
+def _definitions(session: Session) -> str:
     where = "the simulator" if session.on == "simulator" else "real processes, with measured delays added"
     notes = {
         "Arrows": (
@@ -188,5 +233,4 @@ def _legend(session: Session) -> str:
     }
     entries = [element("div", [element("b", f"{term}. "), clean(text)]) for term, text in notes.items()]
     summary = element("summary", f"Definitions. Every number comes from nodes running in {where}.")
-    legend = element("div", [*swatches, element("span", MARKER_LEGEND)], class_="cx-legend")
-    return legend + element("details", [summary, *entries])
+    return element("details", [summary, *entries])

@@ -28,6 +28,7 @@ class Replay:
         self._shown_ms = {time_ms: LEAD_IN_MS + round(scale * at) for time_ms, at in shown.items()}
         self._shown_ms[0] = 0
         self.has_motion = len(times) > 1
+        self.end_ms = max(self._shown_ms.values())
 
     def after(self, time_ms: float, markup: str) -> str:
         """A part of the final picture that appears at this time."""

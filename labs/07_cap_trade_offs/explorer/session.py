@@ -43,7 +43,7 @@ class Contender:
 
 
 DEMO_CP = Contender("CP store", "waits for a majority (3 of 5)", CP_STORE)
-DEMO_AP = Contender("AP store", "answers locally; last writer wins", AP_STORE)
+DEMO_AP = Contender("AP store", "answers from the local replica", AP_STORE)
 
 
 class Partition(NamedTuple):
@@ -61,7 +61,7 @@ class Side:
         self.name, self.description = contender.name, contender.description
         self.subject = f"The {self.name.removesuffix(' store')} store"
         self.deployment = Deployment(self.subject, contender.store, on)
-        self._store = contender.store
+        self.store = contender.store
 
     def initialize(self) -> None:
         """Start from the first price, with nothing measured yet."""
@@ -80,7 +80,7 @@ class Side:
         """Keep the map as it is until the action has ended."""
         held = self._held()
         self.scene = Scene(held, held, is_running=True)
-        self._began_us = round(self.deployment.now_ms * 1000)
+        self.began_us = round(self.deployment.now_ms * 1000)
 
     def end_action(self, now_ms: float, partition: Partition | None, is_request: bool) -> None:
         """Bring `report` and `scene` up to date."""
@@ -92,10 +92,13 @@ class Side:
         lost = tuple(value for value in self.report.lost_values or () if value not in lost_before)
         self.scene = Scene(self.scene.before, self._held(), lost=lost)
         if not is_request:
-            self.scene.trace_repair(self.deployment, self._began_us)
+            self.scene.trace_repair(self.deployment, self.began_us)
         elif request := self.user_requests[-1]:
-            operation = self.deployment.operations[1 + self.requests.index(request)]
-            self.scene.trace_request(operation, self.deployment, self._store, self._began_us)
+            self.scene.trace_request(self.operation_of(request), self.deployment, self.store, self.began_us)
+
+    def operation_of(self, request: Request) -> Operation:
+        """The entry of the store's history for one of `requests`."""
+        return self.deployment.operations[1 + self.requests.index(request)]
 
     def resume(self, session_ms: float) -> None:
         """Note that the session's clock starts again now."""
@@ -244,6 +247,24 @@ class Session:
         self.price += 1
         yield from self._play(request, background_reads)
 
+    def write_then_read(self, writer: str, reader: str) -> Ticks:
+        """Write the next price. In each store, read in another region as soon as that write has ended."""
+        self.require_open()
+        start_ms, value = self.now_ms, self.next_value
+        self.price += 1
+        self.last_request = writer, value
+        for side in self.sides:
+            side.resume(start_ms)
+            side.begin_action()
+            side.submit(writer, value)
+            side.deployment.await_response(writer, ACTION_LIMIT_MS)
+            side.submit(reader, None)
+        self.last_request = reader, None
+        longest_ms = max(side.deployment.now_ms - side.began_us / 1000 for side in self.sides)
+        for side in self.sides:  # a simulated store whose write was faster has to catch up
+            side.deployment.advance(max(0, side.began_us / 1000 + longest_ms - side.deployment.now_ms))
+        yield from self._run(start_ms, {})
+
     def set_cuts(self, cuts: frozenset[Link]) -> Ticks:
         """Cut exactly these links."""
         self.require_open()
@@ -298,19 +319,21 @@ class Session:
                 side.begin_action()
                 side.submit(*request)
                 due[side, request[0]] += READ_EVERY_MS
-        if not background_reads:
-            due.clear()
+        yield from self._run(start_ms, due if background_reads else {})
+
+    def _run(self, start_ms: float, due: dict[tuple[Side, str], float]) -> Ticks:
+        """Finish an action. `due` has the time of each region's next background read."""
         while self._continues(self.now_ms - start_ms):
             for (side, region), due_ms in due.items():
                 if due_ms <= self.now_ms < start_ms + ACTION_MS and side.deployment.is_idle(region):
                     side.deployment.submit(region)
                     due[side, region] = self.now_ms + READ_EVERY_MS
             self.now_ms = max([side.advance() for side in self.sides])
-            if not background_reads:
+            if not due:
                 self.pauses[start_ms] = self.now_ms
             yield
         for side in self.sides:
-            side.end_action(self.now_ms, self.partition, is_request=request is not None)
+            side.end_action(self.now_ms, self.partition, is_request=self.last_request is not None)
 
     def _continues(self, elapsed_ms: float) -> bool:
         is_busy = any(side.deployment.is_busy for side in self.sides)

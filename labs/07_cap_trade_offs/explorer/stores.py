@@ -56,6 +56,9 @@ class Offer:
     round: int
     version: tuple[int, str, str | None]
 
+    def __label__(self) -> str:
+        return self.version[2] or "price?"
+
 
 @message
 class Holding:
@@ -63,6 +66,8 @@ class Holding:
 
     round: int
     version: tuple[int, str, str | None]
+
+    __label__ = "I have {0.version[2]}"
 
 
 @dataclass
@@ -191,16 +196,18 @@ class DemoClient(Client):
 
     def on_start(self) -> None:
         self.in_flight: dict[int, Operation] = {}
+        self.last_request = 0  # an operation's id would reveal how many operations other clients have begun
 
     def on_invoke(self, operation: Operation) -> None:
-        self.in_flight[operation.id] = operation
+        self.last_request = request = self.last_request + 1
+        self.in_flight[request] = operation
         local = self.peers[(int(self.id[1:]) - 1) % len(self.peers)]
-        self.send(local, Submit(operation.id, operation.value, self.timeout_ms))
-        self.set_timer(operation.id, self.timeout_ms)
+        self.send(local, Submit(request, operation.value, self.timeout_ms))
+        self.set_timer(request, self.timeout_ms)
 
     def on_message(self, source: NodeId, message: Result) -> None:
         if operation := self.in_flight.pop(message.request, None):
-            self.cancel_timer(operation.id)
+            self.cancel_timer(message.request)
             self.complete(operation, message.value if operation.f == "read" else None)
 
     def on_timer(self, name: int) -> None:

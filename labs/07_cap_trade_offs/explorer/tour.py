@@ -7,36 +7,153 @@ from typing import NamedTuple
 
 from labkit.figures.guide import Guide, Narration, duration
 
-from .availability import LOWEST, percent
+from .lessons import lesson
 from .metrics import Report, Request
+from .race import READER, WRITER
 from .regions import ASIA, links_around, listed
 from .session import Session, Side, Ticks
 
 INTRODUCTION = (
-    "Two stores keep the price of tea in five regions. When the network breaks, a CP store stays consistent "
-    "and an AP store stays available. Take the tour, or click a link to cut it and use the buttons below."
+    "A tea shop sells in five regions. Each region has its own copy of the price, called a replica, and the "
+    "replicas send each other messages over these links. What should the shop do when the network breaks?"
 )
 
 
 class Stop(NamedTuple):
-    """One planned step: a read or write in `region`, or a change to the network."""
+    """One planned step. `setup` is shown before its outcome, and the definitions of its new `terms` after it."""
 
     name: str
     title: str
     action: str
     region: str = ""
     background_reads: bool = True
+    setup: str = ""
+    terms: tuple[tuple[str, str], ...] = ()
 
 
 STOPS = (
-    Stop("connected", "Read in Singapore", "read", "Singapore"),
-    Stop("partition", "Cut off Asia", "partition"),
-    # The first stale read should be the learner's own, in the next step.
-    Stop("write", "Write in Amsterdam", "write", "Amsterdam", background_reads=False),
-    Stop("read", "Read in Singapore again", "read", "Singapore"),
-    Stop("conflict", "Write in Singapore", "write", "Singapore"),
-    Stop("heal", "Heal the network", "heal"),
-    Stop("verdict", "Read in Amsterdam", "read", "Amsterdam"),
+    Stop(
+        "connected",
+        "Read in Singapore",
+        "read",
+        "Singapore",
+        setup="The shop tries two databases, or stores, and sends every request to both. Step 5 explains the "
+        "names CP and AP. First, a customer in Singapore asks for the price. Watch whom each store consults.",
+        terms=(
+            ("Fresh", "up to date."),
+            ("Round trip", "a message to another region, and its reply."),
+            ("Latency", "the time from a request to its response, here in milliseconds (ms)."),
+        ),
+    ),
+    Stop(
+        "partition",
+        "Cut off Asia",
+        "partition",
+        setup="The cable to Asia breaks. Tokyo and Singapore can still reach each other, but no other region.",
+        terms=(
+            ("Partition", "every replica keeps running, but all messages between the two sides are lost."),
+            (
+                "Majority",
+                "more than half of the replicas. Any two majorities share a replica, so a read from a majority "
+                "finds every write that a majority has stored. Only one side of a partition can have a majority.",
+            ),
+        ),
+    ),
+    Stop(
+        "write",
+        "Add €1 in Amsterdam",
+        "write",
+        "Amsterdam",
+        background_reads=False,  # the first stale read should be the learner's own
+        setup="Tea has become more expensive, so Amsterdam raises the price by €1: it writes €4. "
+        "Watch how far the new price travels.",
+        terms=(
+            ("Acknowledged", "the store has told the writer that the write succeeded."),
+            ("Stale", "out of date, because a newer write has been acknowledged."),
+        ),
+    ),
+    Stop(
+        "choice",
+        "You are Singapore",
+        "explain",
+        setup="Forget what you saw in Amsterdam: this map is all that Singapore knows. You have €3, and so does "
+        "Tokyo. The other regions are silent, perhaps for hours. They may or may not have changed the price.",
+    ),
+    Stop(
+        "read",
+        "Read in Singapore again",
+        "read",
+        "Singapore",
+        setup="Now the two stores face the same choice: the customer in Singapore asks each for the price.",
+        terms=(
+            ("Consistent (C)", "the store behaves like a single copy, so no read is stale."),
+            (
+                "Available (A)",
+                "every request to a running replica succeeds. In a timeout, the customer gives up waiting.",
+            ),
+            (
+                "CP and AP",
+                "during a partition (P), a CP store keeps consistency, and an AP store keeps availability.",
+            ),
+        ),
+    ),
+    Stop(
+        "proof",
+        "Can any store be both?",
+        "explain",
+        setup="A third store tries: it asks every region, and answers even if only one replies. Here are two "
+        "simulated runs of it. Amsterdam writes in only one of them. "
+        "Compare what happens below the partition.",
+    ),
+    Stop(
+        "conflict",
+        "Add €2 in Singapore",
+        "write",
+        "Singapore",
+        setup="Back to our two stores. Shipping has become more expensive too, so the shop in Singapore raises "
+        "the price by €2. The last price that it knows is €3, so it writes €5.",
+    ),
+    Stop(
+        "heal",
+        "Heal the network",
+        "heal",
+        setup="The cable is repaired, and the replicas can exchange their prices again. Watch what becomes of the two rises.",
+        terms=(
+            (
+                "Lost write",
+                "an acknowledged write is overwritten by one that had not seen it, "
+                "as when a store keeps only the later of the two (last writer wins).",
+            ),
+        ),
+    ),
+    Stop(
+        "verdict",
+        "Compare the stores",
+        "read",
+        "Amsterdam",
+        setup="Other customers have been reading in every region during the tour. Each strip shows what one "
+        "region's customers got over time. R and W mark your own requests, and a final read in Amsterdam.",
+        terms=(
+            (
+                "Linearizable",
+                "the exact name for CAP's consistency. Every request appears to take effect on a "
+                "single copy, at one instant before its response. One run can disprove this, but cannot prove it.",
+            ),
+        ),
+    ),
+    Stop(
+        "race",
+        "Without a partition",
+        "race",
+        setup=f"All links are up. Is there still a trade-off? {WRITER} sets the price to €6. "
+        f"As soon as that write has ended, a customer in {READER} reads.",
+        terms=(
+            (
+                "PACELC",
+                "during a Partition, choose Availability or Consistency; Else, Latency or Consistency.",
+            ),
+        ),
+    ),
 )
 
 
@@ -56,6 +173,11 @@ class Tour:
     def __init__(self, session: Session) -> None:
         self.session = session
         self.steps: dict[str, Step] = {}
+        self.stop: Stop | None = None
+        """The step that is running, or else the latest one."""
+        self.choice = ""
+        """What the learner chose to do as Singapore: "answer", "wait" or nothing."""
+        self.conclusion = ""
         self.guide = Guide([stop.title for stop in STOPS], Narration("The CAP explorer", INTRODUCTION))
 
     @property
@@ -73,25 +195,40 @@ class Tour:
         """The step that comes next, or None at the end."""
         return STOPS[len(self.steps)] if self.guide.has_next else None
 
+    @property
+    def is_asking(self) -> bool:
+        """Is the learner to choose between answering and waiting?"""
+        return self.guide.has_next and self.stop is not None and self.stop.name == "choice"
+
     def advance(self) -> Ticks:
         """Run the next step."""
         stop, session = self.next_stop, self.session
         if stop is None:
             return
+        self.stop = stop
         self.guide.begin()
         if stop.action == "read":
             yield from session.read(stop.region)
         elif stop.action == "write":
             yield from session.write(stop.region, background_reads=stop.background_reads)
-        else:
+        elif stop.action == "race":
+            yield from session.write_then_read(WRITER, READER)
+        elif stop.action != "explain":
             yield from session.set_cuts(links_around(ASIA if stop.action == "partition" else ()))
-        cp, ap = map(session.outcome, session.sides)
-        text = " ".join(filter(None, [narrate(session), _lesson(stop, session)]))
-        self.steps[stop.name] = Step(stop.title, text, cp, ap)
-        self.guide.finish(text)
 
-    def run(self, until: str = STOPS[-1].name) -> Tour:
-        """Run all steps up to and including the one named `until`."""
+        point = lesson(stop.name, session, self.choice)
+        if stop.action == "explain":
+            step, self.conclusion = Step(stop.title, point or stop.setup, None, None), point
+        else:
+            cp, ap = map(session.outcome, session.sides)
+            step = Step(stop.title, f"{narrate(session)} {point}".strip(), cp, ap)
+            # The partition's effect on the background reads would give away the learner's own read.
+            self.conclusion = "" if stop.name == "partition" else point or step.text
+        self.steps[stop.name] = step
+        self.guide.finish(step.text)
+
+    def run(self, until: str = "verdict") -> Tour:
+        """Run all steps up to and including the one named `until`: by default, those about the partition."""
         if until not in (names := [stop.name for stop in STOPS]):
             raise ValueError(f"The tour has no step {until!r}. Its steps are: {', '.join(names)}.")
         while until not in self.steps and self.next_stop:
@@ -137,59 +274,3 @@ def _network_sentence(side: Side, since_ms: float, is_whole: bool) -> str:
             f" {side.subject} has lost the acknowledged write{'s' * (len(lost) > 1)} of {listed(lost)}."
         )
     return sentence
-
-
-def _lesson(stop: Stop, session: Session) -> str:
-    """The point of a step. Each sentence appears only if the run bears it out."""
-    if stop.name == "verdict":
-        return _summary(session)
-    outcomes = [request for side in session.sides if (request := session.outcome(side))]
-    statuses = {request.status for request in outcomes}
-    latencies = sorted(request.latency_ms for request in outcomes)
-    lessons = {
-        "connected": (
-            statuses == {"fresh"} and latencies[0] < 50 < latencies[-1],
-            "Both are right, but consulting other regions costs a round trip even on a healthy network.",
-        ),
-        "partition": (
-            not any(side.report.stale_reads for side in session.sides),
-            "Every region keeps reading in the background. All answers are still right, because nobody has written.",
-        ),
-        "write": (
-            statuses == {"acknowledged"},
-            "Amsterdam is on the majority side. The new price cannot reach Asia. Background reads pause until your next step.",
-        ),
-        "read": (
-            statuses == {"unavailable", "stale"},
-            "Singapore cannot learn the new price, so a store must either not answer or risk a stale "
-            "answer. That is the CAP theorem.",
-        ),
-        "conflict": (
-            statuses == {"unavailable", "acknowledged"} and any(map(_wrote_twice, session.sides)),
-            "The store that answered has now accepted a write on each side of the partition.",
-        ),
-        "heal": (
-            any(side.report.lost_writes for side in session.sides),
-            "It was overwritten by a write that had not seen it, and no client was told.",
-        ),
-    }
-    is_true, lesson = lessons.get(stop.name, (False, ""))
-    return lesson if is_true else ""
-
-
-def _wrote_twice(side: Side) -> bool:
-    return sum(request.status == "acknowledged" for request in side.requests) == 2
-
-
-def _summary(session: Session) -> str:
-    verdicts = {
-        True: "showed no violation in this run",
-        False: "is not linearizable",
-        None: "has a history that is too hard for the checker",
-    }
-    definitions = f" during the partition ({LOWEST})", ""
-    return " ".join(
-        f"{side.subject} was {percent(side.report.availability)} available{definition}, "
-        f"and {verdicts[side.report.linearizable]}."
-        for side, definition in zip(session.sides, definitions, strict=True)
-    )

@@ -1,0 +1,133 @@
+"""The point of each step of the tour. A sentence about a store appears only if its run bears it out."""
+
+from __future__ import annotations
+
+from labkit.figures.guide import duration
+
+from .availability import LOWEST, percent
+from .race import READER, race_of
+from .session import Session, Side
+
+CHOICES = {
+    "answer": "You answered €3, without knowing of Amsterdam's rise.",
+    "wait": "You chose to wait, so your customer gets no price while the partition lasts.",
+}
+"""The learner's options as Singapore, and their consequences."""
+
+THEOREM = (
+    "Singapore cannot tell the two worlds apart, so any store must act the same in both. Every answer is "
+    "wrong in one world. Waiting, or refusing Amsterdam's write, gives up availability. "
+    "So no store can guarantee both consistency (C) and availability (A) during a partition (P). "
+    "That is the CAP theorem."
+)
+
+
+def lesson(step: str, session: Session, choice: str) -> str:
+    """The lesson of the step that has just run, or "" if the stores did something else."""
+    outcomes = [request for side in session.sides if (request := session.outcome(side))]
+    statuses = {request.status for request in outcomes}
+    latencies = sorted(request.latency_ms for request in outcomes)
+    match step:
+        case "connected" if statuses == {"fresh"} and latencies[0] < 50 < latencies[-1]:
+            return "Both are right, but consulting other regions costs a round trip. Is it worth the wait?"
+        case "write" if statuses == {"acknowledged"}:
+            return "Both stores have acknowledged the write, so the price is now €4. But the news cannot reach Asia."
+        case "read":
+            return _joined(CHOICES.get(choice, ""), _dilemma(session))
+        case "proof":
+            return THEOREM
+        case "conflict" if statuses == {"unavailable", "acknowledged"} and any(
+            map(has_both_rises, session.sides)
+        ):
+            return (
+                f"{_subjects(session, 'unavailable')[0]} timed out, so the shop knows that its rise is unconfirmed. "
+                f"{_subjects(session, 'acknowledged')[0]} has acknowledged both rises: €1, and then €2. "
+                "What should its price be once the cable is repaired?"
+            )
+        case "heal":
+            return _loss(session)
+        case "verdict":
+            return _summary(session)
+        case "race":
+            return _price_without_partition(session)
+    return ""
+
+
+def has_both_rises(side: Side) -> bool:
+    """Did the store acknowledge €4, return €3 to Singapore, and acknowledge the €5 computed from that?"""
+    results = [(each.status, each.value) for each in side.user_requests[1:4] if each]
+    return results == [("acknowledged", "€4"), ("stale", "€3"), ("acknowledged", "€5")]
+
+
+def _joined(*sentences: str) -> str:
+    return " ".join(filter(None, sentences))
+
+
+def _subjects(session: Session, status: str) -> list[str]:
+    """The stores in which the latest request ended with this status."""
+    return [
+        side.subject for side in session.sides if (each := session.outcome(side)) and each.status == status
+    ]
+
+
+def _dilemma(session: Session) -> str:
+    waited, answered = _subjects(session, "unavailable"), _subjects(session, "stale")
+    return _joined(
+        *(f"{subject} did not answer, so it is not available." for subject in waited),
+        *(f"{subject} answered with an old price, so it is not consistent." for subject in answered),
+        "Could a better store be both?" if waited and answered else "",
+    )
+
+
+def _loss(session: Session) -> str:
+    for side in session.sides:
+        if has_both_rises(side) and side.report.lost_values in (("€4",), ("€5",)):
+            rise = (
+                "Amsterdam's rise of €1" if side.report.lost_values == ("€4",) else "Singapore's rise of €2"
+            )
+            return (
+                f"{side.subject} has lost {rise}, and nobody was told. A single copy would have answered "
+                "Singapore's read with €4, so the two rises would have ended at €6."
+            )
+    return ""
+
+
+def _price_without_partition(session: Session) -> str:
+    sentences, statuses = [], set()
+    for side in session.sides:
+        race = race_of(side)
+        if race is None or race.write.status != "acknowledged":
+            continue
+        total_ms = race.write.latency_ms + race.read.latency_ms
+        if race.read.status == "stale":
+            cause = ": the read overtook the update" * race.has_overtaken
+            sentences.append(f"{side.subject} took {duration(total_ms)} in all, and was wrong{cause}.")
+            statuses.add("overtook" if race.has_overtaken else "stale")
+        elif race.read.value == race.write.value and race.waited_for:
+            sentences.append(
+                f"{side.subject} was right, but waited {duration(total_ms)} in all for other regions."
+            )
+            statuses.add("waited")
+        elif race.read.value == race.write.value:
+            sentences.append(
+                f"{side.subject} was right this time, because the update reached {READER} first."
+            )
+    if statuses == {"overtook", "waited"}:
+        sentences.append(
+            "So even on a healthy network, consistency costs latency, and speed costs consistency."
+        )
+    return _joined(*sentences)
+
+
+def _summary(session: Session) -> str:
+    verdicts = {
+        True: "showed no violation in this run",
+        False: "is not linearizable",
+        None: "has a history that is too hard for the checker",
+    }
+    definitions = f" during the partition ({LOWEST})", ""
+    return " ".join(
+        f"{side.subject} was {percent(side.report.availability)} available{definition}, "
+        f"and {verdicts[side.report.linearizable]}."
+        for side, definition in zip(session.sides, definitions, strict=True)
+    )
