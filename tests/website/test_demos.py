@@ -104,7 +104,8 @@ def test_the_cap_page_says_what_the_live_explorer_says(built, width):
 def test_the_cap_page_prompts_for_the_next_click_and_keeps_the_focus_on_a_button(built, clicks):
     with opened(built / "cap/index.html", 390) as page:
         prompt = page.locator(".cx-prompt:has(+ .cx-controls)")
-        for name, expected in ({"Skip the tour": "start by isolating"} | clicks | {"Reset": "start by isolating"}).items():
+        first = "start by isolating"
+        for name, expected in ({"Skip the tour": first} | clicks | {"Reset": first}).items():
             button(page, name).click()
             assert expected in prompt.inner_text()
             assert "disabled if its result was not recorded" in prompt.inner_text()
