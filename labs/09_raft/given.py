@@ -239,6 +239,8 @@ class Resigning(Raft):
 class IAmLeader:
     """The heartbeat of the naive election, sent every 100 ms."""
 
+    __label__ = "I am leader"
+
 
 class NaiveElection(Node):
     """A node declares itself leader after 200 ms without a heartbeat. n1 is the first leader."""
@@ -702,6 +704,8 @@ class InstallSnapshot:
     leader_id: NodeId
     snapshot: Snapshot
 
+    __label__ = "snapshot\nup to {0.snapshot.last_included_index}"
+
 
 class CompactingRaft(DurableRaft):
     """A DurableRaft that replaces a prefix of its log with a snapshot.
@@ -899,6 +903,8 @@ class PreVote:
     last_log_index: int
     last_log_term: int
 
+    __label__ = "pre-vote\nterm {0.next_term}?"
+
 
 @message
 class PreVoteReply:
@@ -907,6 +913,9 @@ class PreVoteReply:
     term: int
     next_term: int
     vote_granted: bool
+
+    def __label__(self) -> str:
+        return "would vote" if self.vote_granted else "would not"
 
 
 class PreVoteRaft(Raft):
@@ -1173,12 +1182,16 @@ class TransferLeadership:
 
     target: NodeId
 
+    __label__ = "transfer\nto {0.target}"
+
 
 @message
 class TransferDone:
     """Tells the administrator that `target` is the leader."""
 
     target: NodeId
+
+    __label__ = "{0.target} leads"
 
 
 @message
@@ -1187,6 +1200,8 @@ class TimeoutNow:
 
     term: int
     leader_id: NodeId
+
+    __label__ = "TimeoutNow"
 
 
 class TransferRaft(DurableRaft):

@@ -60,6 +60,10 @@ class Request:
     key: str
     value: str | tuple | None = None
 
+    def __label__(self) -> str:
+        value = "" if self.value is None else f" {self.value!r}"
+        return f"#{self.number} {self.f}\n{self.key}{value}"
+
 
 @message
 class Reply:
@@ -73,6 +77,11 @@ class Reply:
     done: bool
     result: str | bool | None = None
     leader_id: NodeId | None = None
+
+    def __label__(self) -> str:
+        if not self.done:
+            return f"#{self.number} refused"
+        return f"#{self.number} done" if self.result is None else f"#{self.number}: {self.result!r}"
 
 
 class Store(lab09.DurableRaft):
@@ -270,6 +279,8 @@ class Ping:
     leader_id: NodeId
     round: int
 
+    __label__ = "still leader?\nround {0.round}"
+
 
 @message
 class Pong:
@@ -277,6 +288,9 @@ class Pong:
 
     term: int
     round: int
+
+    def __label__(self) -> str:
+        return f"yes, round {self.round}" if self.round else "no"
 
 
 @message

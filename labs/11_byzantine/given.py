@@ -65,6 +65,8 @@ class Request:
     text: str
     seal: Seal | None = None
 
+    __label__ = "request\n{0.text}"
+
 
 NOTHING = Request("", 0, "")
 """The null request: a no-op for a sequence number at which nothing was prepared."""
@@ -88,6 +90,8 @@ class PrePrepare:
     number: int
     request: Request
 
+    __label__ = "pre-prepare\n{0.number}: {0.request.text}"
+
 
 @message
 class Prepare:
@@ -101,6 +105,8 @@ class Prepare:
     digest: str
     seal: Seal
 
+    __label__ = "prepare {0.number}"
+
 
 @message
 class Commit:
@@ -110,6 +116,8 @@ class Commit:
     number: int
     digest: str
 
+    __label__ = "commit {0.number}"
+
 
 @message
 class Reply:
@@ -117,6 +125,8 @@ class Reply:
 
     number: int
     line: int
+
+    __label__ = "reply\nposition {0.line}"
 
 
 @message
@@ -143,6 +153,8 @@ class Checkpoint:
     digest: str
     seal: Seal
 
+    __label__ = "checkpoint {0.number}"
+
 
 @message
 class Stable:
@@ -163,6 +175,8 @@ class FetchState:
 
     checkpoint: Stable
 
+    __label__ = "fetch state\nup to {0.checkpoint.number}"
+
 
 @message
 class StateTransfer:
@@ -170,6 +184,8 @@ class StateTransfer:
 
     checkpoint: Stable
     log: tuple[Request, ...]
+
+    __label__ = "state\nup to {0.checkpoint.number}"
 
 
 @message
@@ -185,6 +201,8 @@ class ViewChange:
     prepared: tuple[Certificate, ...]
     seal: Seal
 
+    __label__ = "view-change\nto view {0.view}"
+
 
 @message
 class NewView:
@@ -197,6 +215,8 @@ class NewView:
     view: int
     changes: tuple[tuple[str, ViewChange], ...]
     orders: tuple[PrePrepare, ...]
+
+    __label__ = "new-view {0.view}"
 
 
 # -- the replica -----------------------------------------------------------------------------------

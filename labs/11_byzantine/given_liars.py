@@ -176,12 +176,16 @@ class Sell:
 
     name: str
 
+    __label__ = "reserve\nfor {0.name}"
+
 
 @message
 class Sold:
     """Seat 12 is reserved for this passenger."""
 
     name: str
+
+    __label__ = "reserved\nfor {0.name}"
 
 
 class Desk(Node):

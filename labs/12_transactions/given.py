@@ -47,6 +47,8 @@ class Plan:
     number: int
     owners: tuple[str, ...]
 
+    __label__ = "config {0.number}"
+
 
 @message
 class Shard:
@@ -67,6 +69,8 @@ class Shard:
         requests = [f"{client}#{reply.number}" for client, reply in self.answered]
         return f"Shard {self.number} (plan {self.plan}, {', '.join(values + requests)})"
 
+    __label__ = "shard {0.number}\nconfig {0.plan}"
+
 
 @message
 class Confirmed:
@@ -74,6 +78,8 @@ class Confirmed:
 
     plan: int
     number: int
+
+    __label__ = "got shard {0.number}\nconfig {0.plan}"
 
 
 @message
@@ -84,6 +90,9 @@ class Request:
     key: str
     letters: str
 
+    def __label__(self) -> str:
+        return f"append {self.letters!r}\nto {self.key}" if self.letters else f"read {self.key}"
+
 
 @message
 class Reply:
@@ -91,6 +100,8 @@ class Reply:
 
     number: int
     text: str
+
+    __label__ = "{0.text!r}"
 
 
 class ShardServer(Node):

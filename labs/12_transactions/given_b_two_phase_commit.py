@@ -28,6 +28,8 @@ class Submit:
     reads: tuple[str, ...]
     writes: tuple[tuple[str, int], ...]
 
+    __label__ = "submit\n{0.transaction}"
+
 
 @message
 class Prepare:
@@ -42,6 +44,8 @@ class Prepare:
     reads: tuple[str, ...]
     writes: tuple[tuple[str, int], ...]
 
+    __label__ = "prepare\n{0.transaction}"
+
 
 @message
 class Vote:
@@ -49,6 +53,9 @@ class Vote:
 
     transaction: str
     is_yes: bool
+
+    def __label__(self) -> str:
+        return "vote yes" if self.is_yes else "vote no"
 
 
 @message
@@ -58,12 +65,17 @@ class Decision:
     transaction: str
     time: int | None
 
+    def __label__(self) -> str:
+        return f"abort\n{self.transaction}" if self.time is None else f"commit\n{self.transaction}"
+
 
 @message
 class Ask:
     """A participant that is in doubt asks the coordinator for the decision."""
 
     transaction: str
+
+    __label__ = "decision on\n{0.transaction}?"
 
 
 @message
@@ -72,6 +84,8 @@ class Begin:
 
     transaction: str
 
+    __label__ = "begin\n{0.transaction}"
+
 
 @message
 class Began:
@@ -79,6 +93,8 @@ class Began:
 
     transaction: str
     time: int
+
+    __label__ = "snapshot {0.time}"
 
 
 def coordinator_of(transaction: str) -> NodeId:
@@ -358,12 +374,16 @@ class Post:
     account: str
     amount: int
 
+    __label__ = "{0.account} {0.amount:+}"
+
 
 @message
 class Posted:
     """The amount has been added."""
 
     account: str
+
+    __label__ = "done"
 
 
 class NaiveDrawer(Node):

@@ -24,6 +24,8 @@ class Read:
     key: str
     time: int
 
+    __label__ = "read {0.key}\nas of {0.time}"
+
 
 @message
 class Value:
@@ -32,6 +34,9 @@ class Value:
     transaction: str
     key: str
     value: tuple[int, ...] | None
+
+    def __label__(self) -> str:
+        return "retry" if self.value is None else f"{self.key} = {list(self.value)}"
 
 
 class SnapshotShard(Participant):

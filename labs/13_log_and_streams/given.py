@@ -33,6 +33,10 @@ class Record:
     command: Command
 
 
+def _records_label(records: tuple[Record, ...]) -> str:
+    return "1 record" if len(records) == 1 else f"{len(records)} records"
+
+
 @message
 class Produce:
     """A producer's request to append `value`. `epoch` is the producer's own epoch.
@@ -47,6 +51,8 @@ class Produce:
     value: Any
     acks: str
 
+    __label__ = "produce\n{0.value}"
+
 
 @message
 class Produced:
@@ -55,6 +61,8 @@ class Produced:
     epoch: int
     sequence: int
     offset: int
+
+    __label__ = "ack\noffset {0.offset}"
 
 
 @message
@@ -68,6 +76,8 @@ class Fetch:
     epoch: int
     offset: int
     last: int
+
+    __label__ = "fetch\nfrom {0.offset}"
 
 
 @message
@@ -86,6 +96,11 @@ class Fetched:
     watermark: int
     parting: int | None
 
+    def __label__(self) -> str:
+        if self.parting is not None:
+            return f"truncate\nto {self.parting}"
+        return f"{_records_label(self.records)}\nwatermark {self.watermark}"
+
 
 @message
 class Lead:
@@ -96,6 +111,9 @@ class Lead:
     leader: NodeId
     isr: frozenset[str]
 
+    def __label__(self) -> str:
+        return f"{self.leader} leads\nISR {' '.join(sorted(self.isr))}"
+
 
 @message
 class Alter:
@@ -105,12 +123,17 @@ class Alter:
     epoch: int
     isr: frozenset[str]
 
+    def __label__(self) -> str:
+        return f"change ISR\nto {' '.join(sorted(self.isr))}"
+
 
 @message
 class Alive:
     """A broker's heartbeat to the controller, with the latest version that it knows."""
 
     version: int
+
+    __label__ = "heartbeat"
 
 
 @message
@@ -119,6 +142,8 @@ class Consume:
 
     offset: int
 
+    __label__ = "consume\nfrom {0.offset}"
+
 
 @message
 class Consumed:
@@ -126,6 +151,9 @@ class Consumed:
 
     offset: int
     records: tuple[Record, ...]
+
+    def __label__(self) -> str:
+        return _records_label(self.records)
 
 
 def brokers_of(names: Iterable[NodeId]) -> frozenset[NodeId]:

@@ -31,6 +31,10 @@ class On:
     partition: str
     message: Any
 
+    def __label__(self) -> str:
+        label = self.message.__label__
+        return f"{self.partition}: {label() if callable(label) else label.format(self.message)}"
+
 
 # -- producers that send again -------------------------------------------------------------------
 
@@ -56,6 +60,8 @@ class Present:
 
     life: int
 
+    __label__ = "heartbeat"
+
 
 @message
 class Turn:
@@ -68,6 +74,10 @@ class Turn:
     life: int
     generation: int
     positions: tuple[tuple[str, int], ...]
+
+    def __label__(self) -> str:
+        assigned = ", ".join(f"{partition} from {offset}" for partition, offset in self.positions)
+        return f"generation {self.generation}\n{assigned or 'no partition'}"
 
 
 @message
@@ -82,6 +92,8 @@ class Transaction:
     partition: str
     position: int
     lines: tuple[str, ...]
+
+    __label__ = "commit {0.partition} to {0.position}\ngeneration {0.generation}"
 
 
 def coordinator_of(member: NodeId) -> NodeId:

@@ -59,12 +59,16 @@ class Report:
     number: int
     scans: tuple[Scan, ...]
 
+    __label__ = "report {0.number}"
+
 
 @message
 class Noted:
     """The depot's acknowledgement of a report."""
 
     number: int
+
+    __label__ = "ack {0.number}"
 
 
 @message
@@ -73,6 +77,8 @@ class Pull:
 
     offset: int
 
+    __label__ = "pull\nfrom {0.offset}"
+
 
 @message
 class Pulled:
@@ -80,6 +86,9 @@ class Pulled:
 
     offset: int
     scans: tuple[Scan, ...]
+
+    def __label__(self) -> str:
+        return "1 scan" if len(self.scans) == 1 else f"{len(self.scans)} scans"
 
 
 class Depot(Node):
