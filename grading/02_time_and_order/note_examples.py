@@ -131,9 +131,11 @@ def snapshot(program: LocalProgram) -> Picture:
     labels = {"Transfer": "€{0.amount}", "Marker": "marker"}
     run = ScriptedRun(program, {"n1": "Bank", "n2": "Bank"}, labels=labels)
     run.fire("n1", "snapshot", has_icon=False)
+    n1_records = run.column
     run.note("n1", f"records €{run.state('n1')['recorded']}")
     run.fire("n2", "pay 1", has_icon=False)
     run.deliver("Marker", "n1", "n2")
+    n2_records = run.column
     run.note("n2", f"records €{run.state('n2')['recorded']}")
     run.deliver("Transfer", "n2", "n1")
     (in_flight,) = dict(run.state("n1")["channels"])["n2"]
@@ -142,11 +144,23 @@ def snapshot(program: LocalProgram) -> Picture:
     run.note("n1", "finished")
     assert run.state("n1")["recorded"] + run.state("n2")["recorded"] + in_flight == 200
     assert not run.state("n1")["open"]
-    return run.picture(
-        "A transfer that crosses the cut is recorded as the channel's state",
+    title = "A transfer that crosses the cut is recorded as the channel's state"
+    description = (
         "n2 sends money before it records its balance. It reaches n1 after n1 has recorded, "
-        "but ahead of the marker of n2.",
+        "but ahead of the marker of n2."
     )
+    diagram = run.diagram(title)
+    geometry = diagram.geometry
+    top, bottom = geometry.y(0), geometry.y(1)
+    x1, x2 = geometry.x(n1_records), geometry.x(n2_records)
+    # The cut bends below the first marker, which n1 sends after it has recorded its balance.
+    edge = f"M{x1:.0f} {top - 10}V{top + 50}L{x2:.0f} {bottom}v10"
+    cut = [
+        svg.path(f"{edge}H{geometry.left:.0f}V{top - 10}Z", 0, fill=NODE_COLOURS[1], fill_opacity=0.15),
+        svg.path(edge, 2, stroke=INK, stroke_dasharray="6 4"),
+        svg.text_at(geometry.left + 6, bottom - 24, "before the cut", font_size=13, font_weight="bold"),
+    ]
+    return Picture(diagram.svg().replace("</svg>", "".join(cut) + "</svg>"), f"{title}. {description}")
 
 
 def _event(node: str, entry: Any) -> str:

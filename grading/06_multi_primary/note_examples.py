@@ -12,6 +12,71 @@ from labkit.figures.theme import FAINT, HIGHLIGHT, INK, NODE_COLOURS, PAPER, VIO
 from labkit.nodes.program import LocalProgram
 
 
+def version_vectors(program: LocalProgram) -> Picture:
+    """Concurrent writes become siblings, and a write that has read both replaces them."""
+
+    def versions(state: Any) -> str:
+        return "\n".join(sorted(f"{one.value} [{_vector(one.vector)}]" for one in state.versions))
+
+    def stored(replica: str) -> Any:
+        return dict(run.state(replica)["data"])["cart"]
+
+    def write(client: str, replica: str, value: str) -> None:
+        run.invoke(client, "put", "cart", value)
+        run.round_trip("Put", "PutDone", client, replica)
+        run.note(replica, f"writes {value}")
+
+    roles = {"n1": "VectorStore", "n2": "VectorStore", "c1": "Writer", "c2": "Writer"}
+    run = ScriptedRun(program, roles, clients="c1 c2", labels={"Share": lambda share: versions(share.state)})
+    run.start_picture("n1 n2")
+    write("c1", "n1", "milk")
+    write("c2", "n2", "tea")
+    run.wait(width=1)
+    for source, replica in ("n1", "n2"), ("n2", "n1"):
+        run.deliver("Share", source, replica)
+        assert stored(replica).values() == ("milk", "tea")
+        run.note(replica, "neither vector dominates:\nkeeps both as siblings")
+    run.invoke("c1", "get", "cart")
+    run.round_trip("Get", "Got", "c1", "n1")
+    run.wait(width=1)
+    write("c1", "n1", "milk+tea")
+    run.note("n1", "reads both,\nwrites milk+tea")
+    run.wait(width=1)
+    run.deliver("Share", "n1", "n2")
+    assert versions(stored("n2")) == "milk+tea [n1:2 n2:1]"
+    run.note("n2", "it dominates both,\nand replaces them")
+    return run.picture(
+        "Version vectors tell a conflict from an overwrite",
+        "Milk has the vector n1:1 and tea has n2:1, so both replicas keep both. "
+        "A later write with the vector n1:2 n2:1 replaces them.",
+    )
+
+
+def counter(program: LocalProgram) -> Picture:
+    """The states of a counter arrive out of order, and the replicas still converge."""
+
+    def counts(state: Any) -> str:
+        return "[" + " ".join(f"{replica}:{count}" for replica, count in state.added) + "]"
+
+    roles = {"n1": "Replicated", "n2": "Replicated", "c1": "Caller", "c2": "Caller"}
+    run = ScriptedRun(program, roles, clients="c1 c2", labels={"State": lambda sent: counts(sent.state)})
+    run.start_picture("n1 n2")
+    for client, replica, amount in ("c2", "n2", 4), ("c1", "n1", 1), ("c1", "n1", 2):
+        run.invoke(client, "add", None, amount)
+        run.round_trip("Ask", "Answer", client, replica)
+        run.note(replica, f"adds {amount}")
+    for source, replica, text in ("n2", "n1", "merges"), ("n1", "n2", "merges"), ("n1", "n2", "no change"):
+        run.deliver("State", source, replica)
+        state = run.state(replica)["state"]
+        assert state.read() == 7
+        run.note(replica, f"{text}:\n{counts(state)} = {state.read()}")
+        run.wait()
+    return run.picture(
+        "A G-counter keeps the maximum of each count, so the order of merges does not matter",
+        "n1 adds 1 and then 2, while n2 adds 4. Both reach 7, and n1's delayed first state changes nothing.",
+    )
+
+
 def dotted_versions(program: LocalProgram) -> str:
     """A write replaces the sibling that its client has read, and keeps the other."""
     empty = program.namespace["DottedSiblings"]()

@@ -38,6 +38,8 @@ def _two_proposers(program: LocalProgram) -> ScriptedRun:
             "Prepare": "Prepare {0.ballot[0]}",
             "Promise": _promise_label,
             "Accept": "Accept {0.ballot[0]}\n{0.value}",
+            "Accepted": "Accepted",
+            "Nack": "Nack",
         },
     )
     _prepare(run, "p1", "Ana", "a1 a2")
@@ -99,6 +101,9 @@ def stable_leader(program: LocalProgram) -> Picture:
             "Request": "{0.command.value}",
             "AcceptSlot": "Accept\nslot {0.slot}",
             "AcceptedSlot": "Accepted",
+            "PrepareAll": "PrepareAll",
+            "PromiseAll": "PromiseAll",
+            "Reply": "Reply",
         },
     )
     run.fire("n1", "election")

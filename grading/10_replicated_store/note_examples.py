@@ -193,8 +193,10 @@ def lease(program: LocalProgram) -> Picture:
     run.start_picture("ana n1 n2")
     run.wait(1000)
     run.fire("n1", "heartbeat")
+    pinged = run.column
     run.note("n1", "sent at\n1000 ms")
     run.deliver("Ping", "n1", "n2")
+    promised = run.column
     run.note("n2", "promises not to\nvote for 150 ms")
     run.wait(60, width=1)
     run.deliver("Pong", "n2", "n1")
@@ -204,8 +206,10 @@ def lease(program: LocalProgram) -> Picture:
     run.invoke("ana", "get", "x")
     run.round_trip("Request", "Reply", "ana", "n1")
     run.note("n1", "1130: replies\nat once")
+    run.interval("n1", pinged, f"lease: 1000 to {lease_end_ms:.0f}")
     run.wait(20, width=0)
     run.fire("n2", "promise")
+    run.interval("n2", promised, "promise: 1000 to 1150")
     run.note("n2", "1150: may vote again")
     run.wait(20, width=0)
     run.invoke("ana", "get", "x")

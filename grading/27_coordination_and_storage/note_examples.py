@@ -115,6 +115,7 @@ def read_lease(program: LocalProgram) -> Picture:
     run.wait(1_000)
     run.invoke("c1", "get", "x")
     run.note("c1", "at 1000 ms")
+    requested = run.column
     run.wait(10, width=0)
     (grant,) = run.round_trip("DbRead", "LeasedValue", "c1", "db")
     _, copy_expiry_ms = dict(run.state("c1")["entries"])["x"]
@@ -131,7 +132,9 @@ def read_lease(program: LocalProgram) -> Picture:
     assert not run.state("db")["rows"]
     run.note("c1", "a hit at 1110:\n0 is still current")
     run.wait(100, width=1)
+    run.interval("c1", requested, "the lease, as c1 counts it")
     run.fire("db")
+    run.interval("db", requested + 1, "the lease, as db counts it")
     run.note("db", "at 1210: expired,\nso it writes")
     run.deliver("DbWritten", "db", "c2")
     return run.picture(

@@ -13,6 +13,7 @@ delivers or loses. All others stay in flight.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Any, NamedTuple
 
 from grading.authoring.notes import Picture
@@ -147,12 +148,28 @@ class ScriptedRun:
         if is_violation:
             event.marks += MarkerCode.VIOLATION
 
+    @property
+    def column(self) -> float:
+        """The current place on the picture's time axis."""
+        return self._now
+
+    def interval(self, id: str, start: float, text: str) -> None:
+        """Draw a labelled bar on a node's line, from an earlier ``column`` until now."""
+        self._scene.timers.append(Span("waits", self._scene.nodes.index(id), start, self._now, text))
+
     def picture(self, title: str, description: str) -> Picture:
         """Draw the run. `description` tells it to a reader who cannot see the picture."""
+        return Picture(self.diagram(title).svg(), f"{title}. {description}")
+
+    def diagram(self, title: str) -> MessageDiagram:
+        """Lay the run out. An event is drawn only if an arrow, an icon or a note explains it."""
         scene = self._scene
         scene.title = title
         scene.spans = [self._outage(event) for event in scene.moments if event.kind == "crash"]
-        return Picture(MessageDiagram(scene).svg(), f"{title}. {description}")
+        ends = {(arrow.source, arrow.sent) for arrow in scene.arrows}
+        ends |= {(arrow.destination, arrow.received) for arrow in scene.arrows if arrow.fate != "lost"}
+        events = [one for one in scene.moments if one.note or one.marks or (one.node, one.at) in ends]
+        return MessageDiagram(replace(scene, moments=events))
 
     def _outage(self, crash: SceneEvent) -> Span:
         later = (
