@@ -44,6 +44,14 @@ def show_session(id: str, _state: Mapping[str, Any], show: Show) -> None:
         show.table("tabs")
 
 
+def card(id: str, state: Mapping[str, Any]) -> dict[str, str]:
+    if id == "c1":
+        return {}
+    tabs = {table: f"{table}: {tab or 'empty'}" for table, tab in state["tabs"].items()}
+    has_reply = state["number"] != "none"
+    return tabs | {"reply": f"stored reply #{state['number']}" if has_reply else "no stored reply"}
+
+
 retries = Tour(
     "retries_tour",
     "Retries and a crash on real processes",
@@ -58,6 +66,8 @@ retries = Tour(
     monitor=session,
     monitor_reads_disks=True,
     display=show_session,
+    card=card,
+    request=lambda order: (f"{order.f} {order.value or order.key}", f"got {order.result}"),
     heading="Server and client",
     example=("append", TABLE, "bun;"),
 )
@@ -82,6 +92,17 @@ async def expect_tab(run: Run, expected: str, story: str) -> None:
 def requests(run: Run) -> int:
     """Count the requests that the server has received in this step."""
     return sum(event.node == "n1" for event in run.events("deliver"))
+
+
+def note_duplicate(run: Run) -> int | None:
+    """Mark both arrivals of the first request that reached the server twice, and return its number."""
+    first: dict[Any, Any] = {}
+    for event in run.events("deliver"):
+        if event.node == "n1" and first.setdefault(event.data, event) is not event:
+            run.note(first[event.data], "executes it")
+            run.note(event, "duplicate: not executed")
+            return int(event.data.number)
+    return None
 
 
 async def interrupt_order(run: Run, item: str) -> bool:
@@ -115,6 +136,7 @@ async def order(run: Run) -> str:
         marks=[Mark("n1", "reply")],
         continues=True,
     )
+    run.note(run.first("deliver", at="n1"), "executes it, and\nkeeps the reply")
     return (
         f"The client got its reply after {duration(run.latency_ms(tea))}. The server has added 'tea;' to the "
         "tab, and keeps the reply in case the same request arrives again."
@@ -140,6 +162,7 @@ async def drop_replies(run: Run) -> str:
         "on the tab.",
         checks=["1.5"],
     )
+    note_duplicate(run)
     return (
         f"The server received the order 'jam;' {counted(requests(run), 'time')}, and executed it once. "
         f"No reply arrived, so after {duration(run.latency_ms(jam))} the client gave up: "
@@ -169,8 +192,9 @@ async def kill(run: Run) -> str:
         marks=[Mark("n1", "reply")],
         continues=True,
     )
+    run.note(run.first("deliver", at="n1"), "executes it, and saves\nthe tab and the reply")
     return (
-        f"The server executed {item!r}, its reply was dropped, and you killed it (process {run.pid('n1')}). "
+        f"The server executed {item!r}, its reply was dropped, and you killed it. "
         "Only its disk is left, and the tour has paused the client until the next step."
     )
 
@@ -189,8 +213,10 @@ async def restart(run: Run) -> str:
         f"The server restarted, but did not answer the retry of {run.item!r} with its original reply.",
         marks=[Mark("n1", "reply")],
     )
+    run.note(run.first("start", at="n1"), "restarts from its disk")
+    run.note(run.first("deliver", at="n1"), "duplicate: sends\nthe stored reply")
     return (
-        f"The server restarted as process {run.pid('n1')}, and recovered the tab and the latest reply from "
+        "The server restarted, and recovered the tab and the latest reply from "
         f"its disk. It answered the client's retry with that reply, and did not add {run.item!r} again."
     )
 
@@ -208,6 +234,8 @@ async def check_orders(run: Run) -> str:
     marks = [Mark("n1", "tabs", OTHER_TABLE)]
     run.expect(not twice, f"The server executed {listed(twice)} more than once.", marks=marks)
     run.expect(not lost, f"The client completed {listed(lost)}, but the tab is {added!r}.", marks=marks)
+    if number := note_duplicate(run):
+        run.draw(send for send in run.sent() if send.data.number == number)
     return (
         f"With 30% loss and 30% duplication, the client sent {len(run.sent('Request'))} requests for 6 orders "
         f"at {OTHER_TABLE}, and completed {len(acknowledged)} of the orders. "

@@ -57,6 +57,12 @@ def show_timestamps(_id: str, _state: Mapping[str, Any], show: Show) -> None:
     show.table("hybrid_times", "hybrid timestamps (l, c), by message")
 
 
+def card(_id: str, state: Mapping[str, Any]) -> dict[str, str]:
+    """Show the hybrid timestamp of a node's latest event."""
+    *_, latest = "no event yet", *state["hybrid_times"].values()
+    return {"hybrid_times": str(latest), "caption": "hybrid clock"}
+
+
 clocks = Tour(
     "clocks_tour",
     "Hybrid clocks on real processes",
@@ -67,6 +73,8 @@ clocks = Tour(
     link=Link(delay_ms=(5, 15)),
     monitor=timestamps_by_node,
     display=show_timestamps,
+    card=card,
+    request=lambda send: (f"{send.key} → {send.value}", "delivered"),
     heading="Nodes",
     example=("send", "n1", "n3"),
 )
@@ -133,9 +141,19 @@ async def send(run: Run, sender: str, receiver: str) -> tuple[ClockEvent, ClockE
     return sent, received
 
 
+def draw(run: Run, sent: ClockEvent, received: ClockEvent, remarks: tuple[str, str] = ("", "")) -> None:
+    """Draw the step's message, with both timestamps at each end, below the `remarks`."""
+    labels = {"Timestamped": lambda message: str(hybrid_time(message.sent.stamp))}
+    run.draw(run.sent("Timestamped"), lanes=NODES, labels=labels)
+    for kind, event, remark in zip(("send", "deliver"), (sent, received), remarks, strict=True):
+        lines = remark, f"physical {clock_time(event.physical)}", f"hybrid {hybrid_time(event.hybrid)}"
+        run.note(run.first(kind, "Timestamped"), "\n".join(filter(None, lines)))
+
+
 @clocks.step("Send from n1 to n2")
 async def first_message(run: Run) -> str:
     sent, received = await send(run, "n1", "n2")
+    draw(run, sent, received)
     return (
         f"n1 timestamped the send {hybrid_time(sent.hybrid)}, and n2 timestamped the receive "
         f"{hybrid_time(received.hybrid)}. "
@@ -147,6 +165,7 @@ async def first_message(run: Run) -> str:
 async def skew(run: Run) -> str:
     run.cluster.set_clock("n2", skew_ms=HOUR_MS)
     sent, received = await send(run, "n2", "n3")
+    draw(run, sent, received, ("clock is an hour ahead", "only hybrid is after the send"))
     return (
         f"By the physical clocks, the message left n2 at {clock_time(sent.physical)} and reached n3 at "
         f"{clock_time(received.physical)}, an hour before it was sent. The hybrid timestamps are in the "
@@ -159,6 +178,7 @@ async def skew(run: Run) -> str:
 async def set_back(run: Run) -> str:
     run.cluster.set_clock("n2", skew_ms=0)
     sent, received = await send(run, "n2", "n1")
+    draw(run, sent, received, ("clock was set back an hour", ""))
     return (
         f"n2's physical clock jumped back an hour and read {clock_time(sent.physical)}, but its hybrid clock "
         f"advanced from {hybrid_time(sent.previous)} to {hybrid_time(sent.hybrid)}. "
@@ -166,7 +186,7 @@ async def set_back(run: Run) -> str:
     )
 
 
-@clocks.step("Kill n2 and check all messages")
+@clocks.step("Kill n2 and check all messages", shows=["tables"])
 async def check_messages(run: Run) -> str:
     run.cluster.crash("n2")
     await send(run, "n1", "n3")
@@ -175,7 +195,7 @@ async def check_messages(run: Run) -> str:
     by_hybrid = sum(result.hybrid[1] <= result.hybrid[0] for result in results)
     run.expect(not by_hybrid, f"The hybrid timestamps invert {counted(by_hybrid, 'message')}.")
     return (
-        f"You killed n2 (process {run.pid('n2')}), and n1 sent one more message to n3: a logical clock "
+        "You killed n2, and n1 sent one more message to n3: a logical clock "
         f"never waits for another node. Of all {len(results)} messages, the physical timestamps invert "
         f"{by_physical}, and the hybrid timestamps invert none."
     )

@@ -37,6 +37,10 @@ def show_updates(_id: str, _state: Mapping[str, Any], show: Show) -> None:
     show.table("updates", agrees=True)
 
 
+def card(_id: str, state: Mapping[str, Any]) -> dict[str, str]:
+    return {"updates": ", ".join(map(str, state["updates"])) or "no updates"}
+
+
 gossip = Tour(
     "gossip_tour",
     "Gossip on real processes",
@@ -48,6 +52,8 @@ gossip = Tour(
     monitor=updates_by_node,
     monitor_reads_disks=True,
     display=show_updates,
+    card=card,
+    request=lambda call: (f"{call.f} {call.value or ''}", "done"),
     heading="Nodes",
     example=("post", "n2", "hail"),
 )
@@ -164,6 +170,23 @@ def spreading_time(run: Run, start: str) -> str:
     return duration(max((run.ms_until(save, since=first) for save in run.events("save")), default=0))
 
 
+def draw_spread(run: Run, lanes: Sequence[str] = NODES) -> None:
+    """Draw the messages that brought a node a new update, the digests that led to them, and lost updates."""
+    drawn = {(drop.peer, drop.id) for drop in run.events("drop") if is_a(drop, "News")}
+    first_digest = None
+    for event, stored, sends in deliveries(run):
+        if is_a(event, "Request"):
+            run.note(event, f"{event.data.value} is posted")
+        elif is_a(event, "News") and not stored.issuperset(event.data.sightings):
+            drawn.add((event.peer, event.id))
+        elif is_a(event, "Digest") and any((send.node, send.id) in drawn for send in sends):
+            drawn.add((event.peer, event.id))
+            first_digest = event
+    run.note(first_digest, "digests differ: repair")
+    sends = [send for send in run.sent() if (send.node, send.id) in drawn]
+    run.draw(sends, lanes=lanes, labels={"Digest": "digest"})
+
+
 async def post(run: Run, text: str, origin: str, reaches: Sequence[str]) -> None:
     """Post an update at `origin`, and wait until it `reaches` those nodes."""
     await run.until(lambda: run.cluster.observe(origin), f"{origin} to start")
@@ -178,6 +201,7 @@ async def flood(run: Run) -> str:
     await post(run, "smoke", "n1", reaches=NODES)
     for id in NODES:
         expect_flood(run, id, "smoke")
+    draw_spread(run)
     return (
         f"'smoke' was posted at n1, and all six nodes had it within {spreading_time(run, 'invoke')}. "
         "In a flood, each node forwards a new update to its neighbours in the grid at once."
@@ -189,6 +213,7 @@ async def partition(run: Run) -> str:
     run.cluster.partition(NORTH, SOUTH)
     await post(run, "fire", "n3", reaches=NORTH)
     await post(run, "rain", "n6", reaches=SOUTH)
+    draw_spread(run)
     return (
         "'fire' reached n1, n2 and n3, and 'rain' reached n4, n5 and n6. "
         "The partition dropped the messages between the rows, and flooding never sends them again."
@@ -200,8 +225,9 @@ async def kill(run: Run) -> str:
     run.cluster.crash("n5")
     await post(run, "wind", "n4", reaches=["n4"])
     await repair(run, ["wind"], ["n6"])
+    draw_spread(run, ("n1", *SOUTH))
     return (
-        f"You killed n5 (process {run.pid('n5')}), so n4 can flood 'wind' to neither of its neighbours, "
+        "You killed n5, so n4 can flood 'wind' to neither of its neighbours, "
         f"n1 and n5. It still reached n6 after {spreading_time(run, 'invoke')}, when n4 or n6 "
         "picked the other for anti-entropy."
     )
@@ -211,10 +237,11 @@ async def kill(run: Run) -> str:
 async def heal(run: Run) -> str:
     run.cluster.heal()
     await repair(run, ["fire", "rain", "wind"], [id for id in NODES if id != "n5"])
+    draw_spread(run)
     return (
         "Nothing was posted again, but digests crossed between the rows, and within "
         f"{spreading_time(run, 'net')} the five running nodes had 'fire', 'rain' and 'wind'. "
-        "n5's row shows only what is on its disk."
+        "n5's card shows only what is on its disk."
     )
 
 
@@ -226,7 +253,8 @@ async def check_convergence(run: Run) -> str:
     lost = [repr(text) for text in acknowledged if text not in stored]
     run.expect(not lost, f"Acknowledged, but on no node: {listed(lost)}.")
     await repair(run, stored, NODES)
+    draw_spread(run)
     return (
-        f"n5 restarted as process {run.pid('n5')}, and had caught up after {spreading_time(run, 'start')}. "
+        f"n5 restarted, and had caught up after {spreading_time(run, 'start')}. "
         f"All six nodes have the same {counted(len(stored), 'update')}, including every acknowledged one."
     )

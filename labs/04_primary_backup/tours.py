@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 from labkit import Link, System, Tour, check_linearizable
 from labkit.consistency.models import KeyValue
 from labkit.nodes.trace import Event
-from labkit.notebook.tour import Run, StepFailed, counted, duration
+from labkit.notebook.tour import Run, StepFailed, counted, duration, one_per_link
 from labkit.state.conflicts import Mark
 from labkit.state.declaration import Show
 
@@ -44,6 +44,21 @@ def show_view(id: str, state: Mapping[str, Any], show: Show) -> None:
         show.leads(state["view"].primary == state["me"])
 
 
+def card(id: str, state: Mapping[str, Any]) -> dict[str, str]:
+    view = f"view {state['view_number']}"
+    if id == "vs":
+        return {"primary": f"primary {state['primary']}", "view_number": view}
+    if id not in SERVERS:
+        return {}
+    role = {state["view"].primary: "primary", state["view"].backup: "backup"}.get(state["me"], "idle")
+    return {"tab": state["tab"] or "empty tab", "role": f"{role}, {view}"}
+
+
+def request(operation: Any) -> tuple[str, str]:
+    result = f"got {operation.result}" if operation.f == "get" else "done"
+    return f"{operation.f} {operation.value or operation.key}", result
+
+
 failover = Tour(
     "failover_tour",
     "Failover on real processes",
@@ -60,6 +75,8 @@ failover = Tour(
     shown=MEMBERS,
     monitor=monitor,
     display=show_view,
+    card=card,
+    request=request,
     heading="View service, servers and clients",
     example=("get", "tab", None),
 )
@@ -92,6 +109,30 @@ def expect_backed_up(run: Run, primary: str, backup: str) -> None:
 def delivered(run: Run, name: str) -> list[Event]:
     """Return this step's deliveries of the message class with this name."""
     return [event for event in run.events("deliver") if type(event.data).__name__ == name]
+
+
+def sent(run: Run, name: str, source: str, destination: str) -> list[Event]:
+    """Return this step's messages of one class on one link."""
+    return [send for send in run.sent(name) if (send.node, send.peer) == (source, destination)]
+
+
+def draw_new_view(run: Run, view: Replicated, note: str) -> None:
+    """Draw how the primary learns a view, and transfers its state to the backup."""
+    announcements = sent(run, "ViewReply", "vs", view.primary)
+    run.draw([send for send in announcements if send.data.view.number == view.number][:1])
+    transfers = [send for send in run.sent("State") if send.data.view == view.number]
+    run.draw(transfers[-1:])  # the backup ignores them until it knows the view
+    run.note(next(iter(transfers), None), note)
+
+
+def draw_fencing(run: Run, old: Replicated) -> None:
+    """Draw the last read that the deposed primary forwarded to its former backup."""
+    run.draw(labels={"Forward": lambda forward: f"forward {forward.requests[-1].f}\nview {forward.view}"})
+    for arrival in [event for event in delivered(run, "Forward") if event.peer == old.primary][-1:]:
+        run.draw(send for send in sent(run, "Forward", old.primary, old.backup) if send.id == arrival.id)
+        run.note(arrival, f"view {old.number} is over:\nignores it")
+        reads = sent(run, "Request", "ann", old.primary)
+        run.draw([read for read in reads if read.data in arrival.data.requests][:1])
 
 
 async def replicated(run: Run, without: str = "") -> Replicated:
@@ -166,6 +207,9 @@ async def order(run: Run) -> str:
         checks=["4.6", "4.7"],
     )
     view = await replicated(run)
+    sends = run.sent("Request", "Forward", "ForwardReply", "Reply")
+    run.draw(one_per_link(sends), lanes=("ann", view.primary, view.backup))
+    run.note(run.first("deliver", "ForwardReply"), "the backup has it:\nnow it can reply")
     return (
         f"Ann's order was acknowledged after {duration(run.latency_ms(tea))}. In view {view.number}, "
         f"the primary {view.primary} and the backup {view.backup} both store {view.tab!r}."
@@ -199,8 +243,16 @@ async def kill(run: Run) -> str:
     transfers = [event for event in delivered(run, "State") if event.node == new.backup]
     failover_ms = run.ms_until(transfers[0], since=run.events("crash")[0])
     fate = "answered her retry" if retried.outcome == "ok" else "was too late for her last retry"
+    first_try = [send for send in run.sent("Request", "Forward", "Reply") if old in (send.node, send.peer)]
+    run.draw(one_per_link(first_try), lanes=("ann", old, new.primary, new.backup, "vs"))
+    run.draw(sent(run, "ForwardReply", new.primary, old)[:1])
+    draw_new_view(run, new, "takes over")
+    for reply in sent(run, "Reply", new.primary, "ann")[-1:]:
+        retries = sent(run, "Request", "ann", new.primary)
+        run.draw([reply, *[retry for retry in retries if run.ms_until(retry) < run.ms_until(reply)][-1:]])
+        run.note(reply, "duplicate:\nnot executed")
     return (
-        f"Ann ordered 'jam;', the reply was lost, and you killed {old} (process {run.pid(old)}). "
+        f"Ann ordered 'jam;', the reply was lost, and you killed {old}. "
         f"After {duration(failover_ms)}, {new.primary} had taken over and copied its state to {new.backup}; "
         f"it {fate}, and did not add 'jam;' again."
     )
@@ -215,6 +267,8 @@ async def replace_backup(run: Run) -> str:
     run.cluster.crash(old.backup)
     new = await replicated(run, without=old.backup)
     await restart(run, old.backup)
+    run.draw(run.sent("StateReply")[-1:], lanes=("vs", new.primary, new.backup, old.backup))
+    draw_new_view(run, new, f"new backup: {new.backup}")
     return (
         f"{killed} restarted with empty memory as incarnation {incarnation}, and you killed the backup "
         f"{old.backup}. The primary {new.primary} copied {new.tab!r} to its new backup {new.backup} in view "
@@ -232,6 +286,12 @@ async def depose(run: Run) -> str:
     await complete(run, "bob", "append", "pie;")
     new = await replicated(run, without=old.primary)
     await expect_fencing(run, old, new)
+    run.draw(lanes=("ann", old.primary, old.backup, new.primary, "bob", "vs"))
+    lost = {drop.id for drop in run.events("drop") if drop.peer == old.primary}
+    run.draw([ping for ping in sent(run, "Ping", old.primary, "vs") if ping.id in lost][:1])
+    run.draw(sent(run, "Request", "bob", new.primary)[:1] + sent(run, "Reply", new.primary, "bob")[:1])
+    draw_new_view(run, new, "takes over")
+    draw_fencing(run, old)
     return (
         f"Two servers now act as primary: {new.primary} added Bob's 'pie;' in view {new.number}, while "
         f"{old.primary} is still in view {old.number}. {old.primary} kept forwarding a read from Ann, "
@@ -247,6 +307,9 @@ async def rejoin(run: Run) -> str:
     run.cluster.restart(old.backup)
     new = await replicated(run, without=old.primary)
     await expect_fencing(run, old, new)
+    run.draw(lanes=("ann", old.primary, old.backup, new.primary, "vs"))
+    draw_new_view(run, new, f"primary of view {new.number}")
+    draw_fencing(run, old)
     return (
         f"{new.primary} is the primary of view {new.number}, and {old.backup} is a backup again, as "
         f"{old.primary} has believed all along. {old.backup} still rejects the reads that {old.primary} "
@@ -265,6 +328,12 @@ async def check_history(run: Run) -> str:
         f"The history is not linearizable. Ann's last read returned {read.result!r}.",
         marks=[Mark(id, "tab") for id in run.leaders()],
     )
+    old = run.deposed.primary
+    others = [id for id in SERVERS if id != old]
+    run.draw(sent(run, "ViewReply", "vs", old)[:1], lanes=("vs", old, "ann", *run.leaders(), *others))
+    run.note(run.first("deliver", "ViewReply", at=old), "steps down")
+    for name in ("Request", "Forward", "ForwardReply", "Reply"):
+        run.draw(run.sent(name)[-1:])
     return (
         "The deposed primary stepped down, and nobody reads its outdated copy: "
         f"Ann got {read.result!r}. The history of {counted(len(history), 'operation')} is linearizable, "

@@ -18,6 +18,8 @@ from typing import Any, ClassVar
 from labkit import Client, Node, NodeId, Operation, message, unwritten
 
 GOSSIP_MS, PATIENCE_MS = 40, 150
+NAMED_CLIENTS = {"Ana": 1, "Ben": 2, "Cem": 1}
+"""The number of the replica that each client of the tour uses."""
 
 Pairs = tuple[tuple[str, int], ...]
 """A map as plain data: (name, number) pairs, sorted by name."""
@@ -360,7 +362,7 @@ class Requester(Client):
     """A client that uses one replica (c1 uses n1, and so on) and does not retry."""
 
     def on_start(self) -> None:
-        number = int(self.id[1:]) if self.id[1:].isdigit() else 1
+        number = int(self.id[1:]) if self.id[1:].isdigit() else NAMED_CLIENTS.get(self.id, 1)
         self.home = self.peers[(number - 1) % len(self.peers)]
         self.number = 0
         self.pending: Operation | None = None

@@ -6,7 +6,7 @@ from collections.abc import Container, Mapping, Sequence
 from typing import Any
 
 from labkit import Link, System, Tour
-from labkit.notebook.tour import Run, StepFailed, counted, duration, listed
+from labkit.notebook.tour import Run, StepFailed, counted, duration, listed, one_per_link
 from labkit.state.conflicts import Mark
 from labkit.state.declaration import Show
 
@@ -50,18 +50,41 @@ def show_versions(_id: str, _state: Mapping[str, Any], show: Show) -> None:
     show.table("pasts", "their pasts")
 
 
+def card(_id: str, state: Mapping[str, Any]) -> dict[str, str]:
+    """Show a single version with its dot beside the replica's name, and siblings one to a line."""
+    carts = state["carts"]
+    if len(carts) > 1:
+        return {dot: f"{items} (dot {dot})" for dot, items in carts.items()}
+    return {"cart": "".join(carts.values()) or "no cart", "dot": "".join(f"dot {dot}" for dot in carts)}
+
+
+def request(operation: Any) -> tuple[str, str]:
+    if operation.f == "get":
+        return "get", f"got {' | '.join(map(items_of, operation.result or ()))}"
+    return f"{operation.f} {operation.value[0] if operation.f == 'add' else items_of(operation.value)}", "done"
+
+
+LABELS = {
+    "Get": "get",
+    "Got": lambda got: "\n".join(map(items_of, got.values)) or "no cart",
+    "Put": lambda put: f"put {items_of(put.value)}\npast {vector_text(put.context)}",
+    "Share": lambda share: "\n".join(map(items_of, share.state.values())),
+}
+
 siblings = Tour(
     "siblings_tour",
     "Siblings on real processes",
-    "Three replicas store one shopping cart, at a tenth of their usual speed. Ana (c1) and Cem (c4) use n1, "
-    "and Ben (c2) uses n2. You will make their writes conflict, and watch a client resolve the conflict.",
-    System.of(REPLICAS, "Store", client="Shopper", workload={"c1": [], "c2": [], "c4": []}),
+    "Three replicas store one shopping cart, at a tenth of their usual speed. Ana and Cem use n1, "
+    "and Ben uses n2. You will make their writes conflict, and watch a client resolve the conflict.",
+    System.of(REPLICAS, "Store", client="Shopper", workload={"Ana": [], "Ben": [], "Cem": []}),
     needs=("6.3", "6.4"),
     link=Link(delay_ms=(1, 2)),
     time_scale=SLOW_MOTION,
     monitor=versions_by_replica,
     monitor_reads_disks=True,
     display=show_versions,
+    card=card,
+    request=request,
     example=("get", CART, None),
 )
 
@@ -135,11 +158,33 @@ def expect_siblings(run: Run, unseen: Mapping[str, str], dots: Container[str]) -
     )
 
 
+def draw_writes(run: Run, *lanes: str) -> None:
+    """Draw the clients' messages, and the first copy of each write that its replica sends to each peer."""
+    run.draw(run.sent("Get", "Got", "Put", "PutDone"), lanes=lanes, labels=LABELS)
+    for put in run.sent("Put"):
+        shares = [send for send in run.sent("Share") if send.node == put.peer]
+        run.draw(one_per_link(send for send in shares if put.data.value in send.data.state.values()))
+
+
+def draw_merges(run: Run, note: str) -> None:
+    """Draw the messages that changed a replica, with `note` where one changed n1."""
+    arrivals, merged = {}, set()
+    for event in run.events("deliver", "save"):
+        if event.kind == "deliver":
+            arrivals[event.node] = event.peer, event.id
+        else:
+            merged.add(arrivals.get(event.node))
+    run.draw((send for send in run.sent() if (send.node, send.id) in merged), lanes=REPLICAS, labels=LABELS)
+    run.note(run.first("save", at="n1"), note)
+
+
 @siblings.step("Let Ana add milk")
 async def first_write(run: Run) -> str:
-    milk = await add(run, "c1", "n1", "milk")
+    milk = await add(run, "Ana", "n1", "milk")
     carts = await converged(run, REPLICAS, "milk")
-    await complete(run, "c4", "get")
+    await complete(run, "Cem", "get")
+    draw_writes(run, "Ana", *REPLICAS)
+    run.note(run.first("save", at="n1"), "replies without waiting")
     return (
         f"Ana read the cart and wrote it back with milk in {duration(run.latency_ms(milk))}, using only n1. "
         f"All three replicas now store the version with the dot {described(carts)}, and Cem has read it."
@@ -149,10 +194,11 @@ async def first_write(run: Run) -> str:
 @siblings.step("Cut off n1, and write on both sides")
 async def partition(run: Run) -> str:
     run.cluster.partition(("n1",), ("n2", "n3"))
-    await add(run, "c1", "n1", "tea")
-    await add(run, "c2", "n2", "jam")
+    await add(run, "Ana", "n1", "tea")
+    await add(run, "Ben", "n2", "jam")
     ana = await converged(run, ("n1",), "milk", "tea")
     ben = await converged(run, ("n2", "n3"), "milk", "jam")
+    draw_writes(run, "Ana", "n1", "n2", "Ben")
     return (
         "Ana added tea and Ben added jam, and both writes were acknowledged despite the partition. "
         f"The replicas have diverged: n1 stores {described(ana)}, while n2 and n3 store {described(ben)}."
@@ -163,6 +209,7 @@ async def partition(run: Run) -> str:
 async def heal(run: Run) -> str:
     run.cluster.heal()
     carts = await converged(run, REPLICAS, "milk", "tea", "jam")
+    draw_merges(run, "concurrent: keeps both")
     return (
         f"Every replica now stores {described(carts)}. A version is discarded "
         "only if its dot is in another version's past, so concurrent writes survive as siblings."
@@ -172,7 +219,7 @@ async def heal(run: Run) -> str:
 @siblings.step("Let Cem write without reading again", checks=["6.3"])
 async def stale_write(run: Run) -> str:
     unseen = await converged(run, REPLICAS)
-    await complete(run, "c4", "put", (("milk", 1), ("rice", 1)))
+    await complete(run, "Cem", "put", (("milk", 1), ("rice", 1)))
     stored = carts_at(run, "n1")
     run.expect(
         stored.keys() - unseen.keys(),
@@ -182,6 +229,8 @@ async def stale_write(run: Run) -> str:
     expect_siblings(run, unseen, first_saved(run))
     carts = await converged(run, REPLICAS, "rice")
     expect_siblings(run, unseen, carts)
+    draw_writes(run, "Cem", "n1", "n2")
+    run.note(run.first("save", at="n1"), "keeps the versions\nthat Cem has not read")
     return (
         "Cem added rice to the cart that he had read in step 1, and wrote it to n1. The past of his version "
         f"has only what he had read, so {described(unseen)} survive, although n1 already knew them."
@@ -192,12 +241,14 @@ async def stale_write(run: Run) -> str:
 async def resolve(run: Run) -> str:
     before = await converged(run, REPLICAS)
     run.cluster.crash("n1")
-    await add(run, "c2", "n2", "eggs")
+    await add(run, "Ben", "n2", "eggs")
     carts = await converged(run, ("n2", "n3"), "milk", "tea", "jam", "rice", "eggs")
     run.replaced = before
+    draw_writes(run, "Ben", "n2", "n3", "n1")
+    run.note(run.first("send", "Put"), "merges them, adds eggs")
     return (
         f"Ben read {counted(len(before), 'version')}, resolved the cart as in exercise 6.4, and wrote "
-        f"{described(carts)}, whose past includes what he read. You had killed n1 (process {run.pid('n1')}), "
+        f"{described(carts)}, whose past includes what he read. You had killed n1, "
         "so its disk still has the old state."
     )
 
@@ -217,7 +268,8 @@ async def check_cart(run: Run) -> str:
         "The past of his version must include everything that he had read.",
         marks=[Mark("n1", "carts", dot) for dot in revived],
     )
+    draw_merges(run, "discards the siblings\nthat Ben has replaced")
     return (
-        f"n1 restarted as process {run.pid('n1')}, and discarded the versions that Ben's write had replaced. "
+        "n1 restarted, and discarded the versions that Ben's write had replaced. "
         f"All three replicas store {described(carts)}, so no acknowledged item was lost."
     )

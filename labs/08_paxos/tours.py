@@ -7,7 +7,7 @@ from typing import Any
 
 from labkit import Link, System, Tour, check_linearizable
 from labkit.consistency.models import KeyValue
-from labkit.notebook.tour import Run, counted, duration, listed
+from labkit.notebook.tour import Run, counted, duration, listed, one_per_link
 from labkit.state.conflicts import Mark
 from labkit.state.declaration import Show
 
@@ -64,6 +64,16 @@ def display(id: str, state: State, show: Show) -> None:
     show.leads(state["role"] == "leader")
 
 
+def card(_id: str, state: State) -> dict[str, str]:
+    return {"role": state["role"], "ballot": f"ballot {state['ballot']}"}
+
+
+def request(operation: Any) -> tuple[str, str]:
+    if operation.f == "get":
+        return f"get {operation.key}", f"got {operation.result}"
+    return f"{operation.f} {operation.value}", "done"
+
+
 recovery = Tour(
     "recovery_tour",
     "Leader recovery on real processes",
@@ -77,6 +87,8 @@ recovery = Tour(
     monitor=monitor,
     monitor_reads_disks=True,
     display=display,
+    card=card,
+    request=request,
     example=("append", "sold", "Dee "),
 )
 
@@ -115,6 +127,23 @@ def sent_by(run: Run, id: str, name: str) -> list[Any]:
     return [event.data for event in run.sent(name) if event.node == id]
 
 
+def draw_last_command(run: Run) -> None:
+    """Draw phase 2 of the last command that a leader proposed, between its request and its reply."""
+    for accept in run.sent("AcceptSlot")[-1:]:
+        leader, slot = accept.node, accept.data.slot
+        phase_2 = [send for send in run.sent("AcceptSlot", "AcceptedSlot") if send.data.slot == slot]
+        requests = [send for send in run.sent("Request") if send.data.command == accept.data.command]
+        run.draw(one_per_link(phase_2 + requests), lanes=("c1", leader, *NODES))
+        for reply in run.sent("Reply")[-1:]:
+            run.draw([reply])
+            run.note(reply, "3 of 5 votes: chosen")
+
+
+def promise_label(promise: Any) -> str:
+    reported = [f"{label(vote.command)} in slot {vote.slot}" for vote in promise.votes]
+    return "\n".join(["promise", *(reported or ["no votes"])])
+
+
 async def elect(run: Run, new: str, helper: str) -> None:
     """Restart two replicas, so that only `new` can reach a majority, and only with the witness."""
     run.cluster.partition((run.witness,), (helper,))
@@ -130,8 +159,9 @@ async def sell(run: Run) -> str:
     done = await run.finish(run.submit("c1", [("append", "sold", "Ana "), ("append", "sold", "Ben ")]))
     state = await run.until(lambda: all_discarded(run, "Ben"), "all replicas to apply and discard the sales")
     leader = await run.until(lambda: agreed_leader(run), "the replicas to agree on a leader")
+    draw_last_command(run)
     return (
-        f"{leader} (process {run.pid(leader)}) leads ballot {run.states()[leader]['ballot']}, and Ana and Ben "
+        f"{leader} leads ballot {run.states()[leader]['ballot']}, and Ana and Ben "
         f"each got a ticket within {duration(max(map(run.latency_ms, done)))}. All five replicas have applied "
         f"{counted(state['applied'], 'slot')}, so they have already discarded their votes."
     )
@@ -148,8 +178,11 @@ async def strand(run: Run) -> str:
         lambda: slot_of(run, "Cem", (leader, witness)), f"{leader} and {witness} to vote for Cem's sale"
     )
     run.cluster.pause("c1")
+    await run.until(lambda: run.first("deliver", "AcceptedSlot"), f"{witness}'s vote to arrive")
     run.expect(not sale.acknowledged, "Cem got his ticket, although only two of five replicas voted for it.")
     run.old, run.witness, run.slot = leader, witness, slot
+    draw_last_command(run)
+    run.note(run.first("deliver", "AcceptedSlot"), "2 of 5 votes: not chosen")
     return (
         f"With {listed(victims)} dead, only {leader} and {witness} voted for Cem in slot {slot}, and two "
         "votes do not choose a command. The tour then paused the client c1, so that it cannot retry."
@@ -180,6 +213,13 @@ async def recover(run: Run) -> str:
         "the three replicas to apply Cem's sale",
     )
     run.cluster.set_clock(new, drift_ppm=0)
+    run.draw(lanes=(witness, new, helper, run.old), labels={"PromiseAll": promise_label})
+    for accept in [send for send in run.sent("AcceptSlot") if send.node == new][:1]:
+        for name in ("PrepareAll", "PromiseAll", "AcceptSlot", "AcceptedSlot"):
+            sends = [send for send in run.sent(name) if send.data.ballot == accept.data.ballot]
+            run.draw(one_per_link(send for send in sends if send.peer != run.old))
+        run.note(accept, "must propose Cem")
+    run.note(run.first("send", "Chosen", at=new), "3 of 5: chosen")
     return (
         f"You killed {run.old} and restarted {new} and {helper}, with one link cut so that only {new} could "
         f"become leader. {new} had no vote in slot {slot}, but it found Cem's sale in {witness}'s promise, "
@@ -199,6 +239,10 @@ async def catch_up(run: Run) -> str:
         "the client c1 to get its reply",
     )
     state = await run.until(lambda: all_discarded(run, "Cem"), "all replicas to apply and discard the sales")
+    run.draw(one_per_link(send for send in run.sent("Chosen") if send.peer in returning))
+    run.draw(run.sent("Request")[-1:] + run.sent("Reply")[-1:], lanes=("c1", *run.leaders(), *returning))
+    for id in returning:
+        run.note(run.first("deliver", "Chosen", at=id), "catches up")
     return (
         f"{listed(returning)} restarted from their disks and caught up, and c1 finally got its "
         f"reply. All five replicas have applied {counted(state['applied'], 'slot')}, so the votes are "
@@ -215,6 +259,7 @@ async def check_history(run: Run) -> str:
         f"Ana, Ben and Cem each got one ticket, but c1 read {sold!r}. The history is not linearizable.",
         marks=[Mark(id, "sold") for id in run.leaders()],
     )
+    draw_last_command(run)
     return (
         f"The client c1 read {sold!r}. The history of {counted(len(run.cluster.history), 'operation')} is "
         "linearizable: Cem's sale took effect once, although two leaders proposed it."
