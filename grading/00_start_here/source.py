@@ -113,13 +113,13 @@ print(describe(following))
 # This is called **split brain**.
 # If the leader were in charge of your bank account, each side could pay out the same money.
 #
-# Below is the end of that run as a **space-time diagram**.
+# Below is the end of that run as a **space-time diagram**, with three of the nodes and a few of their messages.
 # Each node has a horizontal line, time runs from left to right, and each arrow is a heartbeat, called `Hello` in the code.
 # An arrow that ends in a cross was lost, and the grey band marks the partition.
 # A node's line is tinted while its heartbeats say that it is the leader.
 #
-# When did n3 declare itself the leader?
-# Type `captain='n3'` into the diagram's search field to highlight the heartbeats that name it.
+# Follow n3's line: n1's heartbeats stop arriving, and so do n2's, so n3 times out and declares itself the leader.
+# **Explore this run**, below the diagram, has all five nodes and all their messages.
 
 # %% claim
 assert (following["n1"], following["n3"]) == ("n1", "n3")
@@ -129,10 +129,10 @@ assert {"n1 leads", "n3 leads"} <= {span.text for span in drawn.leaders}
 assert any(span.kind == "cut" for span in drawn.spans)
 
 # %% run
-from diagrams import around_partition
+from diagrams import around_partition, draw_takeover
 
-spacetime(around_partition(cluster.trace),
-          title="A partition causes split brain")
+draw_takeover(around_partition(cluster.trace),
+              title="A partition causes split brain")
 
 # %% [markdown]
 # From n3's point of view, a crash of n1 and a broken link to n1 look exactly the same: the heartbeats stop.
@@ -158,13 +158,15 @@ show_source(Hello, Crew)
 # Again, n3 takes over its side, and it steps down when the partition heals.
 
 # %% run
+from diagrams import draw_takeover
+
 def partition_and_heal(run):
     run.at(300, run.partition, ("n1", "n2"), ("n3", "n4", "n5"))
     run.at(900, run.heal)
 
 run = simulate(Crew, nodes=5, seed=7, until_ms=1_400, delay_ms=(2, 12),
                script=partition_and_heal)
-spacetime(run, title="The same partition in the simulator")
+draw_takeover(run.trace, title="The same partition in the simulator")
 
 # %% claim
 as_leader = [e.time_us / 1000 for e in run.trace.of_kind("send") if e.node == "n3" and e.data == Hello("n3")]

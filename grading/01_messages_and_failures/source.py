@@ -31,14 +31,15 @@ predict("1.7", "What ends up on table 4's tab?", key="naive_tab",
                  "missing": "only one of the orders"})
 
 # %% run
-from diagram_notes import orders
+from diagram_notes import executions
 
 waiter = {"c1": [("append", "table 4", "espresso;"),
                  ("append", "table 4", "tea;"),
                  ("get", "table 4")]}
 run = simulate(NaiveServer, nodes=1, client=NaiveClient, workload=waiter,
                seed=0, loss=0.25)
-spacetime(run, title="The reply to the first order is lost", notes=orders)
+spacetime(run, title="The reply to the first order is lost",
+          notes=executions(run), labels={"Reply": "reply #{0.number}"})
 
 # %% claim
 assert output.count("executes espresso") == 2
@@ -404,12 +405,12 @@ check("1.R")
 # In the next run, the network duplicates messages as well as losing them.
 
 # %% run
-from diagram_notes import orders
+from diagram_notes import executions, is_about_an_order
 
 run = simulate(KeyValueServer, nodes=1, client=RetryingClient, workload=waiter,
                seed=3, loss=0.2, duplication=0.3)
 spacetime(run, title="The server executes a retry as a new order",
-          notes=orders)
+          notes=executions(run), show=is_about_an_order)
 
 # %% claim solved
 assert output.count("executes tea") == 2
@@ -527,14 +528,14 @@ assert list(fixed.history)[-1].result == "espresso;tea;"
 # Suppose the café has a power cut: the server crashes at 100 ms and restarts 30 ms later.
 
 # %% run
-from diagram_notes import orders
+from diagram_notes import lost_orders
 
 def power_cut(run):
     run.at(100, run.crash, "n1").at(130, run.restart, "n1")
 
 run = simulate(AtMostOnceServer, nodes=1, client=RetryingClient,
                workload=waiter, seed=8, loss=0.2, script=power_cut)
-spacetime(run, title="A crash loses acknowledged orders", notes=orders)
+spacetime(run, title="A crash loses acknowledged orders", notes=lost_orders)
 
 # %% claim solved
 assert "executes tea" in output

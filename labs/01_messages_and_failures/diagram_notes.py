@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
-from given import Request
+from collections.abc import Callable
+from typing import Any
+
+from given import Reply, Request
 
 from labkit.nodes.trace import Event
 
@@ -17,4 +20,27 @@ def orders(event: Event) -> str | None:
             return f"executes {str(order).rstrip(';')}"
         case "ok", tab if event.id == GET:
             return f"get returns {tab}"
+        case "invoke" | "ok", _:
+            return ""  # the arrows have the same text
     return None
+
+
+def executions(run: Any) -> Callable[[Event], str | None]:
+    """Return the notes of `orders` for a server that executes duplicates, and point those out."""
+    first = {orders(event): event for event in reversed(run.trace.of_kind("deliver"))}
+
+    def note(event: Event) -> str | None:
+        text = orders(event)
+        return f"{text} again" if text and first.get(text, event) != event else text
+
+    return note
+
+
+def is_about_an_order(send: Event) -> bool:
+    """Leave out the messages of the waiter's get. Sequence numbers start at 1, and ids at 0."""
+    return not isinstance(send.data, Request | Reply) or send.data.number != GET + 1
+
+
+def lost_orders(event: Event) -> str | None:
+    """Add the crash to the notes of `orders`."""
+    return "crash: the tab is gone" if event.kind == "crash" else orders(event)

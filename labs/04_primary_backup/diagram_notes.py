@@ -16,6 +16,20 @@ def views(event: Event) -> str | None:
     return None
 
 
+def roles(event: Event) -> str | None:
+    """Like `views`, but spell out the roles."""
+    match event.kind, event.data:
+        case "fact", (("view", number), (primary, backup)) if primary:
+            return f"view {number}: primary {primary[0]}" + (f",\nbackup {backup[0]}" if backup else "")
+    return None
+
+
+def executions(event: Event) -> str | None:
+    """Mark where the backup and the primary execute the scripted write."""
+    notes = {("n1", "ann"): "pending", ("n2", "n1"): "backup executes", ("n1", "n2"): "primary executes"}
+    return notes.get((event.node, event.peer or "")) if event.kind == "deliver" else None
+
+
 def missed_entries(history: History, verdict: Any) -> dict[int, str]:
     """For `history_figure`, label each read in the violation with the completed appends that it lacks."""
     done = [op for op in history if op.outcome == "ok"]

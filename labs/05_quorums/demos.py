@@ -46,6 +46,7 @@ def trade_offs(client: type[Client]) -> dict[str, float]:
         latencies_us = [(op.returned_us or 0) - (op.invoked_us or 0) for op in _ended(normal, f)]
         row[f"{f} ms"] = median(latencies_us or [0]) / 1000
         row[f"{f}s completed %"] = 100 * _share([op.outcome == "ok" for op in _ended(faulty, f)])
+        row[f"{f}s timed out %"] = 100 * _share([op.outcome != "ok" for op in _ended(faulty, f)])
     return row
 
 

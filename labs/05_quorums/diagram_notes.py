@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from given import Handoff, HintedUpdate, QueryReply, Update, UpdateReply
 
 from labkit.nodes.trace import Event
@@ -12,7 +14,9 @@ def values(event: Event) -> str | None:
     match event.kind, event.data:
         case "deliver", Update(value=value) if value != "platform 9":  # the station's old value needs no note
             return f"stores {value}"
-        case "ok", value if event.node != "box":
+        case "ok", _ if event.node == "box":
+            return "the write is complete"
+        case "ok", value:
             return f"reads {value}"
     return None
 
@@ -37,3 +41,14 @@ def hints(event: Event) -> str | None:
         case "deliver", Handoff():
             return f"gets the write from {event.peer}"
     return None
+
+
+def carries_the_write(send: Event) -> bool:
+    """Select the messages that carry a value to a replica, and the acknowledgements to the client."""
+    return isinstance(send.data, Update | HintedUpdate | Handoff | UpdateReply)
+
+
+def updates_and(**replicas: tuple[str, ...]) -> Callable[[Event], bool]:
+    """Select all updates, and the messages between each named client and its `replicas`."""
+    links = [{client, replica} for client, ids in replicas.items() for replica in ids]
+    return lambda send: isinstance(send.data, Update) or {send.node, send.peer} in links

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from given import Ask, Hashes
+from given import Ask, Hashes, Items, State
 
 from labkit.nodes.trace import Event
 
@@ -27,4 +27,21 @@ def levels(event: Event) -> str | None:
     match event.kind, event.data:
         case "send", Hashes(level=level):
             return f"level {level}"
+    return None
+
+
+def merges(event: Event) -> str | None:
+    """Mark where each replica of the scripted counter merges the other's state."""
+    return "merges: 3 + 4 = 7" if event.kind == "deliver" and isinstance(event.data, State) else None
+
+
+def descent(event: Event) -> str | None:
+    """Mark the start and the end of the scripted descent through the Merkle tree, and the repair."""
+    match event.kind, event.data:
+        case "deliver", Hashes(level=0):
+            return "the roots differ"
+        case "send", Items(back=True):
+            return "one leaf differs"
+        case "deliver", Items(back=False):
+            return "repaired"
     return None

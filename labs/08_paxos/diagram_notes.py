@@ -2,9 +2,17 @@
 
 from __future__ import annotations
 
-from given import Accept, Accepted, Ballot, Prepare, Promise
+from given import Accept, Accepted, AcceptedSlot, Ballot, Nack, Prepare, Promise, PromiseAll
 
 from labkit.nodes.trace import Event
+
+TWO_MAJORITIES = ("a1", "p1", "a2", "p2", "a3")
+"""An order of lines that puts each proposer between the two acceptors of its majority."""
+
+
+def within_majority(send: Event) -> bool:
+    """Leave out the messages between each proposer and its farthest acceptor."""
+    return {send.node, send.peer} not in ({"p1", "a3"}, {"p2", "a1"})
 
 
 def decisions(event: Event) -> str | None:
@@ -39,3 +47,30 @@ def reports(event: Event) -> str | None:
         case "ok", value:
             return f"decides {value}"
     return new_ballots(event)
+
+
+def majorities(event: Event) -> str | None:
+    """Mark the replies that complete a majority in the scripted runs."""
+    match event.kind, event.peer, event.data:
+        case "deliver", "a2", Promise():
+            return "2 of 3 have promised"
+        case "deliver", "a2", Accepted(value=value):
+            return f"2 of 3: {value} is chosen"
+        case "deliver", "n2", PromiseAll():
+            return "leader: phase 1 is\ndone for all slots"
+        case "deliver", "n2", AcceptedSlot(slot=slot):
+            return f"slot {slot} is chosen"
+    return None
+
+
+def preemptions(event: Event) -> str | None:
+    """Mark each rejection that makes a proposer start again."""
+    match event.kind, event.data:
+        case "deliver", Nack(promised=ballot):
+            return f"preempted by {_short(ballot)}"
+    return None
+
+
+def forgotten_promise(event: Event) -> str | None:
+    """Add the crash to the notes of `decisions`."""
+    return "forgets its promise" if event.kind == "crash" else decisions(event)

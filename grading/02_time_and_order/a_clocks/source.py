@@ -45,7 +45,8 @@ print_by_time(run)
 outcome = {0: "correct", 20: "order_last"}.get(late, "varies")
 display(reveal("sorted_log", outcome,
                f"n1's entry comes last in {late} of 20 runs."))
-spacetime(run, title="The true order of events", notes=log_lines(run))
+spacetime(run, title="The true order of events", notes=log_lines(run),
+          to_scale=True)
 
 # %% claim
 assert "logs 50 ms: the customer orders" in output
@@ -249,7 +250,7 @@ past_figure(run, 20, compare)
 # Some grey events lie well to the left of the diamond.
 # They occurred earlier in true time, but no chain of messages connects them to it, so they could not have influenced it.
 #
-# You can also explore this in any space-time diagram: click an event to highlight its causal past and future.
+# You can also explore this in any space-time diagram: open **Explore this run**, and click an event to highlight its causal past and future.
 
 # %% claim solved
 vectors, past = [e.stamp for _, _, e in events_of(run)], causal_pasts(run)[19]
@@ -258,7 +259,10 @@ assert {a for a, vector in enumerate(vectors) if compare(vector, vectors[19]) is
 assert set(range(12)) - past
 
 # %% run
-spacetime(run, title="The same run: click an event")
+from diagram_notes import causal_past
+
+spacetime(run, title="The messages that lead to event 20",
+          **causal_past(run, 20))
 
 # %% [markdown]
 # ## 4. Hybrid logical clocks

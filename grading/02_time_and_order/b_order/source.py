@@ -48,7 +48,7 @@ position = run.observe("n3")["feed"].index("Thank you!")
 outcome = ("thanks_first", "thanks_second", "thanks_last")[position]
 display(reveal("naive_feed", outcome))
 spacetime(run, title="Three posts, displayed as they arrive",
-          notes=numbered_posts(run))
+          notes=numbered_posts(run), to_scale=True)
 
 # %% claim
 assert output.index("2. Thank you!") < output.index("3. It is fixed.")
@@ -56,7 +56,7 @@ assert output.index("2. Thank you!") < output.index("3. It is fixed.")
 # %% [markdown]
 # To n3, it looks as if n2 were grateful for the leak.
 # The reply took a faster route than the post that caused it.
-# (Each flag in the diagram is a node displaying a post, and the numbers give n3's order.)
+# The numbers in the diagram give the order in which n3 displays the posts.
 #
 # The fix is to separate **receiving** a message from the network and **delivering** it to the application.
 # In **causal broadcast**, a node delivers a message only after all the messages that happened before it.
@@ -267,11 +267,14 @@ reveal("deliver_early", "yes" if arrived == sorted(arrived) else "no",
 assert arrived == [(1, "n1"), (2, "n1"), (1, "n3")]
 
 # %% run
+from diagram_notes import heard_from_both
+
 class OnePost(NeverDelivers):
     story = {"n1": ((10, "hello"),)}
 
 run = simulate(OnePost, delay_ms=(8, 16), seed=1)
-spacetime(run, title="One request and its acknowledgements")
+spacetime(run, title="One request and its acknowledgements",
+          notes=heard_from_both(run))
 
 # %% [markdown]
 # After the acknowledgements, each node has heard from both of its peers, so it can deliver the request.

@@ -40,7 +40,7 @@ display(reveal("naive_broadcast", "later" if "n1" in informed else "never",
 spacetime(run, title="n1 is cut off during the broadcast", notes=lost_update)
 
 # %% claim
-assert "the News for n1 is lost" in output
+assert "n1's copy is lost" in output
 
 # %% [markdown]
 # The message from n3 to n1 is lost, and no node ever mentions the update again.
@@ -62,9 +62,11 @@ assert [(e.peer, e.node) for e in run.trace.of_kind("drop")] == [("n3", "n1")]
 # Here is a scripted flood on a 2 × 2 grid, in which n1 and n4 are opposite corners.
 
 # %% run
+from diagram_notes import duplicates
+
 run = simulate(FloodExample, nodes=4, delay_ms=(10, 10),
                script=lambda run: run.set_link("n3", "n4", delay_ms=(15, 15)))
-spacetime(run, title="Flooding one update from n1")
+spacetime(run, title="Flooding one update from n1", notes=duplicates)
 
 # %% [markdown]
 # The update reaches n4 by two routes, so the flood would survive the loss of either one.
@@ -154,8 +156,10 @@ assert sent == 24 + 2 * 16 and [len(times) for times in heard_at(run).values()] 
 # When n1's digest arrives, n2 pushes one update and pulls the other by sending its own digest.
 
 # %% run
+from diagram_notes import push_pull
+
 run = simulate(AntiEntropyExample, nodes=2, delay_ms=(5, 15))
-display(spacetime(run, title="Push-pull anti-entropy"))
+display(spacetime(run, title="Push-pull anti-entropy", notes=push_pull))
 show_source(Digest, AntiEntropy.on_timer)
 
 # %% [markdown]
@@ -252,8 +256,11 @@ for times, near, far in ((smoke, north, south), (sparks, south, north)):
 # In the scripted run below, n4 picks two peers that already have the rumour, and both reply with `Known`.
 
 # %% run
+from diagram_notes import known_replies
+
 run = simulate(RumourExample, nodes=5, delay_ms=(10, 10))
-display(spacetime(run, title="A scripted rumour with a fan-out of 2"))
+display(spacetime(run, title="A scripted rumour with a fan-out of 2",
+                  notes=known_replies))
 show_source(Known, Monger)
 
 # %% claim
@@ -528,7 +535,7 @@ assert min(totals[Adding].values()) > 1_000 and set(totals[Counter].values()) ==
 # %% [markdown]
 # ## 7. On real processes
 # Now six processes run your flooding and anti-entropy.
-# In this tour, you partition them and kill one with SIGKILL, while a table shows which node has which update.
+# In this tour, you partition them and kill one with SIGKILL, and see how each update reaches each node.
 
 # %% cluster recorded=gossip_tour
 from tours import gossip

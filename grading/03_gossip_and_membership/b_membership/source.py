@@ -43,7 +43,7 @@ members = run.observe("n1")["members"]
 outcomes = {("n2",): "only n2", ("n2", "n3"): "n2 and n3"}
 display(reveal("naive_list", outcomes.get(members, "n2, n3 and n4")))
 spacetime(run, title="n3 replies late, and n4 stops replying",
-          notes=removals(run))
+          notes=removals(run), nodes=("n3", "n1", "n4"), to_scale=True)
 
 # %% claim
 assert output.count("removes n") == 2 and output.index("removes n3") < output.index("removes n4")
@@ -227,9 +227,12 @@ for phi_row in phis:
 # The link from n1 to n3 is down, but the indirect probe through n2 succeeds.
 
 # %% run
+from diagram_notes import probes
+
 run = simulate(SwimExample, nodes=3, delay_ms=(10, 10), until_ms=320,
                script=lambda run: run.cut("n1", "n3"))
-spacetime(run, title="A direct probe, and then an indirect probe")
+spacetime(run, title="A direct probe, and then an indirect probe",
+          notes=probes)
 
 # %% [markdown]
 # SWIM spreads membership changes by gossip, but without extra messages.

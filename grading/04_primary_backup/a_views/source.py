@@ -253,17 +253,18 @@ assert 0 < sum(entry[0] == "b" for entry in lists["ann"]) < 14
 # Here is a scripted run of the protocol that you are about to implement.
 
 # %% run
-from diagram_notes import views
+from diagram_notes import roles
 from diagrams import key_events, view_change
 
 scripted = view_change()
 spacetime(key_events(scripted.trace),
-          title="A view change (scripted run)", notes=views)
+          title="A view change (scripted run)", notes=roles,
+          nodes=("n1", "vs", "n2"))
 
 # %% claim
-assert "view 1: n1;" in output
-assert "view 2: n1, n2;" in output
-assert "view 3: n2;" in output
+assert "view 1: primary n1" in output
+assert "view 2: primary n1," in output and "backup n2" in output
+assert "view 3: primary n2" in output
 
 # %% [markdown]
 # The labels on the line of `vs` name each new view, its primary and any backup. View 0 is empty.

@@ -84,10 +84,12 @@ check("4.5")
 # In normal operation, a request takes four messages.
 
 # %% run
+from diagram_notes import executions
 from diagrams import replicated_write
 
 scripted = replicated_write()
-spacetime(scripted, title="One request in normal operation (scripted run)")
+spacetime(scripted, title="One request in normal operation (scripted run)",
+          notes=executions)
 
 # %% [markdown]
 # 1. The client sends a `Request` to the primary, n1.

@@ -35,12 +35,14 @@ predict("5.2", "The box office's write has completed. What can Kim's later "
                  "either": "either value"})
 
 # %% run
-from diagram_notes import values
+from diagram_notes import updates_and, values
 
 places = {**REGIONS, "box": "West Europe", "kim": "Japan East"}
 three = dict(nodes=3, script=across(places), delay_ms=(0.5, 0.5), seed=5)
 run = simulate(Shelf, client=FirstAnswer, workload=SALE, until_ms=127, **three)
-spacetime(run, title="Each client accepts the first reply", notes=values)
+spacetime(run, title="Each client accepts the first reply", notes=values,
+          nodes=("n1", "box", "n2", "n3", "kim"),
+          show=updates_and(box=("n1",), kim=("n3",)))
 
 # %% claim
 assert output.count("reads None") == 2 and output.count("stores on sale") == 3
@@ -462,6 +464,7 @@ assert reads_after("box", run.history, "kim") == [None] and "not linearizable" i
 # We now compare all nine combinations of R and W on three replicas.
 # For two seconds, the box office in Amsterdam keeps writing, and Kim in Tokyo keeps reading.
 # A read counts as stale if it missed at least one completed write.
+# In all these heat maps, a darker cell is worse.
 
 # %% chart
 from itertools import product
@@ -485,8 +488,8 @@ writes = quorum_grid(cells, "write ms", title="Median write latency")
 # To measure availability, we repeat each run with Tokyo's replica isolated. Kim can still reach the other two.
 
 # %% chart
-reads = quorum_grid(cells, "reads completed %", title="Read availability")
-writes = quorum_grid(cells, "writes completed %", title="Write availability")
+reads = quorum_grid(cells, "reads timed out %", title="Unavailable reads")
+writes = quorum_grid(cells, "writes timed out %", title="Unavailable writes")
 (reads | writes).resolve_scale(color="independent")
 
 # %% [markdown]
@@ -500,6 +503,7 @@ assert all(c["stale %"] == 0 and max(c["read ms"], c["write ms"]) > 80 for c in 
 assert grid[2, 1]["stale %"] == 0 < grid[1, 2]["stale %"] < grid[1, 1]["stale %"]
 for (r, w), cell in grid.items():
     assert (cell["reads completed %"], cell["writes completed %"]) == (100 * (r < 3), 100 * (w < 3))
+    assert (cell["reads timed out %"], cell["writes timed out %"]) == (100 * (r == 3), 100 * (w == 3))
 
 # %% [markdown]
 # ### Tail latency and throughput

@@ -36,12 +36,14 @@ predict("5.9", "Ana has read platform 4. What can Ben's later reads return?",
                  "either": "platform 9 or platform 4", "nothing": "no value"})
 
 # %% run
-from diagram_notes import values
+from diagram_notes import updates_and, values
 from diagrams import last_operations
 
 night = dict(client=NaiveClient, script=slow_cables(6), delay_ms=(2, 2))
 run = simulate(NaiveReplica, workload=STATION, until_ms=62, **night)
 spacetime(last_operations(run), notes=values,
+          nodes=("box", "n1", "ana", "n2", "ben", "n3"),
+          show=updates_and(ana=("n1", "n2"), ben=("n2", "n3")),
           title="The second update has reached only n1")
 
 # %% claim

@@ -67,7 +67,7 @@ from diagrams import hinted_handoff
 scripted = hinted_handoff()
 spacetime(scripted,
           title="n4 accepts a write for n1 and hands it off (scripted run)",
-          notes=hints)
+          notes=hints, nodes=("n1", "n4", "ana", "n2", "n3"))
 
 # %% claim
 assert "stores a hint for n1" in output
@@ -288,13 +288,13 @@ assert len(run.history) == 4
 assert all(op.outcome == "ok" and 60_000 < op.returned_us - op.invoked_us < 80_000 for op in run.history)
 
 # %% run
-from diagram_notes import hints
+from diagram_notes import carries_the_write, hints
 
 short = dict(nodes=5, script=cut_off(0, 250, *side), delay_ms=(2, 5))
 run = simulate(StandIn, client=SloppyStore, workload={"ana": CART["ana"][:1]},
                until_ms=360, **short)
 spacetime(run, title="n4 and n5 hand their hints off to n1 and n2",
-          notes=hints)
+          notes=hints, show=carries_the_write)
 
 # %% claim solved
 assert "stores a hint for n2" in output

@@ -40,7 +40,8 @@ ana_and_ben = {"c1": [("put", "cart", "milk")],
                "c2": [("put", "cart", "bread")]}
 run = simulate(NaiveStore, client=Writer, workload=ana_and_ben,
                delay_ms=(5, 9), until_ms=35)
-spacetime(run, title="Concurrent writes by Ana (c1) and Ben (c2)", notes=carts)
+spacetime(run, title="Concurrent writes by Ana (c1) and Ben (c2)", notes=carts,
+          nodes=("c1", "n1", "n2", "c2"))
 
 # %% claim
 assert output.count("holds milk") == output.count("holds bread") == 2

@@ -81,16 +81,17 @@ show_source(Counter)
 # Replicas also resend their state periodically, in case a message is lost.
 
 # %% run
-from diagram_notes import calls
+from diagram_notes import merges
 from demos import local_text, scripted_counter, your_code
 
 scripted = scripted_counter()
 spacetime(scripted,
           title="c1 adds 3 and c2 adds 4, and then both read (scripted)",
-          notes=calls)
+          notes=merges)
 
 # %% claim
-assert [note for note in map(calls, scripted.trace) if note][-2:] == ["read", "read"]
+assert output.count("merges: 3 + 4 = 7") == 2
+assert [e.data.result for e in scripted.trace.of_kind("deliver")[-2:]] == [7, 7]
 
 # %% [markdown]
 # ### Exercise 6.5: merge PN-counters

@@ -300,14 +300,15 @@ assert (changed, len(old)) == (9, 511)
 # At the leaves, n2 sends the `Items` of the bucket that differs, and n1 replies with its newer version.
 
 # %% run
-from diagram_notes import levels
+from diagram_notes import descent
 
 scripted = scripted_repair()
 spacetime(scripted, title="An anti-entropy exchange for one key (scripted)",
-          notes=levels)
+          notes=descent)
 
 # %% claim
-assert all(f"level {level};" in output for level in range(9))
+assert [e.data.level for e in scripted.trace.of_kind("send")[:-2]] == list(range(9))
+assert output.index("one leaf differs") < output.index("repaired")
 
 # %% [markdown]
 # Here are the two message types, followed by the given methods of `MerkleStore` that start and finish an exchange.

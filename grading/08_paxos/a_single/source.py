@@ -35,14 +35,15 @@ predict("8.2", "p1 proposes Ana, and p2 proposes Ben. How many people get "
         options={"1": "one", "2": "two", "0": "nobody"})
 
 # %% run
-from diagram_notes import decisions
+from diagram_notes import TWO_MAJORITIES, decisions, within_majority
 
 naive = dict.fromkeys(["a1", "a2", "a3"], "NaiveAcceptor")
 run = simulate(NaiveAcceptor, naive, client=NaiveProposer, workload=SEAT_12,
                script=far_offices, until_ms=120)
 display(spacetime(run,
                   title="Two proposers and three naive acceptors",
-                  notes=decisions))
+                  notes=decisions, nodes=TWO_MAJORITIES, show=within_majority,
+                  labels={"Accept": "accept {0.value}", "Accepted": "ok"}))
 decided = {op.client: op.result for op in run.history if op.outcome == "ok"}
 reveal("naive_seat", str(len(set(decided.values()))),
        f"The decisions are {decided}.")
@@ -92,10 +93,12 @@ assert [e.data.value for e in run.trace.of_kind("send") if e.node == "a2"] == ["
 
 # %% run
 from demos import scripted_paxos, standalone, your_code
+from diagram_notes import majorities
 
 scripted = scripted_paxos()
 spacetime(scripted,
-          title="Paxos in normal operation: two round trips (scripted)")
+          title="Paxos in normal operation: two round trips (scripted)",
+          notes=majorities)
 
 # %% [markdown]
 # These are the four messages of that run, the `Nack` that rejects a ballot, and the given part of the acceptor.
@@ -405,10 +408,11 @@ assert decided == [False, False, False, True, True]
 
 # %% chart
 from demos import scripted_duel
-from diagram_notes import new_ballots
+from diagram_notes import preemptions
 
 duel = scripted_duel()
-spacetime(duel, title="Dueling proposers (scripted)", notes=new_ballots)
+spacetime(duel, title="Dueling proposers (scripted)", notes=preemptions,
+          labels={"Promise": "promise", "Nack": "rejected"})
 
 # %% claim solved
 acceptor = standalone(Acceptor, "a1", ["a2", "a3"])
@@ -416,7 +420,7 @@ for event in duel.of_kind("deliver"):
     if event.node == "a1":
         acceptor.deliver(event.peer, event.data)
 assert acceptor.sent == [(e.peer, e.data) for e in duel.of_kind("send") if e.node == "a1"]
-assert acceptor.observe()["accepted_value"] is None and "starts (4, p2)" in output
+assert acceptor.observe()["accepted_value"] is None and "preempted by (4, p2)" in output
 
 # %% [markdown]
 # Paxos terminates once a single proposer can talk to a majority for long enough without being preempted.
@@ -526,7 +530,8 @@ from diagram_notes import reports
 acceptors = dict.fromkeys(["a1", "a2", "a3"], "Acceptor")
 run = simulate(Acceptor, acceptors, client=Proposer, workload=SEAT_12,
                script=far_offices, until_ms=600)
-spacetime(later_ballots(run), title="p1's second ballot", notes=reports)
+spacetime(later_ballots(run), title="p1's second ballot", notes=reports,
+          nodes=("a1", "p1", "a2"))
 
 # %% claim solved
 assert output.index("reports Ben") < output.rindex("proposes Ben")
@@ -610,7 +615,7 @@ predict("8.S",
                  "neither": "neither"})
 
 # %% run
-from diagram_notes import decisions
+from diagram_notes import TWO_MAJORITIES, forgotten_promise, within_majority
 
 def crash_a2(run):
     delays_ms = {("p1", "a3"): 300, ("p2", "a1"): 300, ("p2", "a2"): 10,
@@ -622,7 +627,8 @@ def crash_a2(run):
 forgetful = dict.fromkeys(["a1", "a2", "a3"], "Forgetful")
 run = simulate(Forgetful, forgetful, client=Proposer, workload=SEAT_12,
                script=crash_a2, delay_ms=(5, 5), until_ms=40)
-spacetime(run, title="a2 loses its promise in a crash", notes=decisions)
+spacetime(run, title="a2 loses its promise in a crash",
+          notes=forgotten_promise, nodes=TWO_MAJORITIES, show=within_majority)
 
 # %% claim solved
 assert all(f"{verb} {name}" in output for verb in ("accepts", "decides") for name in ("Ana", "Ben"))

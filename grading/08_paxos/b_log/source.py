@@ -68,12 +68,15 @@ assert proposed == [("n1", "Cem "), ("n2", "Dee ")]
 #
 # In this scripted run, n1 becomes leader and handles two commands.
 # It is also an acceptor itself, so one reply from a follower completes a majority.
+# The diagram leaves out n3, which gets the same messages as n2.
 
 # %% run
 from demos import scripted_multi_paxos, standalone, your_code
+from diagram_notes import majorities
 
 scripted = scripted_multi_paxos()
-spacetime(scripted, title="Multi-Paxos (scripted, without heartbeats)")
+spacetime(scripted, title="Multi-Paxos (scripted, without heartbeats)",
+          notes=majorities, nodes=("c1", "n1", "n2"))
 
 # %% [markdown]
 # ## 2. Leader recovery
