@@ -132,7 +132,7 @@ HELPERS = {
     "notebook.start_cluster": "close_cluster has_processes on_next_cluster",
     "state.values": "Text",
     "state.text": "readable",
-    "notebook.tour": "Run Batch StepFailed",
+    "notebook.tour": "Run Batch StepFailed one_per_link",
     "notebook.program.exercise": "current_bundle",
     "notebook.program.answers": "find kept program NOBODY",
     "notebook.study.predictions": "saved_guess",

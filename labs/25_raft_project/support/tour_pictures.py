@@ -57,9 +57,14 @@ def draw_request(run: Run, client: NodeId, note: str) -> None:
 
 
 def draw_refusal(run: Run, stale: NodeId, voter: NodeId) -> None:
-    """Draw the last election in which `voter` refused the `stale` server, if it started one."""
+    """Draw the last election in which `voter` refused the `stale` server, or else their first exchange."""
     terms = {send.data.term for send in run.sent("RequestVote") if send.node == stale}
     replies = [send for send in run.sent("RequestVoteReply") if (send.node, send.peer) == (voter, stale)]
-    for refusal in [send for send in replies if send.data.term in terms and not send.data.vote_granted][-1:]:
-        draw_election(run, stale, refusal.data.term)
-        run.note(refusal, f"its log is newer than {stale}'s")
+    refusals = [send for send in replies if send.data.term in terms and not send.data.vote_granted]
+    if refusals:
+        draw_election(run, stale, refusals[-1].data.term)
+        run.note(refusals[-1], f"its log is newer than {stale}'s")
+    elif arrival := run.first("deliver", at=voter, peer=stale):  # with a pre-vote, it starts no election
+        run.draw(send for send in run.sent() if (send.node, send.id) == (stale, arrival.id))
+        later = [send for send in run.sent() if run.ms_until(send, since=arrival) > 0]
+        run.draw([send for send in later if (send.node, send.peer) == (voter, stale)][:1])
