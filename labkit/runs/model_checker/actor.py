@@ -124,7 +124,7 @@ class Actor:
         handle = self.handle
         handle.forget()
         node = handle.place(dict(state.storage), draft.incarnation)  # a new node, without ``on_start``
-        set_own_attributes(node, thaw(state.attributes))
+        set_own_attributes(node, thaw(state.attributes, node))
         node.random.count = state.draws  # type: ignore[attr-defined]
 
         if step.kind == "deliver":
@@ -190,6 +190,7 @@ def may_use_random(role: type) -> bool:
 
     A restart reseeds a node's generator. The model checker must therefore tell a node's incarnations apart if
     it uses ``self.random``, and can merge them otherwise. A false positive only makes a search larger.
+    ``trace_report`` counts as a use, because it reads the incarnation from the generator's seed.
     """
     pending: list[Any] = [role]
     seen: set[Any] = set()
@@ -201,7 +202,7 @@ def may_use_random(role: type) -> bool:
 
         if isinstance(value, type):
             pending += [*value.__bases__, *vars(value).values()]
-        elif "random" in _names_in(value.__code__):
+        elif not {"random", "trace_report"}.isdisjoint(_names_in(value.__code__)):
             return True
         else:
             pending += _references_of(value)

@@ -10,7 +10,8 @@
 
 Numbers, strings, enums and messages are kept as they are. Dict order is part of the state, because a handler
 may iterate over the dict. Objects that do not support the pickle protocol are rejected. Two references to the
-same mutable object are also rejected, because ``thaw`` would turn them into independent copies.
+same mutable object are also rejected, because ``thaw`` would turn them into independent copies. The
+exceptions are the node itself, its storage and its random number generator, to which any helper may refer.
 
 The model checker does this for every handler call, so the common types have inline fast paths.
 """
@@ -30,6 +31,8 @@ _MUTABLE_CONTAINERS = frozenset({list, set, dict})
 _new_record = tuple.__new__
 """A function that creates a named tuple twice as fast as the normal constructor."""
 _PICKLE_PROTOCOL = 4
+_OWNER = 0
+"""The key of the node among the objects seen so far. No object has this address."""
 
 
 class NotComparable(TypeError):
@@ -57,9 +60,20 @@ class _Reduced(NamedTuple):
     parts: tuple[Any, ...]
 
 
+class _NodePart(Enum):
+    """The snapshot of a reference to the node, or to an attribute that the runtime restores."""
+
+    NODE = ""
+    STORAGE = "storage"
+    RANDOM = "random"
+
+    def of(self, node: object) -> Any:
+        return getattr(node, self.value, None) if self.value else node
+
+
 def freeze(attributes: dict[str, Any], owner: object) -> tuple[Any, ...]:
     """Return a snapshot of the `attributes` of `owner`. Raise NotComparable for an unsupported value."""
-    seen = {id(owner): owner}  # keeps temporary objects alive, so that their ids are not reused
+    seen = {_OWNER: owner}  # keeps temporary objects alive, so that their ids are not reused
     frozen = []
     for name in sorted(attributes):
         value = attributes[name]
@@ -67,15 +81,15 @@ def freeze(attributes: dict[str, Any], owner: object) -> tuple[Any, ...]:
     return tuple(frozen)
 
 
-def thaw(frozen: Iterable[tuple[str, Any]]) -> dict[str, Any]:
-    """Rebuild the attributes from a snapshot made by ``freeze``."""
+def thaw(frozen: Iterable[tuple[str, Any]], owner: object = None) -> dict[str, Any]:
+    """Rebuild the attributes of `owner` from a snapshot made by ``freeze``."""
     attributes = {}
     for name, value in frozen:
         kind = type(value)
         if kind is _Flat:
             attributes[name] = value.kind(value.parts)
-        elif kind is _Nested or kind is _Reduced:
-            attributes[name] = _thaw(value)
+        elif kind is _Nested or kind is _Reduced or kind is _NodePart:
+            attributes[name] = _thaw(value, owner)
         else:
             attributes[name] = value
     return attributes
@@ -89,8 +103,12 @@ def _freeze(value: Any, name: str, seen: dict[int, object]) -> Any:
             return value
         return _Nested(kind, kind(_freeze_all(value, name, seen)))
     is_container = kind in _MUTABLE_CONTAINERS
-    if not is_container and _are_immutable((value,)):  # such as a message or an enum
-        return value
+    if not is_container:
+        if _are_immutable((value,)):  # such as a message or an enum
+            return value
+        for part in _NodePart:
+            if value is part.of(seen[_OWNER]):
+                return part
 
     address = id(value)
     if address in seen:
@@ -153,17 +171,19 @@ def _freeze_object(value: Any, name: str, seen: dict[int, object]) -> _Reduced:
     return _Reduced(constructor, tuple(_freeze_all(parts, name, seen)))
 
 
-def _thaw(value: Any) -> Any:
+def _thaw(value: Any, owner: object) -> Any:
     kind = type(value)
     if kind is _Flat:
         return value.kind(value.parts)
     if kind is _Reduced:
-        return _rebuild_object(value.constructor, *map(_thaw, value.parts))
+        return _rebuild_object(value.constructor, *[_thaw(part, owner) for part in value.parts])
+    if kind is _NodePart:
+        return value.of(owner)
     if kind is not _Nested:
         return value
     if value.kind is dict:
-        return {_thaw(key): _thaw(part) for key, part in value.parts}
-    return value.kind(map(_thaw, value.parts))
+        return {_thaw(key, owner): _thaw(part, owner) for key, part in value.parts}
+    return value.kind([_thaw(part, owner) for part in value.parts])
 
 
 def _rebuild_object(
