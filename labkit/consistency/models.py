@@ -156,6 +156,17 @@ class KeyValue(Register):
         return next((value for k, value in self.initial.items() if same(k, key)), None)
 
 
+class KeyValueWithLengths(KeyValue):
+    """A key-value store whose ``append`` returns the value's new length, as in Redis."""
+
+    def apply(self, state: Any, f: str, value: Any) -> Any:
+        outcome = super().apply(state, f, value)
+        if f != "append" or outcome is ILLEGAL:
+            return outcome
+        appended, _ = outcome
+        return appended, len(appended)
+
+
 class Counter(Model):
     """A counter with the operations ``add(n)`` and ``read``."""
 

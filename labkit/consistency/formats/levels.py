@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from labkit.consistency import isolation
 from labkit.consistency.causal import check_causal, check_pram
 from labkit.consistency.formats.event_fields import BadInput
 from labkit.consistency.linearizability import Judgement, check_linearizable
+from labkit.consistency.linearizability.check import SHRINKING_BUDGET
 from labkit.consistency.models import Model
 from labkit.consistency.sequential import check_sequential
 from labkit.consistency.sessions import GUARANTEES, check_sessions
@@ -49,7 +50,7 @@ class Level:
         if model is None:
             return isolation.check_isolation(history, self.name, self.budget)
         if self.name == "linearizable":
-            return check_linearizable(history, model, self.budget)
+            return _with_earlier_culprit(check_linearizable(history, model, self.budget), history, model)
         if self.name == "sequential":
             return check_sequential(history, model, self.budget)
 
@@ -67,3 +68,18 @@ class Level:
         if self.name == "pram":
             return check_pram(history, initial=initial)
         return check_causal(history, initial=initial, converging=self.name == "causal convergence")
+
+
+def _with_earlier_culprit(judgement: Judgement, history: History, model: Model) -> Judgement:
+    """Prefer a counterexample without the blamed read, which may be a correct one after a stale one."""
+    found = judgement.violation
+    if not (found and found.possible and found.stuck and model.is_read(found.stuck)):
+        return judgement
+    other_reads = {op.id for op in found.core if model.is_read(op)} - {found.stuck.id}
+    if not other_reads:
+        return judgement
+    rest = [op for op in history if op.id in other_reads or (op.key == found.key and not model.is_read(op))]
+    earlier = check_linearizable(rest, model, SHRINKING_BUDGET)
+    if earlier.violation is None:
+        return judgement
+    return replace(earlier, violation=replace(earlier.violation, judged=found.judged))

@@ -19,7 +19,7 @@ from labkit.consistency.formats.ordering import is_concatenated, time_order
 from labkit.consistency.formats.recording import HistoryBuilder
 from labkit.consistency.formats.spreadsheet import csv_events, find_header
 from labkit.consistency.formats.text import read_text
-from labkit.consistency.models import Model
+from labkit.consistency.models import KeyValueWithLengths, Model
 from labkit.interpreter.garbage_collection import gc_disabled
 from labkit.nodes.history import History
 
@@ -75,6 +75,8 @@ def read_events(
 
     if initial is ABSENT and model == "kv" and PORCUPINE.match(text.lstrip()):
         initial = ""
+    if builder.has_lengths:
+        return builder, KeyValueWithLengths(None if initial is ABSENT else initial)
     return builder, _model(model, initial)
 
 

@@ -39,6 +39,8 @@ from labkit.nodes.history import History, Operation, Outcome
 NEMESIS = ("nemesis", ":nemesis")  # the process name of Jepsen's fault injector, whose events are skipped
 MAX_EVENTS = 2_000_000
 TYPES = ("invoke", "ok", "fail", "info")
+NEW_LENGTH = "new_length"
+"""The optional field in which the response to a key-value store's append has the length that it returned."""
 
 
 class HistoryBuilder:
@@ -54,6 +56,8 @@ class HistoryBuilder:
         self.times: list[float | None] = []
         """`lines` and `times` hold the line number and timestamp of each client event, in file order."""
         self.independent_keys = independent_keys
+        self.has_lengths: bool | None = None
+        """Whether appends return lengths. It is None until one has succeeded."""
         self._ticks_per_us = ticks_per_us
         self._model = model
         _, self._signatures = CALLS[model]
@@ -82,12 +86,21 @@ class HistoryBuilder:
         else:
             call = matching_call(pending, process, kind, f, event)
             record_response(call, kind, signature, event, index=len(self.lines))
+            if f == "append" and kind == "ok" and self._model == "kv":
+                self._record_length(call, event)
             del self._pending[process_id]
 
         time = event.get("time")
         is_usable_as_is = time is None or (type(time) is int and abs(time) < MAX_TIME)
         self.times.append(time if is_usable_as_is else parse_time(time, self._ticks_per_us))
         self.lines.append(line)
+
+    def _record_length(self, append: Call, response: Entry) -> None:
+        has_length = NEW_LENGTH in response
+        if self.has_lengths not in (None, has_length):
+            raise BadInput(f'only some successful appends have a "{NEW_LENGTH}"; record it for all or none')
+        self.has_lengths = has_length
+        append.result = response.get(NEW_LENGTH)
 
     def _identify(self, event: Entry) -> tuple[Any, Any, Any, Signature | None]:
         """Return the event's process, its normalised type and f, and f's signature if the model has one."""

@@ -77,6 +77,13 @@ def conflict_of_strings(operations: Sequence[Operation], initial: Any) -> list[O
     return []
 
 
+def conflict_with_lengths(operations: Sequence[Operation], initial: Any) -> list[Operation]:
+    """Return operations that conflict whatever lengths the appends returned. Leave the rest to the search."""
+    if conflicting := conflict_of_strings(operations, initial):
+        return conflicting
+    raise NotApplicable
+
+
 def _written_values(operations: Sequence[Operation]) -> dict[Token, Value]:
     """Map each written token to its `Value`, a link that is not yet part of a chain."""
     values: dict[Token, Value] = {}

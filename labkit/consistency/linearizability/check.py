@@ -12,12 +12,22 @@ from dataclasses import replace
 from functools import cached_property
 from typing import Any, overload
 
-from labkit.consistency.linearizability import appends, chains, counters, queues, sets
+from labkit.consistency.linearizability import appends, chains, counters, lengths, queues, sets
 from labkit.consistency.linearizability.attempts import find_order
 from labkit.consistency.linearizability.chains import NotApplicable
 from labkit.consistency.linearizability.explanation import build_counterexample
 from labkit.consistency.linearizability.judgement import Judgement, needs_complete_run
-from labkit.consistency.models import Counter, GrowSet, KeyValue, Log, Model, Queue, Register, canonical
+from labkit.consistency.models import (
+    Counter,
+    GrowSet,
+    KeyValue,
+    KeyValueWithLengths,
+    Log,
+    Model,
+    Queue,
+    Register,
+    canonical,
+)
 from labkit.nodes.history import Operation
 from labkit.nodes.plain_data.plain_text import counted
 
@@ -53,7 +63,7 @@ def check_linearizable(history: Iterable[Operation], model: Model, budget: int =
         conflicting = subhistory.fast_conflict(subhistory.operations)
         if conflicting:
             return subhistory.violation(conflicting, nodes=0)
-        if conflicting is None:  # no specialized algorithm applies
+        if conflicting is None and not subhistory.passes_shortcut(budget):  # no specialized algorithm applies
             undecided.append(subhistory)
 
     judgement = _search_all(undecided, operation_count, budget)
@@ -120,6 +130,10 @@ class _Subhistory:
         except NotApplicable:
             return None
 
+    def passes_shortcut(self, budget: int) -> bool:
+        has_shortcut = type(self.model) is KeyValueWithLengths and self.initial is None
+        return has_shortcut and lengths.finds_linearization(self.operations, budget)
+
     def test_candidate(self, operations: Sequence[Operation]) -> tuple[bool, int]:
         """Return (whether `operations` are certainly not linearizable, number of search nodes used)."""
         conflicting = self.fast_conflict(operations)
@@ -151,13 +165,14 @@ def _fast_algorithm(model: Model, operations: Sequence[Operation]) -> FastAlgori
     algorithms: dict[type[Model], FastAlgorithm] = {
         Register: chains.conflict,
         KeyValue: chains.conflict,
+        KeyValueWithLengths: chains.conflict,
         Log: appends.conflict_of_log,
         Queue: queues.conflict,
         GrowSet: sets.conflict,
         Counter: counters.conflict,
     }
-    if type(model) is KeyValue and any(op.f == "append" for op in operations):
-        return appends.conflict_of_strings
+    if type(model) in (KeyValue, KeyValueWithLengths) and any(op.f == "append" for op in operations):
+        return appends.conflict_of_strings if type(model) is KeyValue else appends.conflict_with_lengths
     return algorithms.get(type(model))
 
 

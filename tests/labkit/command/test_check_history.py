@@ -154,3 +154,27 @@ def test_the_help_and_the_manual_name_every_level_and_the_limits(capsys):
     assert "500 MB" in text
     assert "2,000,000 events" in text
     assert [level for level in LEVELS if level not in page.replace("-", " ")] == []
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "status"),
+    [
+        ({"new_length": 1}, {"new_length": 3}, 0),
+        ({"new_length": 1}, {"new_length": 2}, 1),
+        ({"new_length": 3}, {"new_length": 2}, 1),
+        ({"new_length": 1}, {"new_length": None}, 1),
+        ({"new_length": 1}, {}, 3),
+        ({"value": 1}, {"value": 2}, 0),
+    ],
+)
+def test_the_lengths_of_appends_are_checked_if_they_are_declared(check, first, second, status):
+    events = []
+    for value, response in (("a", first), ("bc", second)):
+        events += [{"type": "invoke", "value": value}, {"type": "ok", **response}]
+    text = json.dumps([{"process": 1, "f": "append", "key": "x", **event} for event in events])
+    assert check(text, model="kv")[0] == status
+
+
+def test_a_stale_read_is_blamed_and_not_the_fresh_read_after_it(check):
+    _, output, _ = check(recorded("a w x 1; a w x 2; b r x 1; c r x 2"))
+    assert "read() = 1 by b cannot be ordered" in output
