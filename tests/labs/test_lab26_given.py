@@ -59,7 +59,7 @@ def test_thaw_inverts_freeze():
 
 
 def with_own_raft(design):
-    """Follow the instructions in raft_adapter.py, with one of lab 25's right answers."""
+    """Paste the adapter and both programs into one file, as the released notebooks describe."""
     messages = ast.parse((ROOT / "labs/25_raft_project/given.py").read_text()).body
     wanted = ("LogEntry", "RequestVote", "AppendEntries", "InstallSnapshot", "MachineState")
     raft = ast.parse((ROOT / f"grading/25_raft_project/programs/{design}.py").read_text()).body

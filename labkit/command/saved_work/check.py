@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from labkit.command.saved_work import own_raft
 from labkit.command.saved_work.check_run import run_targets, workers_for
 from labkit.command.saved_work.check_targets import targets_of
 from labkit.command.saved_work.file_targets import Target
@@ -44,6 +45,8 @@ def main(argv: Sequence[str]) -> int:
         parser.error("a counterexample has its own check and seed, so --replay takes neither -k nor --seed")
     if not is_replay and (options.all_steps or options.node is not None):
         parser.error("--all-steps and --node work only with --replay")
+    if options.own_raft and options.replay == "":
+        parser.error("with --own-raft, --replay needs the id that the failure printed")
     with breakpoints.managed():
         return _execute(options)
 
@@ -58,6 +61,8 @@ def _execute(options: argparse.Namespace) -> int:
         for check in _checks_of(targets):
             print(f"{check.exercise:<5} {check.name}: {check.title}")
         return 0
+    if options.own_raft:
+        targets = own_raft.stacked(targets)
     if options.replay is not None:
         return _replay(targets, options)
     with workers_for(targets, options):
@@ -78,6 +83,8 @@ def _replay(targets: Sequence[Target], options: argparse.Namespace) -> int:
     file = name if name.endswith(".json") else None
     path = failures.path_of(target.lab, target.exercise, name, file)
     report = target.report(options.budget, replaying(path))
+    if options.own_raft:
+        report = own_raft.with_origins(report)
 
     print(replace(report, whole=True))
     if options.all_steps or options.node is not None:
@@ -213,4 +220,5 @@ def _parser() -> argparse.ArgumentParser:
         help="the number of processes (default for a project, -x and --seeds: as many as fit)",
     )
     add("--budget", choices=("small", "public"), default="public", help="small is faster but less thorough")
+    add("--own-raft", action="store_true", help=own_raft.HELP)
     return parser

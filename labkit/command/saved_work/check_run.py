@@ -18,6 +18,7 @@ from dataclasses import replace
 from itertools import chain
 from typing import NamedTuple
 
+from labkit.command.saved_work import own_raft
 from labkit.command.saved_work.file_targets import Target
 from labkit.command.saved_work.seed_sweep import SeedSweep
 from labkit.judging.verdicts.check_types import Verdict
@@ -51,15 +52,15 @@ def run_targets(targets: Sequence[Target], options: argparse.Namespace) -> int:
         if result.report.has_failed and not _lab_has_failed(results, target):
             result = _explained(result)
         results.append(result)
-        if target.has_all_checks or result.report.has_failed:
-            target.notebook.record_progress(result.report, should_fail=target.should_fail)
-        update_after_check(target.lab, _current_exercise(results))  # updates the course's home page
+        if options.own_raft:
+            result = result._replace(report=own_raft.with_origins(result.report))
+        else:
+            _record(result, _current_exercise(results))
 
         printer.show(result)
         if result.counts_as_pass:
             continue
         if result.report.has_failed:
-            failures.note_latest(target.lab, target.exercise, result.report.verdicts)  # for --replay
             printer.suggest_commands(result)
 
         if options.exitfirst or options.seeds or _is_unloadable_project(result):
@@ -73,6 +74,15 @@ def run_targets(targets: Sequence[Target], options: argparse.Namespace) -> int:
     passed = sum(result.counts_as_pass for result in results)
     _print_summary(targets, passed, not_run=len(targets) - len(results), keyword=options.keyword)
     return 0 if passed == len(targets) else 1
+
+
+def _record(result: TargetResult, current_exercise: str) -> None:
+    target, report, _ = result
+    if target.has_all_checks or report.has_failed:
+        target.notebook.record_progress(report, should_fail=target.should_fail)
+    update_after_check(target.lab, current_exercise)  # updates the course's home page
+    if report.has_failed and not result.counts_as_pass:
+        failures.note_latest(target.lab, target.exercise, report.verdicts)  # for --replay
 
 
 def _run_target(target: Target, options: argparse.Namespace) -> TargetResult:

@@ -14,11 +14,13 @@ from pathlib import Path
 
 from labkit.command.saved_work.saved import SavedNotebook, should_fail_by_question
 from labkit.judging.verdicts.check_types import Check
+from labkit.nodes.program import LocalProgram, ProgramError
 from labkit.notebook.checking.runner import Executor
 from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.display.report import Report
+from labkit.notebook.program.check_history import Standing, standing
 from labkit.notebook.program.earlier_cells import with_earlier, with_unsaved_answers
 from labkit.notebook.program.projects.project import project_of
 from labkit.notebook.program.projects.project_file import saved_code
@@ -45,6 +47,25 @@ class Target:
     def has_all_checks(self) -> bool:
         """Whether the checks have not been narrowed down with ``only``."""
         return not self.names
+
+    def has_passed(self) -> bool:
+        """Whether the recorded result is a pass, and the program has not changed since."""
+        return standing(self.lab, self.notebook.program_for(self.exercise), self.exercise) is Standing.PASSED
+
+    def load(self, *class_names: str) -> LocalProgram:
+        """Load the program. Raise CourseError if that fails, or if it lacks one of these node classes."""
+        self.notebook.require_program()
+        loaded = self.notebook.program_for(self.exercise).load()
+        program = LocalProgram(loaded.namespace)
+        problems = list(loaded.problems)
+        try:
+            for name in class_names:
+                program.role(name)
+        except ProgramError as error:
+            problems.append(str(error))
+        if problems:
+            raise CourseError(f"Your program for lab {self.lab.id} cannot be loaded: {problems[0]}")
+        return program
 
     def only(self, selected: Collection[Check]) -> Target:
         """Return the target with only those of its checks that are in `selected`."""

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterable, Sequence
+from copy import copy
 from dataclasses import replace
 from importlib import import_module
 from pathlib import Path
@@ -26,7 +27,7 @@ from labkit.notebook.program import check_history, progress_file
 from labkit.notebook.program.answers import bases
 from labkit.notebook.program.earlier_cells import with_earlier
 from labkit.notebook.program.projects.project import project_of
-from labkit.notebook.program.projects.project_code import ProjectCode
+from labkit.notebook.program.projects.project_code import ProjectCode, ProjectError
 from labkit.notebook.program.python_versions.portability import portability_warnings
 from labkit.notebook.program.run_order import RunOrder
 from labkit.notebook.program.scratch_code import without_scratch_code
@@ -56,6 +57,7 @@ class SavedNotebook:
         self._bases = bases(lab.given_source, lab.root)
         """The programs of the earlier labs that the given code builds on."""
         self._project_code = code
+        self._extra_given = ""
         self._add_earlier_answers = add_earlier_answers or (lambda cells: with_earlier(cells, lab.root))
         self.given = Bundle(lab.given_source, (), self._bases).load_given().given
         """The module with the lab's given code, if there is any."""
@@ -130,6 +132,18 @@ class SavedNotebook:
         """Return the program as it is when the check cell of `question` runs."""
         return self._bundle(self._order.as_checked(question))
 
+    def require_program(self) -> None:
+        """Raise ProjectError if a project's program is unwritten or cannot run."""
+        code = self._project_code
+        if code and (problem := code.problem or code.unwritten):
+            raise ProjectError(f"Your program for lab {self._lab.id} cannot run: {problem}")
+
+    def with_given_file(self, name: str, source: str) -> SavedNotebook:
+        """Return a copy whose given code ends with one more file."""
+        extended = copy(self)
+        extended._extra_given += f"\f# {name}\n{source}"
+        return extended
+
     def portability_warnings(self) -> list[str]:
         """Return warnings about code that a grader with another Python or other packages cannot run."""
         return portability_warnings(self._whole_program(), self._lab.root)
@@ -147,7 +161,7 @@ class SavedNotebook:
     def _bundle(self, cells: Sequence[Cell]) -> Bundle:
         sections = program_cells(self._add_earlier_answers(cells))
         modules = self._project_code.modules if self._project_code else ()
-        return Bundle(self._lab.given_source, tuple(sections), self._bases, modules)
+        return Bundle(self._lab.given_source + self._extra_given, tuple(sections), self._bases, modules)
 
 
 def should_fail_by_question(cells: Iterable[Cell]) -> dict[str, bool]:
