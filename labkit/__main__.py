@@ -14,6 +14,7 @@ DELEGATED_COMMANDS = {
     "lab": "labkit.command.open",
     "check": "labkit.command.saved_work.check",
     "check-history": "labkit.command.history",
+    "serve": "labkit.command.serve.main",
 }
 """The subcommands that have their own argument parsers, as a map from command name to module."""
 
@@ -86,6 +87,7 @@ def _parser() -> argparse.ArgumentParser:
     commands = parser.add_subparsers(dest="command", required=True)
     commands.add_parser("lab", help="copy the course to a folder, or update it there, and open it")
     commands.add_parser("check", help="run the public checks of a lab, an exercise or a milestone")
+    commands.add_parser("serve", help="run your key-value store on real processes, for Redis clients")
 
     hand_in = commands.add_parser(
         "hand-in", help="write the file to upload for a lab, and check what is in it"

@@ -7,6 +7,7 @@ Each group can be read on its own, in this order:
 
 - ``labkit lab``: ``open``, the package ``update``, and ``server``.
 - ``labkit check`` and ``labkit hand-in``: the package ``saved_work``.
+- ``labkit serve``: the package ``serve``.
 - ``labkit doctor``: ``doctor`` and ``machines``.
 - ``labkit check-history``: ``history``.
 - ``labkit-singleuser``, for JupyterHub: ``singleuser`` and ``shared_hub``.

@@ -10,6 +10,7 @@ Read ``Host`` below and its ``config``, and then:
 3. ``sender`` injects network faults, ``wire`` is the transport, and ``codec`` serializes values.
 4. ``piped`` and ``fork_server`` are the entry points of subprocesses.
 
+``untraced`` replaces ``incarnation`` for ``labkit serve``.
 ``lag`` measures event loop delays. ``machine`` and ``windows`` wrap the operating system.
 
 This package does not depend on Ray: commands reach ``Host.ask`` through a pipe or a Ray actor.
@@ -29,6 +30,7 @@ from labkit.cluster.host.codec import pack, unpack
 from labkit.cluster.host.config import Change, IncarnationConfig, PrepareRequest
 from labkit.cluster.host.incarnation import Incarnation
 from labkit.cluster.host.machine import machine_name, start_time
+from labkit.cluster.host.untraced import UntracedServer
 from labkit.cluster.host.wire import Incoming
 from labkit.loading.bundle import Bundle
 from labkit.nodes.message import NodeId
@@ -52,7 +54,7 @@ class Host:
 
     def __init__(self, bind: str = "127.0.0.1") -> None:
         self._bind = bind
-        self._incarnation: Incarnation  # set by the "prepare" command
+        self._incarnation: Incarnation | UntracedServer  # set by the "prepare" command
         self._classes: Mapping[str, type] = {}
         self._changes_applied = 0
         self._buffered_changes: dict[int, Change] = {}
@@ -105,7 +107,10 @@ class Host:
         network = Network(network_seed, link, fifo=system.fifo)
 
         Path(settings.folder).mkdir(mode=0o700, parents=True, exist_ok=True)
-        self._incarnation = Incarnation(program, system, settings, network)
+        if "gateway" in request:
+            self._incarnation = UntracedServer(program, system, settings, network, request["gateway"])
+        else:
+            self._incarnation = Incarnation(program, system, settings, network)
         self._classes = program.classes
 
         # Collect garbage less often: the objects loaded so far are permanent, and messages form no cycles.
@@ -148,12 +153,15 @@ class Host:
             getattr(self._incarnation.network, method)(*args, **_restore_tuples(kwargs))
 
     def _observe(self) -> bytes:
-        """Return the member's public state, serialized."""
+        """Return the member's public state, serialized. An untraced server returns its latest messages."""
+        if isinstance(self._incarnation, UntracedServer):
+            return pack({"sent": tuple(self._incarnation.last_sent.values())})
         state = self._incarnation.handle.observe() if self._incarnation.running else {}
         return pack(within_size_limit(state))
 
     def _crash_within(self, effects: int | None) -> None:
         """Crash after this many effects of the next handler. None cancels the crash."""
+        assert isinstance(self._incarnation, Incarnation)
         self._incarnation.crash_after = effects
 
     def _set_clock(self, skew_us: int, drift_ppm: int) -> None:
@@ -162,6 +170,7 @@ class Host:
 
     def _invoke(self, call: bytes) -> None:
         """Queue a client operation. `call` is a serialized (function name, key, value)."""
+        assert isinstance(self._incarnation, Incarnation)
         self._incarnation.add_call(unpack(call, self._classes))
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any, TypedDict
+from typing import Any, NotRequired, TypedDict
 
 from labkit.nodes.message import NodeId
 
@@ -24,6 +24,8 @@ class PrepareRequest(TypedDict):
     """The partitions and other link changes since the cluster started."""
     incarnation: dict[str, Any]
     """The fields of an ``IncarnationConfig``."""
+    gateway: NotRequired[tuple[str, int]]
+    """For an ``untraced`` server, the address of the process that hosts all clients."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,0 +1,136 @@
+"""A cluster that serves requests from outside: untraced servers, and a pool of clients in this process."""
+
+from __future__ import annotations
+
+import asyncio
+import secrets
+import socket
+from collections import deque
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from typing import Any
+
+from labkit.cluster.fleet import Fleet
+from labkit.cluster.host.codec import unpack
+from labkit.cluster.host.config import IncarnationConfig, PrepareRequest
+from labkit.cluster.host.untraced import CLIENT_IDS, GATEWAY, UntracedProcess
+from labkit.cluster.host.wire import Incoming
+from labkit.cluster.members import LiveMember
+from labkit.cluster.processes.process import KILLED, LOOPBACK, ClusterError
+from labkit.loading.bundle import Bundle
+from labkit.nodes.events import Effect
+from labkit.nodes.history import Operation
+from labkit.nodes.message import NodeId
+from labkit.nodes.program import LocalProgram
+from labkit.nodes.system import System
+from labkit.nodes.trace import DATA, KIND
+from labkit.runs.network import Link, Network
+
+POOL_SIZE = 16
+
+
+class Servers(Fleet):
+    """The servers of `system`, on this machine. `program` is the loaded `bundle`."""
+
+    def __init__(self, bundle: Bundle, program: LocalProgram, system: System, launcher: str) -> None:
+        self.program = program
+        self.system = system
+        self.gateway_socket = socket.create_server((LOOPBACK, 0))
+        seed = secrets.token_hex(8)
+        super().__init__(
+            bundle, system, launcher, "", seed=seed, link=Link(), time_scale=1, classes=program.classes
+        )
+
+    def _prepare_request(self, member: LiveMember, machine: str) -> PrepareRequest:
+        request = super()._prepare_request(member, machine)
+        request["gateway"] = self.gateway_socket.getsockname()
+        return request
+
+    def gateway_settings(self) -> IncarnationConfig:
+        gateway = LiveMember(GATEWAY, place="", log="")
+        return IncarnationConfig(
+            **self._settings.request_for(gateway, self.clock.epoch_us, [])["incarnation"]
+        )
+
+    def new_crashes(self) -> Iterator[str]:
+        """Read the logs, and describe each process that has died since the last call, except by ``kill``."""
+        for member in self.members.values():
+            member.read()
+            if member.up and member.process.dead.is_set():
+                reason = member.process.exit_reason.replace(KILLED, f"process {member.pid} was killed")
+                self._reap(member, self.clock.now_us())
+                yield f"{member.id} crashed: {reason}."
+
+    def errors(self) -> dict[NodeId, str]:
+        """Return the exceptions in the logs that have been read."""
+        return {
+            member.id: unpack(row[DATA], {})
+            for member in self.members.values()
+            for row in member.rows
+            if row[KIND] == "error"
+        }
+
+    def last_sent(self) -> dict[NodeId, tuple[Any, ...]]:
+        """Return, for each server that responds, its latest message of each class, the most recent first."""
+        return {
+            server: state["sent"][::-1]
+            for server, state in self.observe(self.members).items()
+            if state and self.members[server].state_request is None
+        }
+
+
+class ClientPool(UntracedProcess):
+    """Clients of the class `class_name`, which take turns. Create and use it in one event loop."""
+
+    def __init__(self, servers: Servers, class_name: str) -> None:
+        super().__init__(servers.program, servers.system, servers.gateway_settings(), Network())
+        self.errors: dict[NodeId, str] = {}
+        self._fleet = servers
+        self._class_name = class_name
+        self._unused = deque(self.client_ids)
+        self._idle: deque[NodeId] = deque()
+        self._results: dict[NodeId, asyncio.Future[tuple[str, Any]]] = {}
+
+    async def connect(self) -> None:
+        await self._loop.create_server(lambda: Incoming(self), sock=self._fleet.gateway_socket)
+        self.locate_servers()
+
+    def locate_servers(self) -> None:
+        """Connect to the servers' current addresses, which change at a restart."""
+        for member in self._fleet.members.values():
+            self.locate(member.id, member.address)
+
+    @contextmanager
+    def client(self) -> Iterator[NodeId]:
+        """Borrow a client. One that is still retrying afterwards is stopped, and its id is never reused."""
+        if self._unused and (len(self.handles) < POOL_SIZE or not self._idle):
+            client = self._unused.popleft()
+            self.add_node(client, self._class_name, storage={})
+        elif self._idle:
+            client = self._idle.popleft()
+        else:
+            raise ClusterError(f"the limit of {CLIENT_IDS:,} timed-out requests is reached; use SHUTDOWN")
+        try:
+            yield client
+        finally:
+            if self._results.pop(client, None):
+                del self.handles[client]
+            else:
+                self._idle.append(client)
+
+    def invoke(self, operation: Operation) -> asyncio.Future[tuple[str, Any]]:
+        """Start an operation of a borrowed client. The future gets "ok", "fail" or "info", and the result."""
+        client = operation.client
+        future = self._results[client] = self._loop.create_future()
+        self.apply(client, self.handles[client].invoke(operation, self.clock.now_us()))
+        return future
+
+    def on_effect(self, node: NodeId, effect: Effect) -> None:
+        match effect:
+            case ("ok" | "fail" | "info", *_) if node not in self._results:
+                self.errors.setdefault(node, "The client ended an operation twice.")
+            case ("ok" | "fail" | "info" as outcome, _, *result):
+                with suppress(asyncio.InvalidStateError):  # it has just timed out
+                    self._results.pop(node).set_result((outcome, result[0] if result else None))
+            case ("error" | "unwritten", text):
+                self.errors.setdefault(node, text)

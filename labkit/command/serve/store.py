@@ -1,0 +1,88 @@
+"""Run operations on the student's store, within the limits, and write their history."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from typing import Any, TextIO
+
+from labkit.cluster.service import POOL_SIZE, ClientPool
+from labkit.consistency.formats.recording import NEW_LENGTH
+from labkit.nodes.history import Operation
+
+VALUE_BYTES_MAX = 16_384
+KEYS_MAX = 2_000
+DATA_BYTES_MAX = 500_000
+"""The labs' stores put all their data into one snapshot, and often take one."""
+OPERATIONS_MAX = 250_000
+HISTORY_BYTES_MAX = 50_000_000
+LIMITS = (
+    f"{VALUE_BYTES_MAX:,} bytes per value, {KEYS_MAX:,} keys, {DATA_BYTES_MAX // 1000} kB of data, "
+    f"{OPERATIONS_MAX:,} operations"
+)
+RECORDED = ("get", "put", "append")
+
+_to_json = json.JSONEncoder(separators=(",", ":"), default=repr).encode
+
+
+class RecordedStore:
+    """The store behind `pool`. Its history goes to `history`, in the format of ``labkit check-history``."""
+
+    def __init__(self, pool: ClientPool, history: TextIO) -> None:
+        self.pool = pool
+        self.operations = 0
+        self._history = history
+        self._history_bytes = 0
+        self._free_clients = asyncio.Semaphore(POOL_SIZE)
+        self._value_bytes: dict[str, int] = {}  # as if the writes took effect in order of invocation
+        self._data_bytes = 0
+
+    async def call(self, f: str, key: Any = None, value: Any = None) -> Any:
+        """Return an operation's result, or raise ValueError. If this is cancelled, the outcome is unknown."""
+        self._require_room(f, key, value)  # a refusal need not wait for a client
+        async with self._free_clients:
+            value_bytes, self._data_bytes = self._require_room(f, key, value)
+            if value_bytes is not None:
+                self._value_bytes[key] = value_bytes
+            with self.pool.client() as client:
+                self.operations += 1
+                return await self._run(Operation(self.operations, client, client, f, key, value))
+
+    async def _run(self, operation: Operation) -> Any:
+        self._record(operation, "invoke", {"key": operation.key, "value": operation.value})
+        outcome, result = "info", None
+        try:
+            outcome, result = await self.pool.invoke(operation)
+        finally:
+            self._record(operation, outcome, {NEW_LENGTH if operation.f == "append" else "value": result})
+        if outcome == "fail":
+            raise ValueError("the lab's client reported that the operation failed")
+        if outcome == "info":
+            raise ValueError("the lab's client gave up, so the outcome is unknown")
+        return result
+
+    def _record(self, operation: Operation, kind: str, fields: dict[str, Any]) -> None:
+        if operation.f in RECORDED:
+            time_us = self.pool.clock.tick()
+            event = {"process": operation.client, "type": kind, "f": operation.f, **fields, "time": time_us}
+            self._history_bytes += self._history.write(_to_json(event) + "\n")
+
+    def _require_room(self, f: str, key: Any, value: Any) -> tuple[int | None, int]:
+        """Return the new sizes of the written value, if any, and of all data. Raise ValueError at a limit."""
+        if self.operations >= OPERATIONS_MAX or self._history_bytes >= HISTORY_BYTES_MAX:
+            raise ValueError(
+                f"the history has reached its limit of {OPERATIONS_MAX:,} operations or "
+                f"{HISTORY_BYTES_MAX // 10**6} MB; use SHUTDOWN to check it"
+            )
+        old_size = self._value_bytes.get(key, 0)
+        size = len(value or "") + (old_size if f == "append" else 0)
+        if max(size, len(key or "")) > VALUE_BYTES_MAX:
+            raise ValueError(f"the limit for a key or a value is {VALUE_BYTES_MAX:,} bytes")
+        if f not in ("put", "append"):
+            return None, self._data_bytes
+
+        is_new = key not in self._value_bytes
+        data_bytes = self._data_bytes + size - old_size + (len(key) if is_new else 0)
+        if len(self._value_bytes) + is_new > KEYS_MAX or data_bytes > DATA_BYTES_MAX:
+            raise ValueError(f"the store is full: its limit is {KEYS_MAX:,} keys or {DATA_BYTES_MAX:,} bytes")
+        return size, data_bytes
