@@ -617,6 +617,17 @@ for region in ("Virginia", "São Paulo", "Tokyo", "Singapore"):
     assert isolated.read(region)[0].status == "unavailable"
 
 # %% [markdown]
+# ## Serve your store
+# Your store can serve real Redis clients. Save your work, open a terminal in this lab's folder (File > New > Terminal), and run `labkit serve 24`.
+# It prints how to connect with `redis-cli`, and has a prompt with the same commands:
+#
+# 1. `SET x hello`, then `INFO` to find the primary.
+# 2. If that is n1, `CRASH n1`. `GET x` must still return `hello`, now from the former backup.
+# 3. `RESTART n1`, then `INFO`. Which role does n1 get?
+#
+# `SHUTDOWN` checks the whole history for linearizability. The data ends with the command, and none of this is graded.
+
+# %% [markdown]
 # ## Design document
 # Explain your design in 600 to 1,000 words, for a reader who knows this page but has not seen your code. Your instructor marks it separately from the checks.
 # Double-click the next cell, and replace each prompt with your answer. It is handed in with the notebook.

@@ -756,6 +756,18 @@ assert steps["connected"].cp.latency_ms > 100 > 10 > steps["connected"].ap.laten
 # To run both stores on Ray, as 20 processes, call `raft_explorer(on="ray")` in a new cell. Press **Stop processes** when you are done.
 
 # %% [markdown]
+# ## Serve your store
+# Your store can serve real Redis clients. Save your work, open a terminal in this lab's folder (File > New > Terminal), and run `labkit serve 25`.
+# It prints how to connect with `redis-cli`, and has a prompt with the same commands:
+#
+# 1. `SET x old`, then `INFO` to find the leader.
+# 2. If that is n1, `ISOLATE n1`. Clients can still reach it, but the other servers cannot.
+# 3. `SET x new`, then `GET x` several times. What would a leader that reads only its own state return?
+# 4. `HEAL`. If you have `redis-benchmark`, run the printed command in another terminal, and `CRASH` the leader meanwhile.
+#
+# `SHUTDOWN` checks the whole history for linearizability. The data ends with the command, and none of this is graded.
+
+# %% [markdown]
 # ## Design document
 # Explain your design in 600 to 1,000 words, for a reader who knows Raft but has not seen your code. Your instructor marks it separately from the checks.
 # Double-click the next cell, and replace each prompt with your answer. It is handed in with the notebook.

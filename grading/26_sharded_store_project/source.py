@@ -802,12 +802,21 @@ assert tour.passed, tour
 #
 # To chart a migration under load, as at the top of this page, run `timeline(await join_and_kill_leader(load_project()))` in a new cell. After milestone 4, pass `transactions=False`.
 # Its 16 processes need up to 2 GB of memory, so close other notebooks first. The clients' pauses limit the throughput, so that chart does not show your store's capacity.
+
+# %% [markdown]
+# ## Serve your store
+# Your store can serve real Redis clients. Save your work, open a terminal in this lab's folder (File > New > Terminal), and run `labkit serve 26`.
+# It prints how to connect with `redis-cli`, and has a prompt with the same commands:
+#
+# 1. `SET x9 hello`. At first, g1 owns every shard.
+# 2. `JOIN g2`, then `LEAVE g1`. All shards migrate to g2.
+# 3. Find g2's leader with `INFO`. If that is g2a, `CRASH g2a`. `GET x9` must still return `hello`.
+#
+# `SHUTDOWN` checks the whole history for linearizability. The data ends with the command, and none of this is graded.
 #
 # ### Extra: use your own Raft
-# This is not graded. If you have done project 25, your Raft can replace the given log. [`support/raft_adapter.py`](support/raft_adapter.py) wraps it in a class with the same interface, and its docstring lists the steps.
-# Work on a copy of your program, and hand in the version with `ReplicatedLog`: the checks and the experiment above rely on its reports and messages.
-#
-# Test the result with `drive(..., given_log=False)` and `verify`, as under *A test in the notebook*. They still check the history, but `driver.leader` and `driver.depose` recognize only the given log, so crash servers by name.
+# If you have done project 25, your Raft can replace the given log, without a change to either program: run `labkit check 26 --own-raft`, then `labkit serve 26 --own-raft`.
+# This does not count as progress, and the grader always uses the given log. [`support/raft_adapter.py`](support/raft_adapter.py) connects the two programs.
 
 # %% [markdown]
 # ## Design document

@@ -513,7 +513,18 @@ counting, by_size = ([row["bytes per operation"] for row in costs if row["store"
 assert counting == sorted(counting) and counting[-1] > 8 * counting[0] and max(by_size) < 30
 
 # %% [markdown]
-# ## 11. Summary
+# ## 11. Serve your store
+# Your store can serve real Redis clients. Save your work, open a terminal in this lab's folder (File > New > Terminal), and run `labkit serve 10`.
+# It prints how to connect with `redis-cli`, and has a prompt with the same commands:
+#
+# 1. `SET door 7`, then `INFO` to find the leader.
+# 2. If that is n1, `CRASH n1`. `GET door` must still return `7`.
+# 3. `RESTART n1`, and crash another server. `GET door` now needs n1 for its majority.
+#
+# `SHUTDOWN` checks the whole history for linearizability. The data ends with the command, and none of this is graded.
+
+# %% [markdown]
+# ## 12. Summary
 # A snapshot must contain all the replicated state: the data and the session table.
 # Without the table, replicas with the same log can diverge.
 # A snapshot is worthwhile when it discards much more than it writes.
