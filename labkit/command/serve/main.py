@@ -57,7 +57,7 @@ def main(argv: Sequence[str]) -> int:
         cleanup.enter_context(history)
         cleanup.callback(close_all)
         supervisor = Supervisor(service, _start_servers(service, target, options.launcher))
-        for name in {"SIGINT", "SIGTERM", "SIGHUP"} & signal.Signals.__members__.keys():
+        for name in sorted({"SIGINT", "SIGTERM", "SIGHUP"} & signal.Signals.__members__.keys()):
             number = signal.Signals[name]
             if name != "SIGHUP" or signal.getsignal(number) is not signal.SIG_IGN:  # as under nohup
                 cleanup.callback(signal.signal, number, signal.signal(number, supervisor.stop))
