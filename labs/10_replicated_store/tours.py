@@ -8,7 +8,7 @@ from typing import Any
 from labkit import Link, Operation, System, Tour, check_linearizable
 from labkit.consistency.models import KeyValue
 from labkit.nodes.facts import Violation
-from labkit.notebook.tour import Batch, Run, StepFailed, counted, duration, listed
+from labkit.notebook.tour import Batch, Run, StepFailed, counted, duration, listed, one_per_link
 from labkit.state.conflicts import Mark
 from labkit.state.declaration import Show
 
@@ -51,6 +51,16 @@ def display(id: str, state: State, show: Show) -> None:
     show.leads(state.get("role") == "leader")
 
 
+def card(_id: str, state: State) -> dict[str, str]:
+    return {"cart": f"cart: {state['cart'] or 'empty'}"}
+
+
+def request_card(operation: Operation) -> tuple[str, str]:
+    if operation.f == "get":
+        return "get cart", f"got {operation.result}".strip()
+    return f"order {operation.value}".strip(), "done"
+
+
 def explain(_run: Run, violation: Violation) -> StepFailed | None:
     if not any(mark.fact == "data after entry" for mark in violation.marks):
         return None
@@ -77,6 +87,8 @@ sessions = Tour(
     monitor=monitor,
     monitor_reads_disks=True,
     display=display,
+    card=card,
+    request=request_card,
     example=("append", "cart", "fig "),
 )
 
@@ -165,6 +177,36 @@ def indexes(run: Run, item: str) -> str:
     return listed([str(index) for index in copies(run, item)])
 
 
+def draw_attempts(run: Run, client: str, first_note: str, retry_note: str = "") -> None:
+    """Draw the first and the last attempt that a leader answered, and the replication of the first."""
+    replies = [sent for sent in run.sent("Reply") if sent.peer == client and sent.data.done]
+    if not replies:
+        return
+    first, last = replies[0], replies[-1]
+    sends = run.sent()
+    for reply, text in ((last, retry_note), (first, first_note)):
+        earlier = sends[: sends.index(reply)]
+        run.draw([sent for sent in earlier if (sent.node, sent.peer) == (client, reply.node)][-1:] + [reply])
+        run.note(reply, text)
+    appends = one_per_link(
+        sent
+        for sent in run.sent("AppendEntries")
+        if sent.node == first.node
+        if any(entry.command[:2] == (client, first.data.number) for entry in sent.data.entries)
+    )
+    for append in appends:
+        index = append.data.prev_log_index + len(append.data.entries)
+        answers = [sent for sent in run.sent("AppendEntriesReply") if sent.data.match_index >= index]
+        run.draw([append, *[sent for sent in answers if sent.node == append.peer][:1]])
+    run.draw(
+        lanes=(client, first.node, last.node, *NODES),
+        labels={
+            "Request": lambda request: f"#{request.number} {request.value or request.f}",
+            "AppendEntries": lambda append: f"append\n{label(append.entries[-1].command)}",
+        },
+    )
+
+
 @sessions.step("Order tea")
 async def order_tea(run: Run) -> str:
     await run.until(run.leaders, "the replicas to elect a leader")
@@ -178,6 +220,7 @@ async def order_tea(run: Run) -> str:
         checks=["10.1"],
         continues=True,
     )
+    draw_attempts(run, "c1", f"adds tea, and\nremembers {request}")
     return (
         f"The order was acknowledged after {duration(run.latency_ms(operation))}, and all three replicas have "
         f"applied it. Its log entry names the client and the sequence number, {request}, and so does each "
@@ -191,6 +234,7 @@ async def drop_reply(run: Run) -> str:
     jam = order(run, "jam")
     await retried(run, jam, lambda: len(copies(run, "jam")) > 1)
     await complete(run, jam, "jam")
+    draw_attempts(run, "c1", "adds jam", "a duplicate:\nadds nothing")
     return (
         "c1 retried until the tour let a reply through, so its "
         f"request is in the log at indexes {indexes(run, 'jam')}. Only the first copy added jam to the cart, "
@@ -208,6 +252,7 @@ async def kill_leader(run: Run) -> str:
     term = run.cluster.storage(old)["current_term"]
     await retried(run, rye, lambda: max(copies(run, "rye").values()) > term)
     await complete(run, rye, "rye")
+    draw_attempts(run, "c1", "adds rye", "the new leader sees a\nduplicate: adds nothing")
     return (
         f"{old} (process {run.pid(old)}) executed the order and was killed before any reply reached c1, which "
         f"retried under a new leader: rye is at indexes {indexes(run, 'rye')}. It was still added only once, "
@@ -221,6 +266,13 @@ async def restart(run: Run) -> str:
     run.cluster.restart(old)
     await run.until(lambda: is_level(run, "rye"), f"{old} to apply the log")
     expect_executed_once(run, "rye")
+    for append in [event for event in run.events("deliver") if event.node == old]:
+        if getattr(append.data, "leader_commit", 0) >= min(copies(run, "rye"), default=1):
+            run.draw(sent for sent in run.sent() if (sent.node, sent.id) == (append.peer, append.id))
+            break
+    run.note(run.first("start", at=old), "restarts with\nan empty cart")
+    applied = [fact for fact in run.events("fact") if fact.node == old]
+    run.note(applied[-1] if applied else None, "has replayed the log,\nand skipped duplicates")
     return (
         f"{old} is now process {run.pid(old)}, and it started with an empty cart and an empty session table. "
         f"It rebuilt both by applying {run.states()[old]['last_applied']} log entries, and skipped the same "
@@ -252,6 +304,7 @@ async def check_history(run: Run) -> str:
         f"c1 ordered tea, jam and rye once each, but c2 read {cart!r}. The history is not linearizable.",
         marks=[Mark(id, "cart") for id in NODES],
     )
+    draw_attempts(run, "c2", "reads the cart", "a duplicate: returns\nthe saved result")
     return (
         f"The first replies to c2's get were dropped too, and a retry returned {cart!r}. The history of "
         f"{counted(len(history), 'operation')} is linearizable: the duplicates are invisible to the clients."

@@ -7,7 +7,7 @@ from typing import Any
 
 from labkit import Link, System, Tour
 from labkit.nodes.facts import Violation
-from labkit.notebook.tour import Run, StepFailed, counted, duration, listed
+from labkit.notebook.tour import Run, StepFailed, counted, duration, listed, one_per_link
 from labkit.state.conflicts import Mark
 from labkit.state.declaration import Show
 
@@ -70,6 +70,8 @@ failover = Tour(
     explain=explain,
     monitor=monitor,
     display=display,
+    card=lambda _id, state: {"role": state["role"], "view": f"view {state['view']}"},
+    request=lambda operation: (f"submit {operation.value}", f"done, position {operation.result}"),
     example=("write", None, "w"),
 )
 
@@ -94,14 +96,37 @@ def others(id: str) -> list[str]:
     return [other for other in NODES if other != id]
 
 
+def draw_to(run: Run, receiver: str, *names: str) -> None:
+    """Draw each sender's first message of each of these classes to `receiver`."""
+    for name in names:
+        run.draw(one_per_link(sent for sent in run.sent(name) if sent.peer == receiver))
+
+
+def draw_request(run: Run, primary: str) -> None:
+    """Draw a request, its pre-prepares and the replies, without the votes between them."""
+    draw_to(run, primary, "Request")
+    run.draw(one_per_link(run.sent("PrePrepare")), lanes=("c1", *NODES))
+    draw_to(run, "c1", "Reply")
+
+
+def texts(items: Sequence[Any]) -> str:
+    """List the requests of these certificates or pre-prepares."""
+    return ", ".join(item.request.text or "null" for item in items) or "nothing"
+
+
 @failover.step("Submit request x", checks=NORMAL_CASE)
 async def normal_case(run: Run) -> str:
     request = await run.call("c1", "write", None, "x")
     view = (await executed(run, "x"))["view"]
+    backup = primary_of(view + 2)
+    draw_request(run, primary_of(view))
+    draw_to(run, backup, "Prepare", "Commit")
+    run.note(run.first("send", "Commit", at=backup), "prepared")
+    run.note(run.first("send", "Reply", at=backup), "a quorum of commits:\nexecutes x")
     return (
         f"{primary_of(view)} (process {run.pid(primary_of(view))}) is the primary of view {view}, and all four "
         f"replicas have prepared and executed x. The client accepted its position, {request.result}, after "
-        f"{duration(run.latency_ms(request))}."
+        f"{duration(run.latency_ms(request))}. The picture has only the votes that {backup} receives."
     )
 
 
@@ -121,6 +146,9 @@ async def exclude(run: Run) -> str:
         f"{victim} executed y, although {primary} was cut off.",
         marks=[Mark(victim, "book", run.position)],
     )
+    draw_request(run, primary)
+    draw_to(run, primary_of(view + 2), "Commit")
+    run.note(run.first("send", "Reply", at=primary_of(view + 2)), f"a quorum without {victim}:\nexecutes y")
     return (
         f"The pre-prepare for y never reached {victim}, but {listed(others(victim))} are a quorum, so they "
         f"executed y and the client has its result. {victim}, the next primary, has neither y nor a "
@@ -141,7 +169,7 @@ def expect_y_carried_over(run: Run) -> None:
             sent.node == run.victim or has_y(run, sent.data.prepared),
             f"{sent.node} has executed y, but its view-change message has no certificate for it. "
             f"Only these messages can tell {run.victim} that sequence number {run.number} is taken.",
-            marks=[Mark(sent.node, "prepared", run.number)],
+            marks=[Mark(sent.node, "prepared", run.number), run.blame(sent, "leaves out y")],
             checks=["11.3", "11.5"],
         )
     for sent in run.sent("NewView"):
@@ -149,9 +177,23 @@ def expect_y_carried_over(run: Run) -> None:
             has_y(run, sent.data.orders),
             f"The view change lost y: {listed(holders)} executed it at sequence number {run.number}, "
             f"but {sent.node} started view {sent.data.view} without y at that number.",
-            marks=[Mark(id, "book", run.position) for id in holders],
+            marks=[*(Mark(id, "book", run.position) for id in holders), run.blame(sent, "leaves out y")],
             checks=["11.6"],
         )
+
+
+def draw_view_change(run: Run, old: str, new: str) -> None:
+    labels = {
+        "ViewChange": lambda change: f"view-change\nprepared {texts(change.prepared)}",
+        "NewView": lambda start: f"new-view {start.view}\nkeeps {texts(start.orders)}",
+    }
+    run.draw(one_per_link(sent for sent in run.sent("Request") if sent.peer != old), labels=labels)
+    draw_to(run, new, "ViewChange")
+    run.draw(one_per_link(sent for sent in run.sent("NewView") if sent.peer != old), lanes=("c1", *NODES))
+    results = [sent for sent in run.sent("Reply") if sent.data.line > run.position]
+    run.draw(one_per_link(results))
+    run.note(run.first("send", "ViewChange"), f"times out: {old} is silent")
+    run.note(run.first("send", "NewView", at=new), "the new primary takes\ny from the certificates")
 
 
 @failover.step("Suspend the primary, submit z", checks=VIEW_CHANGE)
@@ -169,6 +211,7 @@ async def change_view(run: Run) -> str:
     await run.until(has_result, "a new primary to order z")
     (request,) = batch.operations
     view = (await executed(run, "z", others(old)))["view"]
+    draw_view_change(run, old, primary_of(view))
     return (
         f"{old} got SIGSTOP, so the backups timed out and moved to view {view} under {primary_of(view)}, and "
         f"z took {duration(run.latency_ms(request))}. Their certificates carried y into the new view, so "
@@ -182,13 +225,17 @@ async def resume(run: Run) -> str:
     old_view = run.states()[old]["view"]
     run.cluster.resume(old)
     view = (await executed(run, "z"))["view"]
+    run.draw(one_per_link(run.sent("Prepare")) + run.sent("Reply")[-1:], lanes=("c1", *NODES))
+    run.note(run.first("deliver", "NewView", at=old), f"reads the waiting\nnew-view: joins view {view}")
+    for reply in run.sent("Reply")[-1:]:
+        run.note(reply, "has executed z")
     return (
         f"Process {run.pid(old)} woke up as the primary of view {old_view}, which the others had left. "
         f"{old} then accepted the new-view message that was waiting for it, joined view {view}, and executed z."
     )
 
 
-@failover.step("Check the history")
+@failover.step("Check the history", shows=["tables"])
 async def check_history(run: Run) -> str:
     done = [one for one in run.cluster.history if one.outcome == "ok"]
     books = [state["book"] for state in run.states().values()]

@@ -8,7 +8,7 @@ from typing import Any
 
 from labkit import Link, System, Tour
 from labkit.nodes.facts import Violation
-from labkit.notebook.tour import Run, StepFailed, counted, duration
+from labkit.notebook.tour import Run, StepFailed, counted, duration, one_per_link
 from labkit.state.conflicts import Mark
 from labkit.state.declaration import Show
 from labkit.state.values import Text
@@ -16,6 +16,13 @@ from labkit.state.values import Text
 State = Mapping[str, Any]
 NODES = {"k1": "Coordinator", "s1": "Participant", "s2": "Participant"}
 """Ben's account is on s1, and Ana's is on s2."""
+LANES = ("c1", *NODES)
+LABELS = {
+    "Submit": "transfer",
+    "Prepare": "prepare",
+    "Decision": lambda decision: "abort" if decision.time is None else "commit",
+    "Ask": "decision?",
+}
 SLOW_CLOCK_PPM = -990_000
 """With this drift, the coordinator waits minutes for votes, so a busy machine or kernel causes no abort."""
 FAST_CLOCK_PPM = 9_000_000
@@ -55,6 +62,20 @@ def display(id: str, _state: State, show: Show) -> None:
     if id != "k1":
         show.field("accounts", "balance in €")
         show.field("locked")
+
+
+def card(id: str, state: State) -> dict[str, str]:
+    """Show a shard's balance and lock, and what the node knows about its latest transaction."""
+    outcomes = sorted((int(name.rpartition(".")[2]), outcome) for name, outcome in state["outcomes"].items())
+    latest = "".join(f"#{number} {outcome}" for number, outcome in outcomes[-1:])
+    if id == "k1":
+        return {"outcomes": latest or "no decision"}
+    account = "ben" if id == "s1" else "ana"
+    return {
+        "accounts": f"{account.title()}: {state['balances'].get(account, 0)}",
+        "outcomes": latest,
+        "locked": "locked" if state["locks"] else "",
+    }
 
 
 def outcome_marks(name: str, *ids: str) -> list[Mark]:
@@ -99,6 +120,8 @@ blocking = Tour(
     monitor=monitor,
     monitor_reads_disks=True,
     display=display,
+    card=card,
+    request=lambda operation: (f"pay Ben €{operation.value[-1][2]}", "committed"),
     shown=(*NODES, "c1"),
     heading="Coordinator and shards",
     explain=explain,
@@ -175,6 +198,15 @@ def has_stayed_blocked(run: Run) -> bool:
     return len(run.events("timer")) >= TIMEOUTS
 
 
+def draw_commit(run: Run) -> None:
+    """Draw both phases, with the first Prepare and Vote that arrived on each link."""
+    arrived = {(event.peer, event.id) for event in run.events("deliver")}
+    for name in ("Prepare", "Vote"):
+        run.draw(one_per_link(sent for sent in run.sent(name) if (sent.node, sent.id) in arrived))
+    run.draw(run.sent("Submit") + one_per_link(run.sent("Decision")), lanes=LANES, labels=LABELS)
+    run.note(run.first("send", "Decision"), "both voted yes:\ncommits")
+
+
 @blocking.step("Transfer €100", checks=["12.4", "12.5"])
 async def commit(run: Run) -> str:
     run.cluster.set_clock("k1", drift_ppm=SLOW_CLOCK_PPM)
@@ -182,6 +214,7 @@ async def commit(run: Run) -> str:
     run.cluster.set_clock("k1", drift_ppm=0)
     expect_commit(run, operation.outcome)
     await settle(run)
+    draw_commit(run)
     return (
         f"Both shards voted yes, and k1 (process {run.pid('k1')}) committed Ana's transfer to Ben in "
         f"{duration(run.latency_ms(operation))}. Ana's balance is {balance(run, 's2', 'ana')} and "
@@ -206,6 +239,8 @@ async def kill_coordinator(run: Run) -> str:
         checks=["12.5"],
         continues=True,
     )
+    draw_commit(run)
+    run.note(run.first("send", "Vote", at="s2"), "in doubt from here on")
     return (
         f"k1 committed {name} and told s1 and the client, but its message to s2 was lost, "
         f"and then k1 was killed. The transfer is half done: Ben's balance is {balance(run, 's1', 'ben')}, "
@@ -230,6 +265,9 @@ async def restart_participant(run: Run) -> str:
     run.cluster.set_clock("s2", drift_ppm=0)
     asks = len(run.sent("Ask"))
     run.expect(asks, "s2 is in doubt, but it does not ask k1 for the decision.")
+    run.draw(run.sent("Ask"), lanes=("s1", "k1", "s2"), labels=LABELS)
+    run.note(run.first("start", at="s2"), "restarts, and finds\nits yes vote on disk")
+    run.note(run.sent("Ask")[-1], "no answer:\nstays blocked")
     return (
         f"s2 is now process {run.pid('s2')}, and it found its yes vote on its disk, so Ana's account is still "
         f"locked. With its timers sped up, it asked for the decision {counted(asks, 'time')}, and it is "
@@ -263,13 +301,16 @@ async def restart_coordinator(run: Run) -> str:
         marks=[Mark("s2", "locked")],
         checks=["12.4"],
     )
+    run.draw(run.sent("Ask", "Decision"), lanes=("s1", "k1", "s2"), labels=LABELS)
+    run.note(run.first("start", at="k1"), "restarts, and finds\nits decision on disk")
+    run.note(run.first("deliver", "Decision", at="s2"), "commits and unlocks")
     return (
         f"k1 is now process {run.pid('k1')}, and it answered s2 with the decision from its disk. "
         f"s2 committed {name} and released the lock, and Ana's balance is {balance(run, 's2', 'ana')}."
     )
 
 
-@blocking.step("Check the accounts", checks=["12.4", "12.5"])
+@blocking.step("Check the accounts", checks=["12.4", "12.5"], shows=["tables"])
 async def check_accounts(run: Run) -> str:
     await settle(run)
     committed = [one for one in run.cluster.history if one.outcome == "ok"]

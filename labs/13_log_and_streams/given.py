@@ -34,7 +34,7 @@ class Record:
 
 
 def _records_label(records: tuple[Record, ...]) -> str:
-    return "1 record" if len(records) == 1 else f"{len(records)} records"
+    return str(records[0].command[3]) if len(records) == 1 else f"{len(records)} records"
 
 
 @message

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from labkit import Link, Operation, System, Tour
 from labkit.nodes.facts import Violation
 from labkit.nodes.trace import Event
-from labkit.notebook.tour import Run, StepFailed, counted, duration, listed
+from labkit.notebook.tour import Run, StepFailed, counted, duration, listed, one_per_link
 from labkit.state.conflicts import Mark
 from labkit.state.declaration import Show
 
@@ -55,6 +55,18 @@ def display(id: str, state: State, show: Show) -> None:
         show.leads(state["role"] == "leader")
 
 
+def card(id: str, state: State) -> dict[str, str]:
+    if id not in BROKERS:
+        return {"isr": f"ISR {state['isr']}", "leader": f"{state['leader']} leads"}
+    return {"role": state["role"], "epoch": f"epoch {state['epoch']}"}
+
+
+def request_card(operation: Operation) -> tuple[str, str]:
+    if operation.f == "read":
+        return "read", f"got {counted(len(operation.result or ()), 'record')}"
+    return str(operation.value), f"done, offset {operation.result}"
+
+
 def committed_value(fact: Event) -> Any:
     _key, command = fact.data
     return command[3]
@@ -87,6 +99,8 @@ replication = Tour(
     monitor=monitor,
     monitor_reads_disks=True,
     display=display,
+    card=card,
+    request=request_card,
     example=("produce", None, "letter"),
 )
 
@@ -123,14 +137,40 @@ def received(run: Run, broker: str, name: str) -> list[Event]:
     return [event for event in deliveries if type(event.data).__name__ == name]
 
 
+def draw_first(run: Run, name: str, matches: Callable[[Event], object], note: str = "") -> None:
+    """Draw the first matching message of a class on each link, with a `note` where the earliest is sent."""
+    sends = one_per_link(filter(matches, run.sent(name)))
+    run.draw(sends)
+    if sends and note:
+        run.note(sends[0], note)
+
+
+def draw_commit(run: Run, leader: str, value: str, note: str) -> None:
+    """Draw how a record reaches the leader and the followers, whose next fetches commit it."""
+    log = values(run.states()[leader])
+    offset = log.index(value) if value in log else len(log)
+    draw_first(run, "Produce", lambda sent: sent.peer == leader and sent.data.value == value)
+    draw_first(run, "Fetched", lambda sent: 0 <= offset - sent.data.offset < len(sent.data.records))
+    draw_first(run, "Fetch", lambda sent: sent.data.offset > offset)
+    draw_first(run, "Produced", lambda sent: sent.data.offset >= offset, note)
+
+
+def arrivals(run: Run) -> Callable[[Event], bool]:
+    """Return a test of whether a message of this step has been delivered."""
+    delivered = {(event.peer, event.id) for event in run.events("deliver")}
+    return lambda sent: (sent.node, sent.id) in delivered
+
+
 @replication.step("Produce two records", checks=["13.1", "13.2", "13.3"])
 async def replicate(run: Run) -> str:
     done = [await produce(run, "c1", value) for value in ("parcel 1", "parcel 2")]
     state = await in_sync(run)
+    draw_commit(run, state["leader"], "parcel 2", "the whole ISR\nhas it: commits")
+    run.draw(lanes=("c1", *BROKERS))
     return (
         f"The followers fetched both records from {state['leader']} (process {run.pid(state['leader'])}), and "
         f"each was acknowledged within {duration(max(map(run.latency_ms, done)))}. The high watermark is "
-        f"{state['watermark']}, and the records below it are underlined."
+        f"{state['watermark']}, so both are committed. The picture follows the second."
     )
 
 
@@ -170,6 +210,12 @@ async def shrink(run: Run) -> str:
     await run.finish(batch)
     run.cluster.network.heal("c1", leader)
     state = await in_sync(run, others(follower))
+    has_arrived = arrivals(run)
+    draw_commit(run, leader, "parcel 3", f"commits without {follower}")
+    draw_first(run, "Fetch", lambda sent: sent.node == follower and not has_arrived(sent))
+    draw_first(run, "Alter", has_arrived, f"{follower} is silent")
+    draw_first(run, "Lead", lambda sent: sent.peer == leader and has_arrived(sent))
+    run.draw(lanes=("c1", "ctrl", leader, *others(leader)))
     return (
         f"{follower} stopped fetching, so parcel 3 could not be committed until the controller had agreed to "
         f"shrink the ISR to {listed(others(follower))}. Only then did the leader raise its high watermark to "
@@ -196,6 +242,14 @@ async def grow(run: Run) -> str:
     await run.until(has_kept_fetching, f"the fetches of {follower} to reach {leader}")
     run.cluster.heal()
     await in_sync(run)
+    has_arrived, end = arrivals(run), len(run.states()[leader]["log"])
+    draw_first(run, "Fetch", lambda sent: sent.node == follower and has_arrived(sent))
+    draw_first(run, "Fetched", lambda sent: sent.peer == follower)
+    draw_first(run, "Fetched", lambda sent: sent.peer == follower and has_arrived(sent))
+    draw_first(run, "Fetch", lambda sent: sent.node == follower and sent.data.offset == end, "has caught up")
+    draw_first(run, "Alter", has_arrived)
+    draw_first(run, "Lead", lambda sent: sent.peer == leader, f"{follower} is back in the ISR")
+    run.draw(lanes=("ctrl", leader, follower, *BROKERS))
     return (
         f"At first the responses to {follower}'s fetches were still lost, so it stayed behind and out of the ISR. "
         "Once it had parcel 3, the leader asked the controller to add it again."
@@ -209,6 +263,17 @@ async def replicate_without_commit(run: Run, leader: str, value: str) -> None:
     run.cluster.cut("ctrl", leader)  # it does not learn that the ISR shrinks
     await run.call("c1", "produce", "1", value)  # with acks=1, c1 does not retry
     await run.until(lambda: value in values(run.states()[successor]), f"{successor} to fetch {value}")
+
+
+def draw_divergence(run: Run, old: str, new: str, offset: int) -> None:
+    """Draw how two leaders accept different records for `offset`."""
+    draw_first(run, "Produce", lambda sent: sent.peer == old and sent.data.value == "parcel 5")
+    for append in [event for event in received(run, old, "Produce") if event.data.value == "parcel 5"][:1]:
+        run.note(append, f"offset {offset}: parcel 5,\nnot committed")
+    draw_first(run, "Lead", lambda sent: sent.data.leader == new)
+    requests = [sent for sent in run.sent("Produce") if (sent.node, sent.peer) == ("c2", new)]
+    run.draw(requests[-1:], lanes=("c1", old, "ctrl", *reversed(others(old)), "c2"))
+    draw_first(run, "Produced", lambda sent: sent.peer == "c2", f"offset {offset}: parcel 6,\ncommitted")
 
 
 @replication.step("Cut off the leader", checks=["13.1", "13.4"])
@@ -229,11 +294,26 @@ async def diverge(run: Run) -> str:
         f"{old} treats {values(stale)[offset]} as committed, although no other broker has it.",
         marks=[Mark(old, "log", offset), Mark(old, "watermark")],
     )
+    draw_divergence(run, old, state["leader"], offset)
     return (
         f"{old} was cut off after {others(old)[0]} had fetched parcel 4 (sent with acks=1), and does not know "
         f"that {state['leader']} leads epoch {state['epoch']}. The logs have diverged: at offset {offset}, "
         f"{old} has {values(stale)[offset]} from c1, and the other two have committed {values(state)[offset]}."
     )
+
+
+def draw_truncation(run: Run, old: str, new: str, offset: int) -> None:
+    """Draw how the `old` leader learns of the `new` one, truncates its log, and fetches from `offset`."""
+    has_arrived = arrivals(run)
+    draw_first(run, "Lead", lambda sent: sent.peer == old and has_arrived(sent))
+    draw_first(run, "Fetch", lambda sent: sent.node == old)
+    draw_first(run, "Fetched", lambda sent: sent.peer == old)
+    draw_first(run, "Fetch", lambda sent: sent.node == old and sent.data.offset == offset)
+    draw_first(run, "Fetched", lambda sent: sent.peer == old and sent.data.records)
+    run.note(run.first("deliver", "Fetched", at=old), "drops parcel 5")
+    draw_first(run, "Produce", lambda sent: sent.peer == new and has_arrived(sent), "retries")
+    draw_first(run, "Produced", lambda sent: sent.peer == "c1")
+    run.draw(lanes=("ctrl", old, new, "c1"))
 
 
 @replication.step("Heal the network", checks=["13.2", "13.3"])
@@ -263,6 +343,7 @@ async def truncate(run: Run) -> str:
         f"It deleted {values(state)[offset - 1]}, which was committed, and had to fetch it again.",
         marks=[Mark(old, "log", offset - 1)],
     )
+    draw_truncation(run, old, state["leader"], offset)
     return (
         f"{old} became a follower, truncated its log exactly at the divergence point, and fetched "
         f"{values(state)[offset]} for offset {offset}. A retry by c1 committed parcel 5 at offset "
@@ -270,7 +351,7 @@ async def truncate(run: Run) -> str:
     )
 
 
-@replication.step("Check the history")
+@replication.step("Check the history", shows=["tables"])
 async def check_history(run: Run) -> str:
     done = [one for one in run.cluster.history if (one.f, one.outcome) == ("produce", "ok") and not one.key]
     log = (await run.call("billing", "read")).result
