@@ -167,6 +167,45 @@ def no_election_restriction(program: Reference) -> Picture:
     )
 
 
+def figure_8(program: LocalProgram) -> Picture:
+    """An entry of an earlier term reaches a majority, and is overwritten."""
+    run = _cluster(program, "DurableRaft")
+    assert _election(run, "n1", "n2 n3")
+    run.start_picture("n1 n2 n3")
+    _submit(run, "n1", "a")
+    run.note("n1", "(a) leads term 1,\nappends a")
+    run.crash("n1")
+    assert _election(run, "n3", "n2")
+    _submit(run, "n3", "b")
+    run.note("n3", "(b) leads term 2,\nappends b")
+    run.crash("n3")
+    _return_to_power(run, "n1")
+    assert (_terms(run.nodes["n2"]), run.state("n1")["commit_index"]) == ([1], 0)
+    run.note("n2", "(c) a is on a majority,\nbut not committed")
+    run.crash("n1")
+    _return_to_power(run, "n3")
+    assert _terms(run.nodes["n2"]) == [2]
+    run.note("n2", "(d) b overwrites a")
+    return run.picture(
+        "Figure 8: an entry of an earlier term can be overwritten, even on a majority",
+        "n1 appends a in term 1, and n3 appends b in term 2. n1 wins term 3 and copies a to n2. "
+        "n3 still wins term 4, because its last term is higher, and replaces a with b.",
+    )
+
+
+def _return_to_power(run: ScriptedRun, id: str) -> None:
+    """Restart a former leader, which wins the vote of n2 and copies its log there."""
+    run.restart(id)
+    with run.hidden():
+        run.fire(id, "election")  # n2 has already voted in this term
+    assert _election(run, id, "n2")
+    with run.hidden():
+        run.round_trip("AppendEntries", "AppendEntriesReply", id, "n2")  # the consistency check fails
+    run.deliver("AppendEntries", id, "n2")
+    with run.hidden():
+        run.deliver("AppendEntriesReply", "n2", id)
+
+
 def _competing_changes(program: LocalProgram) -> ScriptedRun:
     """Ask two successive leaders of four nodes to remove different members."""
     run = _cluster(program, "MemberRaft", (*NODES, "n4"))

@@ -142,8 +142,10 @@ def stale_leader(program: LocalProgram) -> Picture:
     """A deposed leader answers a read from its own state."""
     run = _with_value(program, "BlindStore", "old")
     run.start_picture("ana n1 n3 n2 ben")
-    run.note("n1", "leads term 1, but is\ncut off from n2 and n3")
+    run.partition("ana n1")
+    run.note("n1", "leads term 1")
     run.fire("n2", "election")
+    run.lose("RequestVote", "n2", "n1")
     run.round_trip("RequestVote", "RequestVoteReply", "n2", "n3")
     run.note("n2", "leads term 2")
     run.invoke("ben", "put", "x", "new")

@@ -12,13 +12,15 @@ delivers or loses. All others stay in flight.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import replace
 from typing import Any, NamedTuple
 
 from grading.authoring.notes import Picture
 from labkit.figures.diagrams.message_diagram import MessageDiagram
 from labkit.figures.diagrams.scene import (
+    NETWORK,
     NO_MOMENT,
     Arrow,
     MarkerCode,
@@ -76,7 +78,20 @@ class ScriptedRun:
         """Draw only what happens from now on, among the nodes `shown`."""
         self._scene = Scene("", "step", tuple(shown.split()))
         self._now = 0.0
+        self._cut: tuple[tuple[str, str], ...] = ()
         self._in_flight = [sent._replace(sent_at=0) for sent in self._in_flight]
+
+    @contextmanager
+    def hidden(self) -> Iterator[None]:
+        """Leave the steps of a ``with`` block out of the picture."""
+        scene, self._scene = self._scene, Scene("", "step", ())
+        yield
+        self._scene = scene
+
+    def partition(self, side: str) -> None:
+        """Draw a band between these nodes and the rest. The script must deliver nothing across it."""
+        others = [id for id in self._scene.nodes if id not in side.split()]
+        self._cut = tuple(link for a in side.split() for b in others for link in ((a, b), (b, a)))
 
     def state(self, id: str) -> dict[str, Any]:
         """Return a node's observable state."""
@@ -166,6 +181,8 @@ class ScriptedRun:
         scene = self._scene
         scene.title = title
         scene.spans = [self._outage(event) for event in scene.moments if event.kind == "crash"]
+        if self._cut:
+            scene.spans.append(Span("cut", NETWORK, -1, self._now + 1, "partition", links=self._cut))
         ends = {(arrow.source, arrow.sent) for arrow in scene.arrows}
         ends |= {(arrow.destination, arrow.received) for arrow in scene.arrows if arrow.fate != "lost"}
         events = [one for one in scene.moments if one.note or one.marks or (one.node, one.at) in ends]

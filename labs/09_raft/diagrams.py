@@ -34,7 +34,7 @@ def figure_8_endings() -> Replicas:
 
 
 def outline(run: Any) -> Any:
-    """Reduce a counterexample to its granted votes and replicated entries, to draw with `spacetime`."""
+    """Reduce a counterexample to its granted votes and replicated entries, for notebooks of earlier releases."""
     if run.violation.is_unwritten:
         return run
     delivered = {event.id for event in run.trace.of_kind("deliver") if _is_decisive(event.data)}

@@ -82,7 +82,8 @@ class AppendEntries:
         if not self.entries:
             return f"heartbeat\nterm {self.term}"
         if len(self.entries) <= 2 and all(isinstance(entry.command, str) for entry in self.entries):
-            return "append\n" + ", ".join(str(entry.command) for entry in self.entries)
+            commands = ("no-op" if entry.command == NEW_LEADER else str(entry.command) for entry in self.entries)
+            return "append\n" + ", ".join(commands)
         first, last = self.prev_log_index + 1, self.prev_log_index + len(self.entries)
         return f"append\nentry {first}" if first == last else f"append\nentries {first} to {last}"
 
@@ -284,7 +285,11 @@ class Submit:
     number: int
     command: str | tuple
 
-    __label__ = "{0.command}"
+    def __label__(self) -> str:
+        match self.command:
+            case ("members", *members):
+                return "members\n" + " ".join(members)
+        return str(self.command)
 
 
 @message

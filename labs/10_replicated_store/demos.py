@@ -56,6 +56,16 @@ def normal_write() -> Trace:
     )
 
 
+def write_notes(event: Event) -> str | None:
+    """Name the redirect and the commit."""
+    match event.kind, event.data:
+        case "send", Reply(done=False, leader_id=leader):
+            return f"not the leader:\nredirects to {leader}"
+        case "send", Reply():
+            return "a majority has it:\napplies and replies"
+    return None
+
+
 def normal_read(*, lease: bool = False) -> Trace:
     """A read. ReadIndex confirms leadership after the request; a lease does so in advance."""
     ping_ms, request_ms, reply_ms = (0, 12, 17) if lease else (5, 0, 15)
@@ -70,6 +80,16 @@ def normal_read(*, lease: bool = False) -> Trace:
     )
 
 
+def read_notes(event: Event) -> str | None:
+    """Name the leader's two steps of a ReadIndex read."""
+    match event.kind, event.data:
+        case "deliver", Request():
+            return "picks the\nread index"
+        case "send", Reply():
+            return "a majority confirms:\nreads and replies"
+    return None
+
+
 def lease_read() -> Any:
     """A read under a lease, with a band for the time in which the leader may serve reads locally."""
     history = History([])
@@ -81,7 +101,7 @@ def lease_notes(event: Event) -> str | None:
     """Name the peers' promises and the local read."""
     match event.kind, event.data:
         case "deliver", Ping():
-            return f"grants no vote for {ELECTION_MS[0]} ms"
+            return f"grants no vote\nfor {ELECTION_MS[0]} ms"
         case "deliver", Request():
             return "reads locally"
     return None

@@ -186,7 +186,8 @@ def draw_attempts(run: Run, client: str, first_note: str, retry_note: str = "") 
     sends = run.sent()
     for reply, text in ((last, retry_note), (first, first_note)):
         earlier = sends[: sends.index(reply)]
-        run.draw([sent for sent in earlier if (sent.node, sent.peer) == (client, reply.node)][-1:] + [reply])
+        requests = [sent for sent in earlier if (sent.node, sent.peer) == (client, reply.node)]
+        run.draw([*requests[-1:], reply])
         run.note(reply, text)
     appends = one_per_link(
         sent

@@ -16,6 +16,16 @@ def confirmations(event: Event) -> str | None:
     return str(event.data) if event.kind == "ok" else None
 
 
+def nearest_desks(send: Event) -> bool:
+    """Select the messages between each office and the two desks that answer it first."""
+    return {send.node, send.peer} not in ({"c1", "d3"}, {"c2", "d1"})
+
+
+def no_votes(send: Event) -> bool:
+    """Select everything but Prepares and Commits."""
+    return not isinstance(send.data, Prepare | Commit)
+
+
 def requests(event: Event) -> str | None:
     """Name the request that each backup is assigned, and the request that it executes."""
     match event.kind, event.data:
@@ -27,7 +37,10 @@ def requests(event: Event) -> str | None:
 
 
 def without_votes(run: Any) -> Any:
-    """Return the trace without its Prepares and Commits, except for the arrivals that cause an execution."""
+    """Return the trace without its Prepares and Commits, except for the arrivals that cause an execution.
+
+    Notebooks of earlier releases use this.
+    """
     if run.violation:
         return run
     replies = [event for event in run.trace.of_kind("send") if isinstance(event.data, Reply)]

@@ -165,16 +165,18 @@ def expect_y_carried_over(run: Run) -> None:
     """Fail as soon as a message of the view change leaves out y."""
     holders = others(run.victim)
     for sent in run.sent("ViewChange"):
-        run.expect(
-            sent.node == run.victim or has_y(run, sent.data.prepared),
+        if sent.node == run.victim or has_y(run, sent.data.prepared):
+            continue
+        raise StepFailed(
             f"{sent.node} has executed y, but its view-change message has no certificate for it. "
             f"Only these messages can tell {run.victim} that sequence number {run.number} is taken.",
             marks=[Mark(sent.node, "prepared", run.number), run.blame(sent, "leaves out y")],
             checks=["11.3", "11.5"],
         )
     for sent in run.sent("NewView"):
-        run.expect(
-            has_y(run, sent.data.orders),
+        if has_y(run, sent.data.orders):
+            continue
+        raise StepFailed(
             f"The view change lost y: {listed(holders)} executed it at sequence number {run.number}, "
             f"but {sent.node} started view {sent.data.view} without y at that number.",
             marks=[*(Mark(id, "book", run.position) for id in holders), run.blame(sent, "leaves out y")],
@@ -225,7 +227,7 @@ async def resume(run: Run) -> str:
     old_view = run.states()[old]["view"]
     run.cluster.resume(old)
     view = (await executed(run, "z"))["view"]
-    run.draw(one_per_link(run.sent("Prepare")) + run.sent("Reply")[-1:], lanes=("c1", *NODES))
+    run.draw(run.sent("Reply")[-1:], lanes=("c1", *NODES))
     run.note(run.first("deliver", "NewView", at=old), f"reads the waiting\nnew-view: joins view {view}")
     for reply in run.sent("Reply")[-1:]:
         run.note(reply, "has executed z")

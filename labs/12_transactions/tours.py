@@ -203,7 +203,7 @@ def draw_commit(run: Run) -> None:
     arrived = {(event.peer, event.id) for event in run.events("deliver")}
     for name in ("Prepare", "Vote"):
         run.draw(one_per_link(sent for sent in run.sent(name) if (sent.node, sent.id) in arrived))
-    run.draw(run.sent("Submit") + one_per_link(run.sent("Decision")), lanes=LANES, labels=LABELS)
+    run.draw(one_per_link(run.sent("Submit", "Decision")), lanes=LANES, labels=LABELS)
     run.note(run.first("send", "Decision"), "both voted yes:\ncommits")
 
 

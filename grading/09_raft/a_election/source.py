@@ -40,9 +40,12 @@ predict("9.1", "How many leaders are there at the end of the run?",
         key="naive_leaders", options={"1": "one", "2": "two", "3": "three"})
 
 # %% run
+from diagram_notes import between, self_appointed
+
 run = simulate(NaiveElection, nodes=3, seed=11, partition_ms=(300, 800),
                until_ms=1_000)
-spacetime(run, title="Naive election: a timeout makes a node leader")
+spacetime(run, title="Naive election: a timeout makes a node leader",
+          notes=self_appointed, show=between(200, 801))
 
 # %% run
 leaders = [id for id in ("n1", "n2", "n3")
@@ -454,11 +457,11 @@ predict("9.E", "Which term are the nodes in at the end of the run?",
         options={"1": "1", "2": "2", "3": "3", "higher": "4 or higher"})
 
 # %% run
-from diagram_notes import step_down
+from diagram_notes import no_acknowledgements, step_down
 
 run = simulate(Raft, nodes=3, seed=2, partition_ms=(300, 800), until_ms=1_000)
 spacetime(run, title="A stale leader steps down when the partition heals",
-          notes=step_down)
+          notes=step_down, show=no_acknowledgements)
 
 # %% claim solved
 assert [*filter(None, map(step_down, run.trace))] == ["wins term 1", "wins term 2", "follows in term 2"]
@@ -553,14 +556,15 @@ predict("9.E",
                  "most": "15 or more"})
 
 # %% run
-from diagram_notes import votes
+from diagram_notes import no_heartbeats, votes
 
 def crash_voter(run):
     run.at(0, run.partition, ("n2",), ("n3",))
     run.at(170, run.crash, "n1").at(185, run.restart, "n1")
 
 run = simulate(VolatileVote, nodes=3, seed=0, script=crash_voter, until_ms=400)
-spacetime(run, title="n1 votes twice in term 1", notes=votes)
+spacetime(run, title="n1 votes twice in term 1", notes=votes,
+          show=no_heartbeats)
 
 # %% claim solved
 assert "votes for n2" in output

@@ -66,13 +66,13 @@ assert len({frozenset(state["log"]) for state in states.values()}) == 1
 # Each node **applies** committed entries to its state machine in index order, and the leader then replies to the client.
 
 # %% run
-from diagram_notes import commits
+from diagram_notes import CLIENT_FIRST, between, commits
 from examples import elections, recorded_result, recorded_run, sent
 
 replication = recorded_run("replication")
 spacetime(replication,
           title="One command (recorded run of the reference solution)",
-          notes=commits)
+          notes=commits, show=between(300, 320), nodes=CLIENT_FIRST)
 
 # %% claim
 assert output.count("commits tea") == 3
@@ -588,14 +588,13 @@ predict("9.8", "How many steps (message deliveries, timeouts and client "
         options={"10": "about 10", "30": "about 30", "100": "about 100"})
 
 # %% run
-from diagram_notes import appends
-from diagrams import outline
+from diagram_notes import VOTES, appends, decisive
 
 run = find_loss(CommitsAnyTerm, figure_8)
 print(run.violation.what)
-display(spacetime(outline(run),
+display(spacetime(run,
                   title="Figure 8: an entry on a majority is overwritten",
-                  notes=appends))
+                  notes=appends, show=decisive(run), labels=VOTES))
 
 # %% claim solved
 assert all(f"wins term {term}" in output for term in (1, 2, 3, 4))
@@ -607,7 +606,7 @@ reveal("figure_8_steps", "10" if steps < 18 else "30" if steps < 55 else "100",
        f"It has {steps} steps.")
 
 # %% [markdown]
-# The diagram shows only granted votes, entries and their acknowledgements; `spacetime(run)` draws every step.
+# The diagram shows only granted votes, entries and their acknowledgements; "Explore this run" has every step.
 # Here `tea` and `jam` play the parts of `a` and `b`.
 # In term 3, n1 replicates `tea` to n2, commits it and acknowledges it to the client.
 # Then n3 wins term 4 with n2's vote and commits `jam` at the same index.

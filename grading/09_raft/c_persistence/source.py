@@ -67,10 +67,11 @@ reveal("index_after_outage",
 assert len(acknowledged) == 7 and min(indexes) == 1 and run.violation.rule == "there is one command at index"
 
 # %% run
-from diagram_notes import commits
+from diagram_notes import VOTES, decisive, lost_log
 
 run = find_loss(LogRaft, one_crash)
-spacetime(run, title="One crash loses a committed entry", notes=commits)
+spacetime(run, title="One crash loses a committed entry", notes=lost_log,
+          show=decisive(run), labels=VOTES)
 
 # %% claim solved
 assert output.index("commits tea") < output.index("wins term 2") < output.index("commits jam")
@@ -90,11 +91,13 @@ replies = [(e.node, e.data.index) for e in run.trace.of_kind("send") if isinstan
 assert replies == [("n1", 1), ("n3", 1)]
 
 # %% run
+from diagram_notes import CLIENT_FIRST, between, disk_writes
 from examples import recorded_result, recorded_run
 
 durable = recorded_run("persistence")
 spacetime(durable,
-          title="Write, then send (recorded run of the reference solution)")
+          title="Write, then send (recorded run of the reference solution)",
+          notes=disk_writes, show=between(300, 320), nodes=CLIENT_FIRST)
 
 # %% [markdown]
 # Each node writes to disk exactly once: the leader before it sends the entry, and each follower before it replies.
@@ -305,12 +308,12 @@ assert {run.violation.rule for run in runs if run.violation} == {"there is one c
 # The model checker needs just one crash.
 
 # %% run
-from diagram_notes import commits
+from diagram_notes import VOTES, decisive, lost_log
 
 run = find_loss(OnlyLeaderPersists, one_crash)
 print(run.violation.what)
 spacetime(run, title="A follower forgets an entry that it acknowledged",
-          notes=commits)
+          notes=lost_log, show=decisive(run), labels=VOTES)
 
 # %% claim solved
 assert output.index("commits tea") < output.index("wins term 2") < output.index("commits jam")

@@ -78,11 +78,13 @@ assert states["n3"]["last_applied"] < min(states[id]["snapshot"].last_included_i
 # In the run below, n3 has just restarted after missing nine commands, and the leader has compacted the first eight.
 
 # %% run
+from diagram_notes import snapshot_steps
 from examples import recorded_result, recorded_run, sent
 
 catch_up = recorded_run("snapshot")
 spacetime(catch_up,
-          title="n3 catches up (recorded run of the reference solution)")
+          title="n3 catches up (recorded run of the reference solution)",
+          notes=snapshot_steps, nodes=("n1", "n3"))
 
 # %% [markdown]
 # The leader sends **InstallSnapshot** instead of AppendEntries.

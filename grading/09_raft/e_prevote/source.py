@@ -76,11 +76,11 @@ assert run.observe("n5")["current_term"] > 5
 # The node starts a real election only if a majority grants the pre-vote.
 
 # %% run
-from diagram_notes import terms
+from diagram_notes import no_heartbeats, pre_votes
 
 pre_vote = recorded_run("pre-vote")
 spacetime(pre_vote, title="Pre-Vote (recorded run of the reference solution)",
-          notes=terms)
+          notes=pre_votes, show=no_heartbeats)
 
 # %% claim
 assert "wins term 1" in output
@@ -253,11 +253,14 @@ print("Final terms:",
 assert len(elections(run.trace)) == 1 and "{'n1': 1, 'n5': 1}" in output
 
 # %% run
+from diagram_notes import between, rejoining
+
 def partition_n3(run):
     run.at(300, run.isolate, "n3").at(600, run.heal)
 
 run = simulate(PreVoteRaft, nodes=3, seed=1, script=partition_n3, until_ms=800)
-spacetime(run, title="n3 is partitioned, and rejoins without disruption")
+spacetime(run, title="n3 is partitioned, and rejoins without disruption",
+          notes=rejoining, show=between(300, 660))
 
 # %% [markdown]
 # The run with five nodes now has only one election, and n5 stays in term 1.

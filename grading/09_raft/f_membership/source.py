@@ -82,8 +82,11 @@ assert max(leaders.values()) == 2
 # A **configuration entry** lists all members, as in `("members", "n1", "n2", "n3", "s1")`.
 
 # %% run
+from diagram_notes import CLIENT_FIRST, new_member, one_change
+
 joining = recorded_run("membership")
-spacetime(joining, title="Adding s1 (recorded run of the reference solution)")
+spacetime(joining, title="Adding s1 (recorded run of the reference solution)",
+          notes=new_member, show=one_change, nodes=(*CLIENT_FIRST, "s1"))
 
 # %% [markdown]
 # The administrator, c1, asks the leader to add s1.
@@ -387,12 +390,12 @@ class WithoutFix(MemberRaft):
 # For `ManyAtOnce`, it reproduces the failure of section 1, even though the configuration now goes through the log.
 
 # %% run
-from diagram_notes import votes
+from diagram_notes import VOTES, changes_and_terms, decisive
 
 run = find_loss(ManyAtOnce, two_at_once)
 print(run.violation.what)
 spacetime(run, title="Disjoint majorities: two of three, and three of five",
-          notes=votes)
+          notes=changes_and_terms, show=decisive(run), labels=VOTES)
 
 # %% claim solved
 assert output.count("wins term 2") == 2
@@ -417,13 +420,12 @@ predict("9.19", "How many elections does the counterexample need?",
                  "many": "more than four"})
 
 # %% run
-from diagram_notes import appends
-from diagrams import outline
+from diagram_notes import VOTES, changes_and_terms, decisive
 
 run = find_loss(WithoutFix, two_leaders_change)
 print(run.violation.what)
-display(spacetime(outline(run), title="The single-server membership bug",
-                  notes=appends))
+display(spacetime(run, title="The single-server membership bug",
+                  notes=changes_and_terms, show=decisive(run), labels=VOTES))
 two_leaders = "leader of term" in run.violation.rule
 display(reveal("bug_of_2015", "two_leaders" if two_leaders else "lost_entry"))
 count = len({(event.node, event.data.term)
@@ -437,7 +439,7 @@ display(reveal(
 assert output.count("wins term 3") == 2
 
 # %% [markdown]
-# The diagram shows only granted votes and replicated entries; `spacetime(run)` draws every step.
+# The diagram shows only granted votes and replicated entries; "Explore this run" has every step.
 # n1 wins term 3 with n3's vote, and n4 wins the same term with n2's vote.
 # Each has a majority of the configuration in its own log.
 # Other schedules for this bug overwrite a committed entry instead, as in Ongaro's announcement.

@@ -69,13 +69,13 @@ assert PATIENCE_MS == 300
 # 3. It sends the target **TimeoutNow**, which makes the target start an election immediately.
 
 # %% run
-from diagram_notes import terms
+from diagram_notes import CLIENT_FIRST, handover, no_heartbeats
 from examples import elections, recorded_result, recorded_run, sent
 
 transfer = recorded_run("transfer")
 spacetime(transfer,
           title="From n1 to n2 (recorded run of the reference solution)",
-          notes=terms)
+          notes=handover, show=no_heartbeats, nodes=CLIENT_FIRST)
 
 # %% claim
 assert "wins term 2" in output

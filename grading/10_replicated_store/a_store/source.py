@@ -119,7 +119,8 @@ predict("10.1", "A compare-and-swap from a to b succeeds. "
 # %% run
 import demos
 
-spacetime(demos.normal_write(), title="A write in normal operation")
+spacetime(demos.normal_write(), title="A write in normal operation",
+          notes=demos.write_notes)
 
 # %% [markdown]
 # These are the two messages between client and store, and the given methods of `Store` that you need to know.

@@ -83,7 +83,8 @@ assert sum(found[0].observe(node)["role"] is Role.LEADER for node in ("n1", "n2"
 # Here is a scripted run.
 
 # %% run
-spacetime(demos.normal_read(), title="A ReadIndex read in normal operation")
+spacetime(demos.normal_read(), title="A ReadIndex read in normal operation",
+          notes=demos.read_notes)
 
 # %% predict
 predict("10.6",
@@ -277,7 +278,7 @@ assert found is None and "no stale read" in output
 
 # %% run
 display(spacetime(demos.lease_read(), title="A read under a lease",
-                  notes=demos.lease_notes))
+                  notes=demos.lease_notes, to_scale=True))
 show_source(LeaseStore.on_ping, LeaseStore.promise)
 
 # %% [markdown]

@@ -31,13 +31,14 @@ predict("11.1", "How many desks does it take to tolerate one that lies?",
         key="desks_needed", options=["3", "4", "5"])
 
 # %% run
-from diagram_notes import confirmations
+from diagram_notes import confirmations, nearest_desks
 
 desks = {"d1": "Desk", "d2": "PoliteDesk", "d3": "Desk"}
 run = simulate(PoliteDesk, desks, client=Office, workload=SEAT_12,
                script=far_offices, until_ms=100)
 spacetime(run, title="Two correct desks, and one that lies",
-          notes=confirmations)
+          notes=confirmations, show=nearest_desks,
+          nodes=("d1", "c1", "d2", "c2", "d3"))
 
 # %% claim
 assert "confirms Ana" in output
@@ -406,17 +407,18 @@ check("11.4")
 # One copy talks to client `c1` and to `n2` and `n3`, while the other talks to client `c2` and to `n4`.
 # Each copy follows the protocol, but together they equivocate.
 # This testing technique is called **Twins** (Bano et al. 2021).
-# The diagram leaves out the prepares and commits; `spacetime(run)` draws them too.
+# The diagram leaves out the prepares and commits; "Explore this run" has them.
 
 # %% run
-from diagram_notes import requests, without_votes
+from diagram_notes import no_votes, requests
 
 nodes = {"n1": "Twins", "n2": "Replica", "n3": "Replica", "n4": "Replica"}
 work = {"c1": [("write", None, "x")], "c2": [("write", None, "y")]}
 run = simulate(Twins, nodes, client=Asker, workload=work, delay_ms=(4, 8),
                until_ms=60)
-spacetime(without_votes(run), notes=requests,
-          title="Two copies of the primary share one identity")
+spacetime(run, title="Two copies of the primary share one identity",
+          notes=requests, show=no_votes,
+          nodes=("c1", "n2", "n3", "n1", "n4", "c2"))
 
 # %% claim solved
 assert [note for note in sorted(filter(None, map(requests, run.trace))) if note.endswith("y")] == ["gets y"]

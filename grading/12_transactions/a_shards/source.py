@@ -144,9 +144,11 @@ assert 1.15 < median(busiest(trial, 64) for trial in range(100)) < 1.25
 # The diagram shows a **handoff** of shard 0 from `s1` to `s2` when nothing fails.
 
 # %% run
+from diagram_notes import handoff_steps
 from diagrams import handoff
 
-spacetime(handoff(), title="Handoff of shard 0 from s1 to s2")
+spacetime(handoff(), title="Handoff of shard 0 from s1 to s2",
+          notes=handoff_steps)
 
 # %% [markdown]
 # The old owner learns of the new configuration and sends the shard.
@@ -330,7 +332,7 @@ check("12.3")
 # Meanwhile, the controller moves the key's shard to `s2`, and later moves it back.
 
 # %% run
-from diagram_notes import ownership
+from diagram_notes import moves_and_appends, ownership
 
 work = {"c1": [("append", name, letter) for letter in "ab"], "r1": []}
 
@@ -340,7 +342,9 @@ def there_and_back(run):
 
 run = simulate(ShardServer, servers, client=Registrar, workload=work,
                script=there_and_back, until_ms=110, delay_ms=(5, 5))
-spacetime(run, title="Shard 0 moves to s2 and back", notes=ownership(run))
+spacetime(run, title="Shard 0 moves to s2 and back", notes=ownership(run),
+          show=moves_and_appends, nodes=("c1", "s1", "s2", "r1"),
+          labels={"Request": "append {0.letters!r}"})
 
 # %% claim solved
 from itertools import groupby

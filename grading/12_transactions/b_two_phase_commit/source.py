@@ -31,6 +31,8 @@ predict("12.4", "How much money do Ana and Ben have in total after the crash?",
         key="total_after_crash", options=["1000", "900", "1100"])
 
 # %% run
+from diagram_notes import half_transfer
+
 def crash_the_clerk(run):
     run.at(7, run.crash, "c1").at(15, run.restart, "c1")
 
@@ -38,7 +40,8 @@ shards = {"s1": "NaiveDrawer", "s2": "NaiveDrawer"}
 run = simulate(NaiveDrawer, shards, client=NaiveClerk, script=crash_the_clerk,
                workload={"c1": [("pay", None, 100)]}, delay_ms=(5, 5),
                until_ms=100)
-spacetime(run, title="The clerk crashes after 7 ms")
+spacetime(run, title="The clerk crashes after 7 ms", notes=half_transfer,
+          nodes=("s1", "c1", "s2"))
 
 # %% run
 balances = {name: balance for id in shards
@@ -67,9 +70,11 @@ assert balances == {"ana": 400, "ben": 500} and "Outcome:    900" in output
 # Its transaction id, `k1/c1.1`, names the coordinator, the client and the client's request number.
 
 # %% run
+from diagram_notes import phases
 from diagrams import two_phase_commit
 
-spacetime(two_phase_commit(), title="Two-phase commit, normal case")
+spacetime(two_phase_commit(), title="Two-phase commit, normal case",
+          notes=phases)
 
 # %% [markdown]
 # 1. **Prepare phase.** The coordinator asks each participant whether it can commit. A participant votes yes or no. After a yes vote it is **prepared**, and the keys that the transaction writes are locked.
@@ -335,7 +340,8 @@ from diagram_notes import decisions
 from measurements import outcome_at
 
 display(spacetime(run, title="The coordinator restarts at 85 ms",
-                  notes=decisions))
+                  notes=decisions, nodes=("s1", "k1", "s2"),
+                  show=lambda send: send.time_us < 120_000))
 outcomes = [outcome_at(one, "s1") for one in (run, early)]
 reveal("two_restarts", str(outcomes.count("commit")),
        f"Restart at 85 ms: {outcomes[0]}. Restart at 50 ms: {outcomes[1]}.")

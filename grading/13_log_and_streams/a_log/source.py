@@ -26,7 +26,7 @@ from given import *
 # In the run below, parcel 2 is acknowledged once both brokers have it.
 # Then b2 crashes, and shortly afterwards so does b1.
 # When b2 restarts, it becomes the leader.
-# The diagram follows parcel 2; `spacetime(run)` also draws parcel 1, the heartbeats and the other fetches.
+# The diagram follows parcel 2; "Explore this run" also has parcel 1, the heartbeats and the other fetches.
 
 # %% predict
 predict("13.3", "Both brokers had parcel 2, but a consumer does not find it. "
@@ -35,7 +35,7 @@ predict("13.3", "Both brokers had parcel 2, but a consumer does not find it. "
                  "b2": "at b2, when it restarted"})
 
 # %% run
-from diagram_notes import records, second_record
+from diagram_notes import parcel_2, parcel_2_messages
 
 def two_crashes(run):
     run.at(76, run.crash, "b2").at(90, run.crash, "b1")
@@ -47,12 +47,13 @@ parcels = [("produce", None, f"parcel {number}") for number in range(1, 11)]
 run = simulate(OldBroker, old_brokers, client=Producer, script=two_crashes,
                workload={"c1": parcels[:2], "billing": []}, until_ms=220,
                delay_ms=(5, 5))
-spacetime(second_record(run.trace), notes=records,
-          title="A follower restarts and becomes the leader")
+spacetime(run, title="A follower restarts and becomes the leader",
+          notes=parcel_2, show=parcel_2_messages(run.trace),
+          nodes=("c1", "b1", "b2", "ctrl", "billing"))
 
 # %% claim
-assert [*filter(None, map(records, second_record(run.trace)))] == [
-    "gets parcel 2", "commits offset 1", "restarts and truncates its log", "reads only parcel 1"]
+assert [*filter(None, map(parcel_2, run.trace))] == [
+    "gets parcel 2", "commits offset 1", "restarts and\ntruncates its log", "reads only parcel 1"]
 
 # %% run
 print(*run.history, sep="\n")
@@ -103,7 +104,9 @@ def one_record(run):
 normal = simulate(OldBroker, {"b1": "OldBroker", "b2": "OldBroker"},
                   client=Producer, workload={"c1": []}, delay_ms=(5, 5),
                   until_ms=41, script=one_record)
-spacetime(normal, title="Replicating one record", notes=records)
+spacetime(normal, title="Replicating one record", notes=records,
+          show=lambda send: 8_000 <= send.time_us < 40_000,
+          nodes=("c1", "b1", "b2"))
 
 # %% claim
 assert output.index("gets p1") < output.index("commits offset 0")
@@ -479,8 +482,11 @@ check("13.R")
 # It finds a counterexample of twelve steps.
 
 # %% run
+from diagram_notes import lost_record
+
 loss = shortest_loss("OldBroker")
-spacetime(loss, title="Counterexample: a committed record is lost")
+spacetime(loss, title="Counterexample: a committed record is lost",
+          notes=lost_record, nodes=("c1", "b1", "b2", "ctrl", "c2"))
 
 # %% [markdown]
 # Read it from left to right: b2 fetches the record, b1 commits it, b2 restarts and truncates its log, and b2 is elected.

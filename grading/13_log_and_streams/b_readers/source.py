@@ -277,15 +277,14 @@ print("the bill:", *run.observe("accounts1")["bill"], sep="\n  ")
 assert run.observe("accounts1")["bill"] == ("parcel 1", "parcel 1", "parcel 3")
 
 # %% run
-from diagram_notes import wrapped
+from diagram_notes import consumer_steps
 
 display(spacetime(demos.normal_transaction(), title="Read, process, commit",
-                  notes=wrapped))
+                  notes=consumer_steps))
 show_source(Present, Turn, On, Consume, Consumed, Transaction, Member.work)
 
 # %% claim
-assert "sends Consume;" in output
-assert "sends Consumed;" in output
+assert output.index("the batch") < output.index("commits the output")
 
 # %% [markdown]
 # One problem remains.
@@ -504,11 +503,14 @@ predict("13.G", "Can this coordinator bill a parcel twice?", key="no_fencing",
                  "one": "yes, even if only one consumer commits"})
 
 # %% run
+from diagram_notes import batches, bills
+
 found, senders = find_wrong_bill(Trusting), set()
 if isinstance(found, str):
     print(found)
 else:
-    display(spacetime(found, title="What the model checker found"))
+    display(spacetime(found, title="What the model checker found",
+                      notes=bills, show=batches))
     senders = {step.source for step in found.schedule
                if isinstance(step.data, Transaction)}
 display(reveal(
