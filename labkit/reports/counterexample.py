@@ -208,6 +208,9 @@ class Counterexample:
             raw["unsafe"] = True
         if any(step.leaders_before or step.leaders_after for step in self.steps):
             raw["leaders"] = [[list(step.leaders_before), list(step.leaders_after)] for step in self.steps]
+        labels = [[step.label, *(line.label for line in step.effects)] for step in self.steps]
+        if any(map(any, labels)):
+            raw["labels"] = labels
         return raw
 
     def _hashed_part(self) -> dict[str, Any]:
@@ -233,6 +236,8 @@ class Counterexample:
                 steps = tuple(starmap(_with_results, zip(steps, raw["results"], strict=True)))
             if "leaders" in raw:
                 steps = tuple(starmap(_with_leaders, zip(steps, raw["leaders"], strict=True)))
+            if "labels" in raw:
+                steps = tuple(starmap(_with_labels, zip(steps, raw["labels"], strict=True)))
             plain_fields = {name: raw[name] for name in ("check", "rule", "what", "events", "seed", "setup")}
             replicas = Comparison.from_encoded(raw["replicas"]) if "replicas" in raw else None
             evidence = tuple((str(label), str(text)) for label, text in raw.get("evidence", ()))
@@ -263,6 +268,12 @@ def _with_claim(step: FormattedStep, claim: str) -> FormattedStep:
 def _with_leaders(step: FormattedStep, raw: Any) -> FormattedStep:
     before, after = (tuple(map(str, ids)) for ids in raw)
     return replace(step, leaders_before=before, leaders_after=after)
+
+
+def _with_labels(step: FormattedStep, raw: Any) -> FormattedStep:
+    received, *sent = map(str, raw)
+    effects = tuple(replace(line, label=label) for line, label in zip(step.effects, sent, strict=True))
+    return replace(step, label=received, results=step.results and replace(step.results, effects=effects))
 
 
 def _with_results(step: FormattedStep, raw: Any) -> FormattedStep:

@@ -17,7 +17,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from enum import IntEnum
 from itertools import groupby
 from typing import Any, NamedTuple
@@ -29,6 +29,7 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain import is_message
 from labkit.nodes.trace import ENDS, Event, events_of
 from labkit.nodes.wording import Wording
+from labkit.reports.message_labels import message_label
 from labkit.state.text import MESSAGE_MAX, VALUE_MAX, brief, readable
 from labkit.state.values import is_unchanged
 
@@ -137,6 +138,7 @@ def _send_line(sends: Sequence[Event], message: str) -> EffectLine:
         message_class=type(sends[0].data).__name__,
         peers=peers,
         ids=tuple(send.id for send in sends if send.id),
+        label=message_label(sends[0].data),
     )
 
 
@@ -258,6 +260,7 @@ class EffectLine:
     message_class: str = ""
     peers: tuple[NodeId, ...] = ()
     ids: tuple[int, ...] = ()
+    label: str = field(default="", compare=False)  # for its arrow; ``Counterexample`` stores it, unhashed
 
     @property
     def is_gap(self) -> bool:

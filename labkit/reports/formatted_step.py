@@ -20,6 +20,7 @@ from labkit.nodes.schedule_step import ScheduleStep
 from labkit.reports.effect_lines import EFFECTS_MAX, EffectLine, shortened
 from labkit.reports.formatting import ChangeSummary, ChangeText, as_words
 from labkit.reports.legacy_text import legacy_effects_note, legacy_line, read_result
+from labkit.reports.message_labels import message_label
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,6 +93,8 @@ class FormattedStep:
     leaders_after: tuple[NodeId, ...] = field(default=(), compare=False)
     """The nodes that declare that they lead. Like ``Counterexample.replicas``, these are not hashed."""
     results: Results | None = None
+    label: str = field(default="", compare=False)
+    """The delivered message's label, for a reader that lacks its class. Not hashed."""
 
     @classmethod
     def of(
@@ -119,6 +122,7 @@ class FormattedStep:
             results=Results(lines, state.hidden if state else None, message_id, application, background),
             at_ms=at_ms,
             number=number,
+            label=message_label(step.message),
         )
 
     def __str__(self) -> str:

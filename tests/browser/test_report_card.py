@@ -20,7 +20,7 @@ pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
 SCREEN_PX = 680
 FAILURES = {
-    "one node": ("9.8", "a majority has it, so it stays", (), ".lk-step-table"),
+    "one node": ("9.8", "a majority has it, so it stays", (), ".lk-picture"),
     "an invariant": ("9.R", "a majority has it, so it stays", ("figure_8",), ".lk-views table"),
     "a history": ("1.A", "one client at a time", (), ".lk-picture"),
 }
@@ -58,7 +58,7 @@ def test_the_first_screen_has_the_result_the_rule_the_commands_and_one_picture(b
     assert tops == sorted(tops)
     assert boxes[-1]["y"] + boxes[-1]["height"] <= SCREEN_PX
     assert page.locator("details[open], script").count() == 0
-    assert page.locator(".lk-picture:visible").count() == (kind == "a history")
+    assert page.locator(".lk-picture:visible").count() == 1
 
 
 @pytest.mark.parametrize("kind", FAILURES)

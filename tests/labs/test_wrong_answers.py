@@ -21,6 +21,7 @@ from grading.content.course import CourseLab, all_labs
 from grading.untrusted.judge import LabJudge
 from grading.untrusted.programs import TrustedProgram
 from labkit.figures import spacetime
+from labkit.figures.diagrams.failure_diagram import failure_diagram
 from labkit.judging.verdict import run_check, run_trial
 from labkit.judging.verdicts.check_types import Check
 from labkit.judging.verdicts.storm_ordering import seeks_cause_of_storm
@@ -75,7 +76,8 @@ def problems_in_the_notebook(lab: CourseLab, answer: Answer):
     if len(str(report).splitlines()) > LINES_MAX:
         yield f"the report is too long:\n{report}"
     for found in filter(None, (verdict.counterexample for verdict in report.verdicts)):
-        if float(re.search(r'height="([\d.]+)"', spacetime(found, last=SHOWN).svg())[1]) > HEIGHT_MAX:
+        diagrams = [spacetime(found, last=SHOWN), *([failure_diagram(found, SHOWN)] if found.steps else [])]
+        if any(float(re.search(r'height="([\d.]+)"', each.svg())[1]) > HEIGHT_MAX for each in diagrams):
             yield f"the diagram of {found.rule!r} is too tall"
 
 

@@ -2,11 +2,11 @@
 
 The most useful view is shown, and the others are *folded* into ``<details>`` elements:
 
-- A test of one node shows a table of its last inputs, and the node's state.
-- A run of several nodes shows their state if that holds the *conflict*, the values that violate the
-  invariant (two nodes with ``role = leader``, say). Otherwise, it shows the space-time diagram.
+- A test of one node shows a diagram if the node receives a message, its last inputs, and its state.
+- A run of several nodes shows a diagram. Their state is above it if that holds the *conflict*, the values
+  that violate the invariant (two nodes with ``role = leader``, say).
 
-Above that, a run may have *evidence* on why it stalled, and *key steps*, the few most relevant to the
+A run may also have *evidence* on why it stalled, and *key steps*, the few most relevant to the
 failure. The *essentials* of the state are the first few fields that the nodes' ``__display__`` selects.
 The markup needs no script; report.css styles it.
 """
@@ -16,6 +16,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from html import escape
 
+from labkit.figures.diagrams.failure_diagram import KEY_STEPS_SHOWN
 from labkit.figures.diagrams.spacetime import counterexample_picture
 from labkit.figures.html_tree import folded
 from labkit.figures.replicas import tables_html
@@ -29,7 +30,6 @@ from labkit.state.tables import Comparison, ValueOrigin
 HEADINGS = "Step", "Input", "What the node did"
 STATE_MAX = 240
 """The number of characters for a step's state changes. Further changes are counted."""
-KEY_STEPS_SHOWN = 3
 INPUTS_SHOWN = 3
 """A test of one node shows this many of its last inputs. The earlier ones are folded."""
 
@@ -48,7 +48,9 @@ def failure_html(example: Counterexample, last: int | None, *, show_steps: bool 
 
 
 def _single_node_views(example: Counterexample, show_steps: bool) -> Iterator[str]:
-    """Yield the views of a test of one node: its inputs, then its state."""
+    """Yield the views of a test of one node: its diagram, its inputs, then its state."""
+    if any(step.kind == "deliver" for step in example.schedule):
+        yield _diagram(example, None)
     rows = _step_rows(example.numbered())
     shown = len(rows) if show_steps else INPUTS_SHOWN
     input_count = example.events
@@ -90,22 +92,22 @@ def _picture_suffices(example: Counterexample) -> bool:
     return not example.named_steps or bool(example.replicas and _has_conflict(example.replicas))
 
 
-def _pictures(example: Counterexample, last: int | None) -> tuple[str, str]:
-    """Return the picture to show, and the folded one: the diagram and the replicas' state, in some order."""
-    diagram = counterexample_picture(example, last=last or len(example.steps))
-    if diagram:
-        diagram = f'<div class="lk-scrolls" tabindex="0" role="group" aria-label="Diagram">{diagram}</div>'
+def _diagram(example: Counterexample, last: int | None) -> str:
+    image = counterexample_picture(example, last=last or len(example.steps))
+    return image and f'<div class="lk-scrolls" tabindex="0" role="group" aria-label="Diagram">{image}</div>'
 
+
+def _pictures(example: Counterexample, last: int | None) -> tuple[str, str]:
+    """Return the pictures to show, and the replicas' state if it is folded."""
+    diagram = _diagram(example, last)
     replicas = example.replicas
     essentials = None if replicas is None else replicas.essentials()
     if replicas is None or essentials is None:
         return diagram, ""
 
     state = _state_tables(essentials) + "".join(_origin(example, origin) for origin in replicas.origins)
-    if not diagram:
-        return state, ""
-    if _has_conflict(essentials):
-        return state, folded("Space-time diagram", diagram)
+    if not diagram or _has_conflict(essentials):
+        return state + diagram, ""
     return diagram, folded(f"State of the nodes: {', '.join(essentials.field_names)}", state)
 
 

@@ -38,6 +38,8 @@ NOTE_MARGIN = 54
 """The room for callouts above the first lane and below the last, in pixels."""
 BAND_ROOM = 30
 """The extra distance between two lanes that a partition separates."""
+STEPS_HEIGHT = 250
+"""The lanes of a counterexample share this many pixels, so that it fits on a screen with its report."""
 WIDTH_MAX = 960
 HOP_WIDTH = 72
 """A picture grows up to WIDTH_MAX to give each column this many pixels."""
@@ -64,6 +66,7 @@ class Frame(NamedTuple):
     right: float
     top: float
     lane_spacing: float
+    headroom: float = NOTE_MARGIN  # for callouts above the first lane
 
     @classmethod
     def of(cls, scene: Scene) -> Frame:
@@ -72,12 +75,14 @@ class Frame(NamedTuple):
         first, last = scene.ends
         width = min(max(WIDTH, round(left + HOP_WIDTH * (last - first))), WIDTH_MAX)
         spacing = max(56, min(104, 340 // max(1, len(scene.nodes) - 1)))
+        if scene.axis_caption == "step":
+            spacing = max(20, min(104, STEPS_HEIGHT // max(1, len(scene.nodes) - 1)))
         return cls(width, left, 12, NOTE_MARGIN + HEADING_HEIGHT * bool(scene.title), spacing)
 
 
 class _Geometry(DiagramGeometry):
     def __init__(self, scene: Scene, frame: Frame) -> None:
-        super().__init__(scene, is_compact=False)
+        super().__init__(scene)
         self._frame = frame
         self.left = frame.left
         self.right = frame.width - frame.right
@@ -159,7 +164,7 @@ class MessageDiagram(ScenePicture):
         symbols = [along(shaft, 1) for shaft in shafts]
         for event in self._events:
             symbols += [geometry.centre(event), *((x, y) for _, x, y in geometry.markers(event))]
-        top_left = geometry.left, max(0, self.frame.top - NOTE_MARGIN) + 2
+        top_left = geometry.left, max(0, self.frame.top - self.frame.headroom) + 2
         corners = top_left, (geometry.right, self._last_lane + NOTE_MARGIN)
         self.layout = BoxLayout(
             corners, shafts, symbols, [geometry.y(node) for node in range(len(scene.nodes))]
@@ -309,9 +314,9 @@ class MessageDiagram(ScenePicture):
                 yield column, self._place(column, candidates, shafts).draw(PAPER)
 
     def _callouts(self) -> Iterator[Layer]:
-        for event in self._events:
+        for event in sorted(self._events, key=lambda event: MarkerCode.VIOLATION not in event.marks):
             if event.note:
-                box = self._beside(event, Box.around(event.note, padding=3, lines_max=5, line_max=34))
+                box = self._beside(event, callout_box(event.note))
                 is_violation = MarkerCode.VIOLATION in event.marks
                 yield event.at, box.draw(PAPER, VIOLATION) if is_violation else box.draw(HIGHLIGHT, FAINT)
 
@@ -355,6 +360,10 @@ class MessageDiagram(ScenePicture):
             pointer = svg.line(*anchor, *box.nearest(*anchor), INK, width=0.8, stroke_dasharray="2 2")
             self._pointers.append((column, pointer))
         return box
+
+
+def callout_box(note: str) -> Box:
+    return Box.around(note, padding=3, lines_max=5, line_max=34)
 
 
 def _in_flight(ends: ArrowEnds, colour: str) -> str:

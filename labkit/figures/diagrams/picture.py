@@ -58,8 +58,6 @@ from labkit.state.text import cut
 
 THIN_ARROWS_FROM = 100
 """A diagram with at least this many messages has thinner arrows."""
-COMPACT_CROP = TOP - 28
-"""A compact picture has no heading, so this many pixels are removed from its top."""
 LEGEND_LEFT = 8.0
 LEGEND_ROW_HEIGHT = 18
 LEGEND_CHARACTER_WIDTH = 6.2
@@ -81,15 +79,13 @@ class LegendEntry(NamedTuple):
 class ScenePicture:
     """Renders `scene` as SVG. `whole` is the full run, of which `scene` may be only an excerpt.
 
-    A compact picture has no heading, and its lanes are closer together. The debugger's subclass overrides
-    ``_axis``, using ``_x`` and ``bottom``.
+    The debugger's subclass overrides ``_axis``, using ``_x`` and ``bottom``.
     """
 
-    def __init__(self, scene: Scene, whole: Scene, *, is_compact: bool = False) -> None:
+    def __init__(self, scene: Scene, whole: Scene) -> None:
         self.scene = scene
         self.whole = whole
-        self.is_compact = is_compact
-        self.geometry = DiagramGeometry(scene, is_compact)
+        self.geometry = DiagramGeometry(scene)
         self.bottom = self.geometry.bottom  # the y coordinate of the time axis
         self.colours = node_colours(scene.nodes)
         self.line_styles = message_lines(whole.types)  # by message type
@@ -105,6 +101,7 @@ class ScenePicture:
 
         # From back to front.
         parts = [
+            heading(self.whole.title, WIDTH),
             *map(self._network_fault, network_faults),
             *self._axis(),
             *map(self._leadership, scene.leaders),
@@ -116,11 +113,6 @@ class ScenePicture:
             *text.notes,
             *legend,
         ]
-        if self.is_compact:
-            parts = [tag("g", parts, transform=f"translate(0 -{COMPACT_CROP})")]
-            height -= COMPACT_CROP
-        else:
-            parts.insert(0, heading(self.whole.title, WIDTH))
         return picture(parts, WIDTH, height, self.whole.title, self.whole.summary())
 
     def _x(self, time: float) -> float:

@@ -24,8 +24,6 @@ NAME_MAX = 12
 """A node's name is truncated to this many characters."""
 DENSE_ABOVE = 150
 """A diagram of more messages than this is *dense*, and omits routine markers such as timers."""
-COMPACT_HEIGHT = 174
-"""In a compact picture, the distance in pixels from the first line to the last, unless there are many."""
 STUB_LENGTH = 22.0
 """The horizontal length, in pixels, of the arrow for a message that never arrives."""
 STUB_REACH = 0.44
@@ -54,13 +52,13 @@ class PlacedMarker(NamedTuple):
 
 
 class DiagramGeometry:
-    """Converts the times and nodes of `scene` to pixels. In a compact diagram, the lanes are closer."""
+    """Converts the times and nodes of `scene` to pixels."""
 
-    def __init__(self, scene: Scene, is_compact: bool) -> None:
+    def __init__(self, scene: Scene) -> None:
         self.scene = scene
         self.axis = Axis.of(scene)
         self.is_dense = len(scene.arrows) > DENSE_ABOVE
-        self._lane_spacing = _lane_spacing(len(scene.nodes), is_compact)
+        self._lane_spacing = _lane_spacing(len(scene.nodes))
 
         longest_name = max((len(cut(name, NAME_MAX)) for name in scene.nodes), default=2)
         self.left = 24.0 + 8 * longest_name
@@ -109,9 +107,6 @@ class DiagramGeometry:
         return placed
 
 
-def _lane_spacing(node_count: int, is_compact: bool) -> int:
+def _lane_spacing(node_count: int) -> int:
     """Return the distance between adjacent lanes, which shrinks as the number of nodes grows."""
-    if is_compact:
-        gaps = max(1, node_count - 1)
-        return max(26, min(76, COMPACT_HEIGHT // gaps))
     return min(96, 210 // max(1, node_count) + 16)

@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 
 from labkit.nodes.plain_data.plain import is_message
 from labkit.nodes.plain_data.plain_text import counted
+from labkit.reports.message_labels import message_label
 
 Change = tuple[str, str, str]
 """A change to a node's state, formatted for display: (variable name, old value, new value)."""
@@ -89,12 +90,7 @@ class Arrow(NamedTuple):
 
 def label_of(message: object, overrides: Labels | None = None) -> str:
     """Return the label that `overrides` or the class's own ``__label__`` gives a message, or else ""."""
-    declared = (overrides or {}).get(arrow_type(message), vars(type(message)).get("__label__", ""))
-    try:
-        label = declared.format(message) if isinstance(declared, str) else declared(message)
-    except Exception:  # a wrong program may send values that the label does not expect
-        return ""
-    return label.strip()[:TEXT_MAX] if isinstance(label, str) else ""
+    return message_label(message, (overrides or {}).get(arrow_type(message)))
 
 
 def arrow_type(message: object) -> str:
@@ -128,9 +124,10 @@ class Omitted(NamedTuple):
     messages: int = 0
     events: int = 0
     nodes: tuple[str, ...] = ()
+    steps: int = 0  # of a counterexample
 
     def __str__(self) -> str:
-        counts = (self.messages, "message"), (self.events, "other event")
+        counts = (self.steps, "step"), (self.messages, "message"), (self.events, "other event")
         parts = [counted(count, noun) for count, noun in counts if count]
         if self.nodes:
             parts.append(f"node {self.nodes[0]}" if len(self.nodes) == 1 else f"{len(self.nodes)} nodes")

@@ -17,6 +17,7 @@ from typing import Any
 from labkit.figures.assets import DIAGRAM_SCRIPTS, themed_image
 from labkit.figures.diagrams.axis import Axis
 from labkit.figures.diagrams.columns import in_columns, is_short
+from labkit.figures.diagrams.failure_diagram import failure_diagram
 from labkit.figures.diagrams.labels import notes_of
 from labkit.figures.diagrams.lanes import as_text
 from labkit.figures.diagrams.message_diagram import MessageDiagram
@@ -27,6 +28,7 @@ from labkit.figures.diagrams.step_labels import step_labels
 from labkit.figures.display import Figure, nothing_yet
 from labkit.figures.theme import message_lines, node_colours
 from labkit.nodes.trace import Trace
+from labkit.reports.counterexample import Counterexample
 
 ARROWS_MAX = 400
 """If a run contains more than ARROWS_MAX messages, the static image shows only part of the run.
@@ -160,26 +162,26 @@ def spacetime(
 
 
 def counterexample_picture(source: Any, last: int = 12) -> str:
-    """Return an ``<img>`` of the `last` steps of a counterexample, for a report. It has no title or script.
+    """Return an ``<img>`` of `last` steps of a counterexample, for a report. It has no title or script.
 
     For a run or a trace, it shows the `last` events up to the violation. Returns "" if there are no steps,
     or if an unwritten exercise stopped the run.
     """
-    scene = scene_of(source, title="Counterexample", last=last)
-    if not scene.moments or nothing_yet(source):
-        return ""
-
-    part = scene
-    if len(scene.moments) > last:
+    if isinstance(source, Counterexample):
+        if not source.steps:
+            return ""
+        diagram = failure_diagram(source, last or len(source.steps))
+    else:
+        scene = scene_of(source, title="")
+        if not scene.moments or nothing_yet(source):
+            return ""
         violations = _violation_indexes(scene)
         end = violations[0] + 1 if violations else len(scene.moments)
-        part = scene.between(max(0, end - last), end)
+        diagram = MessageDiagram(in_columns(scene.between(max(0, end - last), end)))
 
-    final = part.moments[-1]
-    ending = "The violating step" if MarkerCode.VIOLATION in final.marks else "The last step"
-    final_leaders = "".join(f" {span.text}." for span in part.leaders if span.end >= final.at)
-    alt = f"Space-time diagram of {part.summary()}. {ending}: {final.text}.{final_leaders}"
-    return themed_image(ScenePicture(part, scene, is_compact=True).svg(), alt)
+    drawn = diagram.scene
+    ending = "".join(f" The violating step: {drawn.moments[at].text}." for at in _violation_indexes(drawn))
+    return themed_image(diagram.svg(), f"Space-time diagram. {diagram.description()}{ending}")
 
 
 def _part_that_fits(scene: Scene) -> Scene:

@@ -47,10 +47,14 @@ _STEP_MARKS = {"start": MarkerCode.RESTART, "timer": MarkerCode.TIMER, "invoke":
 
 def scene_of_steps(example: Counterexample, title: str | None, last: int) -> Scene:
     """Build the scene of the `last` steps. The default title is the first line of the violation."""
-    shown = example.numbered(last)
-    steps = [formatted for _, formatted in shown]
     if title is None:
         title = example.what.splitlines()[0]
+    return scene_of_selection(example, title, example.numbered(last))
+
+
+def scene_of_selection(example: Counterexample, title: str, shown: list[tuple[int, FormattedStep]]) -> Scene:
+    """Build the scene of some of the pairs in ``example.numbered()``."""
+    steps = [formatted for _, formatted in shown]
     scene = Scene(title, "step", _nodes_in(steps))
     if any(formatted.is_in_excerpt for formatted in steps):
         scene.step_numbers = {time: number for time, (number, _) in enumerate(shown, start=1)}
@@ -136,12 +140,12 @@ def _sending_step(earlier_steps: list[FormattedStep], delivery: FormattedStep) -
     """Return the index of the last of `earlier_steps` that sent the delivered message, or NO_MOMENT."""
     for index, sender in reversed(list(enumerate(earlier_steps))):
         is_source = sender.step.node == delivery.step.source
-        if is_source and any(_is_delivered(line, delivery) for line in sender.sendings):
+        if is_source and any(is_delivered(line, delivery) for line in sender.sendings):
             return index
     return NO_MOMENT
 
 
-def _is_delivered(line: EffectLine, delivery: FormattedStep) -> bool:
+def is_delivered(line: EffectLine, delivery: FormattedStep) -> bool:
     """Return True if the send effect `line` sent the message that `delivery` delivers."""
     if delivery.message_id:
         return delivery.message_id in line.ids

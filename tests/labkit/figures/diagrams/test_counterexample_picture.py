@@ -1,4 +1,4 @@
-"""A report's compact diagram, the labels of steps, and the tint of a leader's line."""
+"""A report's diagram, the labels of steps, and the tint of a leader's line."""
 
 from __future__ import annotations
 
@@ -37,19 +37,19 @@ def test_the_picture_is_one_image_without_the_verdict() -> None:
     assert two_leaders().what not in html + svg_in(html)
 
 
-def test_only_the_violating_step_and_its_legend_are_red() -> None:
+def test_only_the_violating_step_its_callout_and_its_legend_are_red() -> None:
     drawing, _, _dark_theme = svg_in(counterexample_picture(two_leaders())).partition("<style>")
-    assert drawing.count(VIOLATION) == 2
+    assert drawing.count(VIOLATION) == 3
     assert VIOLATION not in svg_in(counterexample_picture(lost_reply()))
 
 
 @pytest.mark.parametrize("nodes", [2, 3, 5, 7])
-def test_twelve_steps_take_at_most_320_pixels(nodes: int) -> None:
+def test_twelve_steps_take_at_most_420_pixels(nodes: int) -> None:
     steps = (
         ScheduleStep("deliver", f"n{n % nodes + 1}", f"n{(n + 1) % nodes + 1}", Done("x")) for n in range(30)
     )
     svg = svg_in(counterexample_picture(found(*map(FormattedStep, steps))))
-    assert float(ElementTree.fromstring(svg).attrib["height"]) <= 320
+    assert float(ElementTree.fromstring(svg).attrib["height"]) <= 420
     assert {"19", "30"} <= set(svg_texts(svg))
 
 
