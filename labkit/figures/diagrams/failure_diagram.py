@@ -82,7 +82,7 @@ def _callouts(example: Counterexample, steps: Steps) -> dict[int, str]:
         lines = callout(formatted, headline, claims.get(number, ""))
         first = next(earlier for earlier in steps if steps[earlier].step == formatted.step)
         if first < number and formatted.step.kind == "deliver" and not formatted.application:
-            lines.insert(0, f"same message as in step {first}")
+            lines.insert(0, f"same message as step {first}")
         if number == symptom and example.is_unit_test and _is_waiting(example):
             lines.append("does not return")
         texts[number] = f"step {number}: " + "\n".join(lines)

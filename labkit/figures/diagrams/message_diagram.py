@@ -76,7 +76,7 @@ class Frame(NamedTuple):
         width = min(max(WIDTH, round(left + HOP_WIDTH * (last - first))), WIDTH_MAX)
         spacing = max(56, min(104, 340 // max(1, len(scene.nodes) - 1)))
         if scene.axis_caption == "step":
-            spacing = max(20, min(104, STEPS_HEIGHT // max(1, len(scene.nodes) - 1)))
+            spacing = max(20, min(150, STEPS_HEIGHT // max(1, len(scene.nodes) - 1)))
         return cls(width, left, 12, NOTE_MARGIN + HEADING_HEIGHT * bool(scene.title), spacing)
 
 

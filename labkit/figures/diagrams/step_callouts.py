@@ -18,7 +18,7 @@ from labkit.reports.formatted_step import FormattedStep
 from labkit.reports.formatting import ChangeText, as_words, attribute_of
 from labkit.state.text import cut
 
-CHANGES_MAX = 2
+CHANGES_MAX = 3
 WHOLE_MAX = 44
 """A longer change is shown only if the step has no shorter one."""
 LINE_MAX = 60

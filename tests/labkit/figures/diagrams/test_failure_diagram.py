@@ -60,7 +60,7 @@ def test_both_executions_of_a_duplicate_are_marked_however_early():
     example = failure(FIRST, AGAIN, *NOISE)
     assert callouts(example) == [
         "step 1: data['tab'] = tea",
-        "step 2: same message as in step 1\ndata['tab'] tea→teatea",
+        "step 2: same message as step 1\ndata['tab'] tea→teatea",
         "step 32: does nothing",
     ]
     scene = failure_diagram(example, 12).scene
