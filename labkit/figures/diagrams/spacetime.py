@@ -17,7 +17,6 @@ from typing import Any
 from labkit.figures.assets import DIAGRAM_SCRIPTS, themed_image
 from labkit.figures.diagrams.axis import Axis
 from labkit.figures.diagrams.columns import in_columns, is_short
-from labkit.figures.diagrams.failure_diagram import failure_diagram
 from labkit.figures.diagrams.labels import notes_of
 from labkit.figures.diagrams.lanes import as_text
 from labkit.figures.diagrams.message_diagram import MessageDiagram
@@ -170,6 +169,9 @@ def counterexample_picture(source: Any, last: int = 12) -> str:
     if isinstance(source, Counterexample):
         if not source.steps:
             return ""
+        # Imported late: only a failure needs it.
+        from labkit.figures.diagrams.failure_diagram import failure_diagram
+
         diagram = failure_diagram(source, last or len(source.steps))
     else:
         scene = scene_of(source, title="")
