@@ -27,6 +27,8 @@ REPEATS_MIN = 3
 """A kind of step is in the cycle if it occurs REPEATS_MIN times among a step's last CAUSES_MAX causes."""
 ROUND_MAX = 6
 """The maximum number of steps that are shown of one round."""
+SHARE_MIN = 0.5
+"""A cycle with a smaller share of the steps, such as a periodic timer, does not explain a storm."""
 
 _StepKind = tuple[str, type]
 """The kind of a step's event, and the class of its message or timer."""
@@ -58,7 +60,7 @@ class Storm(NamedTuple):
 
 
 def storm_in(trace: Trace) -> Storm | None:
-    """Return the cycle that dominates the end of `trace`, or None if no chain of causes repeats itself."""
+    """Return the cycle that dominates the end of `trace`, or None if there is none."""
     steps = linked_steps(trace)
     # Each of the last steps votes for the kinds of step that recur among its causes.
     votes = Counter(kinds for kinds in map(_recurring_kinds, steps[-LAST_STEPS:]) if kinds)
@@ -73,7 +75,15 @@ def storm_in(trace: Trace) -> Storm | None:
     first_round = _first_round(chain)
     later_steps = steps[first_round[0].number - 1 :]
     cycle_count = sum(_kind(step) in cycle_kinds for step in later_steps)
-    return Storm(first_round, share=cycle_count / len(later_steps))
+    share = cycle_count / len(later_steps)
+    return Storm(first_round, share) if share >= SHARE_MIN else None
+
+
+def most_frequent_message(trace: Trace) -> str:
+    """Describe a storm without a cycle, as the end of a sentence. Return "" if nothing was sent."""
+    counts = Counter(type(send.data).__name__ for send in trace.of_kind("send"))
+    classes = " and ".join(f"{count:,} are {name}" for name, count in counts.most_common(2))
+    return classes and f"; of its {counts.total():,} messages, {classes}"
 
 
 def _longest_chain(steps: Sequence[RunStep], kinds: frozenset[_StepKind]) -> list[RunStep]:

@@ -134,6 +134,11 @@ class ApplyReport:
         return f"entry {self.index}"
 
 
+@message
+class VRFailedApply(ApplyReport):
+    """`apply` raised an exception for `entry`. A failure report shows the entry, and the checks ignore it."""
+
+
 VR_MESSAGES = VRPrepare, VRPrepareOk, VRCommit, VRStartViewChange, VRDoViewChange, VRGetState, VRStartView
 
 
@@ -406,7 +411,11 @@ class ReplicatedLog:
     def _apply(self, index: int, entry: Any) -> None:
         """Apply an entry. Its report precedes its effects in the trace, so a crash cannot hide it."""
         position, self._changes = effect_count(self._node), []
-        self._machine.apply(index, entry)
+        try:
+            self._machine.apply(index, entry)
+        except Exception:
+            trace_report(self._node, "failed apply", index, VRFailedApply(index, entry), position=position)
+            raise
         report, self._changes = ApplyReport(index, entry, tuple(self._changes)), None
         trace_report(self._node, "log report", index, report, position=position)
 

@@ -36,6 +36,13 @@ REDIRECTS = "self.send(command.client, NotLeader(command.sequence, self.leader_i
 MISTAKES = {
     "first_election": [("self.load_snapshot()\n        self.reset_election_timer()", "self.load_snapshot()")],
     "term_of_a_vote": [(ADOPTS, "if message.term > self.current_term and type(message) is not RequestVote:")],
+    "term_of_a_refusal": [
+        (
+            ADOPTS,
+            "if message.term > self.current_term and not (type(message) is RequestVote and "
+            "(message.last_log_term, message.last_log_index) < (self.last_term(), self.last_index)):",
+        )
+    ],
     "first_vote": [(">= (self.last_term(),", "> (self.last_term(),")],
     "vote_in_a_new_term": [KEEPS_VOTE],
     "own_vote": [("self.current_term + 1, self.id", "self.current_term + 1, None")],

@@ -218,7 +218,7 @@ def _branches_by_span(source: str) -> dict[Span, _Branch]:
     branches: dict[Span, _Branch] = {}
     for node in ast.walk(tree):
         branch = _as_branch(node)
-        if branch and not _has_untraceable_body(branch):
+        if branch and not _has_untraceable_body(branch) and not _only_tests_class(branch.test):
             branches.update(dict.fromkeys(_spans(branch.test), branch))
     return branches
 
@@ -229,6 +229,20 @@ def _as_branch(node: ast.AST) -> _Branch | None:
     if isinstance(node, ast.match_case) and node.guard:
         return _Branch(node.pattern, node.guard, node.body)
     return None
+
+
+def _only_tests_class(test: ast.expr) -> bool:
+    """Whether a condition only dispatches on a class, which the report shows with the message anyway."""
+    match test:
+        case ast.UnaryOp(ast.Not(), operand):
+            return _only_tests_class(operand)
+        case ast.BoolOp(_, operands):
+            return all(map(_only_tests_class, operands))
+        case ast.Call(ast.Name("isinstance"), [subject, _]) | ast.Compare(
+            ast.Call(ast.Name("type"), [subject]) | ast.Attribute(subject, "__class__")
+        ):
+            return not ast.unparse(subject).startswith("self.")  # the node's state may be the cause
+    return False
 
 
 def _has_untraceable_body(branch: _Branch) -> bool:

@@ -20,7 +20,7 @@ from contextlib import suppress
 from dataclasses import replace
 
 from labkit.diagnosis.steps.step_recorder import RecordingProgram
-from labkit.diagnosis.storm import storm_in
+from labkit.diagnosis.storm import most_frequent_message, storm_in
 from labkit.judging.seeded_runs.minimize import EVENTS, Minimizer
 from labkit.judging.seeded_runs.omission_policy import FinishedRun
 from labkit.judging.seeded_runs.schedule_failure import shrunk_counterexample
@@ -148,7 +148,7 @@ def _described_storm(
     """Repeat the run up to the first round of the storm's cycle, and describe that part of it."""
     storm = storm_in(run.trace)
     if storm is None:
-        return example
+        return replace(example, what=example.what + most_frequent_message(run.trace))
     violation = storm.described(violation, run.events, run.now_ms)
     last_step_number = storm.round[-1].number
 

@@ -10,12 +10,19 @@ from typing import NamedTuple
 from given import VIEW_SERVICE, Ping
 
 from checks.driver import RECOVERY_MS, WRITERS, Driver
-from checks.monitor import size_of
+from checks.monitor import largest_field, size_of
 from labkit import Operation, expect
 from labkit.nodes.trace import DATA, KIND, NODE, PEER
 
 BUSY_CLIENTS = WRITERS[:3]
-Figures = dict[str, float]
+
+
+class Figures(dict[str, float]):
+    """Measurements by name. `culprits` says, for some of them, what contributes the most."""
+
+    def __init__(self, values: dict[str, float], culprits: dict[str, str] | None = None) -> None:
+        super().__init__(values)
+        self.culprits = culprits or {}
 
 
 class Limit(NamedTuple):
@@ -55,6 +62,8 @@ def expect_within_limits(figures: Figures) -> None:
     for name, value in figures.items():
         limit = LIMITS[name]
         what = f"property {limit.property}: {name}: {round(value, 2):,}; the limit is {limit.most:,}"
+        if name in figures.culprits:
+            what += f"; {figures.culprits[name]}"
         expect(value <= limit.most * (RATE_TOLERANCE if name in RATES else 1), what, limit.look_at)
 
 
@@ -77,17 +86,23 @@ def ping_figures(driver: Driver, since_ms: float = 0) -> Figures:
                 latest[node] = time_us
     gaps += [driver.run.now_us - time_us for time_us in latest.values()]
     seconds = max(1, (driver.run.now_ms - since_ms) / 1000)
-    return {PING_GAP: max(gaps) / 1000, PING_RATE: max(sent.values(), default=0) / seconds}
+    return Figures({PING_GAP: max(gaps) / 1000, PING_RATE: max(sent.values(), default=0) / seconds})
 
 
-def _replica_traffic(driver: Driver, first_row: int) -> list[int]:
-    """The size of each message between replicas from this row of the trace on."""
-    rows, servers = driver.run.trace.rows[first_row:], driver.servers
-    return [
-        size_of(row[DATA])
-        for row in rows
-        if row[KIND] == "send" and row[NODE] in servers and row[PEER] in servers
-    ]
+def _replica_traffic(driver: Driver, first_row: int, messages: str, size: str, per: int) -> Figures:
+    """Measure the `messages` between replicas and their `size` from this row on, each divided by `per`."""
+    counts: Counter[str] = Counter()
+    sizes: Counter[str] = Counter()
+    for row in driver.run.trace.rows[first_row:]:
+        if row[KIND] == "send" and row[NODE] in driver.servers and row[PEER] in driver.servers:
+            counts[type(row[DATA]).__name__] += 1
+            sizes[type(row[DATA]).__name__] += size_of(row[DATA])
+    culprits = {
+        figure: f"{counts[name]:,} {name} messages make up {amount / amounts.total():.0%} of that"
+        for figure, amounts in ((messages, counts), (size, sizes))
+        for name, amount in amounts.most_common(1)
+    }
+    return Figures({messages: counts.total() / per, size: sizes.total() / per}, culprits)
 
 
 def _latencies_ms(operations: Iterable[Operation]) -> list[float]:
@@ -104,10 +119,9 @@ def busy_figures(driver: Driver) -> Figures:
         f, key = driver.random.choice(("put", "put", "get")), driver.random.choice("abcd")
         driver.invoke(BUSY_CLIENTS[number % 3], f, key, f"{number:0100}" if f == "put" else None)
     driver.expect_progress()
-    sizes, operations = _replica_traffic(driver, first_row), list(driver.run.history)[first_operation:]
-    latencies = _latencies_ms(operations)
-    figures = {LATENCY: mean(latencies or [0]), MESSAGES: len(sizes) / 180, BYTES: sum(sizes) / 180}
-    return ping_figures(driver, start_ms) | figures
+    traffic = _replica_traffic(driver, first_row, MESSAGES, BYTES, per=180)
+    latency = mean(_latencies_ms(list(driver.run.history)[first_operation:]) or [0])
+    return Figures(ping_figures(driver, start_ms) | {LATENCY: latency} | traffic, traffic.culprits)
 
 
 def idle_figures(driver: Driver) -> Figures:
@@ -115,8 +129,8 @@ def idle_figures(driver: Driver) -> Figures:
     driver.wait(1_000)
     first_row, start_ms = len(driver.run.trace), driver.run.now_ms
     driver.wait(2_000)
-    sizes = _replica_traffic(driver, first_row)
-    return ping_figures(driver, start_ms) | {IDLE_MESSAGES: len(sizes) / 2, IDLE_BYTES: sum(sizes) / 2}
+    traffic = _replica_traffic(driver, first_row, IDLE_MESSAGES, IDLE_BYTES, per=2)
+    return Figures(ping_figures(driver, start_ms) | traffic, traffic.culprits)
 
 
 def memory_figures(driver: Driver) -> Figures:
@@ -137,23 +151,29 @@ def memory_figures(driver: Driver) -> Figures:
     driver.wait(1_000)
     after_workload = _largest_server(driver)
     driver.replay(copies)
-    return {MEMORY: max(after_workload, _size_after_backlog(driver))}
+    size, culprit = max(after_workload, _size_after_backlog(driver))
+    return Figures({MEMORY: size}, {MEMORY: culprit})
 
 
-def _largest_server(driver: Driver) -> int:
+def _largest_server(driver: Driver) -> tuple[int, str]:
+    """The size of the largest server's attributes, and a description of the largest one."""
     states = [driver.run.handle(id).attributes() for id in driver.servers if driver.run.is_up(id)]
-    return max(size_of(tuple(state.items())) for state in states)
+    return max(
+        (size_of(tuple(state.items())), largest_field({name: size_of(state[name]) for name in state}))
+        for state in states
+    )
 
 
-def _size_after_backlog(driver: Driver) -> int:
+def _size_after_backlog(driver: Driver) -> tuple[int, str]:
     """Measure after a second, or later if the size is too high but falling as a queue drains."""
     driver.wait(0)
-    size = _largest_server(driver)
+    size, _ = _largest_server(driver)
     while True:
         driver.wait(1_000)
-        before, size = size, _largest_server(driver)
+        before = size
+        size, culprit = _largest_server(driver)
         if size <= LIMITS[MEMORY].most or size >= before:
-            return size
+            return size, culprit
 
 
 def failover_figures(driver: Driver) -> Figures:
@@ -164,4 +184,4 @@ def failover_figures(driver: Driver) -> Figures:
     driver.calm()
     driver.invoke(WRITERS[0], "append", "x")
     driver.expect_progress()
-    return {FAILOVER: max(_latencies_ms(driver.run.history), default=0)}
+    return Figures({FAILOVER: max(_latencies_ms(driver.run.history), default=0)})

@@ -25,6 +25,12 @@ def size_of(value: Any) -> int:
     return len(repr(value))
 
 
+def largest_field(sizes: dict[str, int]) -> str:
+    """Name the attribute or saved value that takes the most bytes."""
+    name = max(sizes, key=sizes.__getitem__, default="")
+    return f"`{name}` takes {sizes.get(name, 0):,} bytes"
+
+
 def described(view: View) -> str:
     """Format a view for a failure message."""
     primary, backup = (server.short_form() if server else "none" for server in (view.primary, view.backup))
@@ -146,7 +152,7 @@ class Monitor:
         expect(
             sum(stored.values()) <= STORAGE_BYTES_MAX,
             f"property 1.4 (bounded memory): {node} has {sum(stored.values()):,} bytes in storage; "
-            f"the limit is {STORAGE_BYTES_MAX}",
+            f"the limit is {STORAGE_BYTES_MAX}; {largest_field(stored)}",
             "what you pass to storage.save: replicas keep their data in memory",
             about=[node],
             safety=True,

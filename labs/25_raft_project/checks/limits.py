@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any
 
 from labkit import Model, Operation
@@ -26,6 +27,24 @@ ATTRIBUTE_BYTES = 40_000
 def size_of(value: Any) -> int:
     """Return the size of plain data as JSON, in bytes. None counts as nothing."""
     return 0 if value is None else len(canonical(encode(value)))
+
+
+def measure(fields: dict[str, Any]) -> tuple[int, str]:
+    """Return the size of a server's attributes or saved values, and a description of the largest one."""
+    sizes = [(size_of(value), name) for name, value in fields.items()]
+    most, name = max(sizes, default=(0, ""))
+    return sum(size for size, _ in sizes), f"`{name}` takes {most:,} bytes"
+
+
+def main_class(messages: list[Any], cost: Callable[[Any], int] = lambda _: 1) -> str:
+    """Name the class of the messages that cost the most together, by default the most frequent one."""
+    costs: dict[str, list[int]] = {}
+    for message in messages:
+        costs.setdefault(type(message).__name__, []).append(cost(message))
+    if not (total := sum(map(sum, costs.values()))):
+        return ""
+    name = max(costs, key=lambda name: sum(costs[name]))
+    return f"{len(costs[name]):,} {name} messages make up {sum(costs[name]) / total:.0%} of that"
 
 
 class KeyValueModel(Model):

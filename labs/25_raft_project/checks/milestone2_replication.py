@@ -19,6 +19,7 @@ from checks.limits import (
     LATENCY_MS,
     MESSAGES_PER_FOLLOWER,
     PROGRESS_MS,
+    main_class,
     size_of,
 )
 from checks.milestone1_election import sent_between_servers
@@ -242,6 +243,7 @@ class Cost(NamedTuple):
     messages: float
     size: float
     duration_ms: float
+    sent: list[object]
 
 
 def cost_of(driver: Driver, f: str, count: int, value: str | None = None) -> Cost:
@@ -254,7 +256,8 @@ def cost_of(driver: Driver, f: str, count: int, value: str | None = None) -> Cos
         driver.wait(driver.random.between(10, 30))
     sent, shares = sent_between_servers(driver, row), count * (len(driver.servers) - 1)
     size = sum(size_of(event.data) for event in sent)
-    return Cost(mean(latencies), len(sent) / shares, size / shares, (driver.run.now_ms - start_ms) / count)
+    duration_ms, messages = (driver.run.now_ms - start_ms) / count, [event.data for event in sent]
+    return Cost(mean(latencies), len(sent) / shares, size / shares, duration_ms, messages)
 
 
 def cheap_commands(driver: Driver, f: str = "put") -> None:
@@ -269,13 +272,13 @@ def cheap_commands(driver: Driver, f: str = "put") -> None:
     expect(
         cost.messages <= limit,
         f"a {f} cost {cost.messages:.1f} messages per follower; "
-        f"with the idle allowance, the limit is {limit:.1f}",
+        f"with the idle allowance, the limit is {limit:.1f}; {main_class(cost.sent)}",
         "which events make the leader send AppendEntries",
     )
     expect(
         cost.size <= COPIES_PER_FOLLOWER * VALUE_LENGTH,
         f"a {f} cost {cost.size:,.0f} bytes per follower; "
-        f"the limit is {COPIES_PER_FOLLOWER * VALUE_LENGTH:,}",
+        f"the limit is {COPIES_PER_FOLLOWER * VALUE_LENGTH:,}; {main_class(cost.sent, size_of)}",
         "whether the leader sends entries that the follower has already acknowledged",
     )
 

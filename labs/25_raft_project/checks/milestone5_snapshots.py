@@ -16,7 +16,7 @@ from given import (
 
 from checks.driver import Driver, checks, drive, three_or_saved_one
 from checks.election_invariants import FROM_LEADER, TO_LEADER
-from checks.limits import ATTRIBUTE_BYTES, STORAGE_BYTES, TIMEOUT_MS, size_of
+from checks.limits import ATTRIBUTE_BYTES, STORAGE_BYTES, TIMEOUT_MS, measure
 from checks.milestone2_replication import FAST, cheap_commands
 from checks.milestone3_persistence import crash_on_acknowledgement
 from checks.second_terms import delayed_snapshots
@@ -70,10 +70,10 @@ def require_restored(driver: Driver, ids: Sequence[NodeId], why: str) -> None:
         )
 
 
-def largest_state(driver: Driver, commands: int) -> tuple[int, int]:
+def largest_state(driver: Driver, commands: int) -> tuple[tuple[int, str], tuple[int, str]]:
     """Run the workload of the specification, and return the largest storage and attribute sizes seen."""
     disks: dict[NodeId, dict[str, Any]] = {id: {} for id in driver.servers}
-    clients, row, largest = driver.run.system.client_ids, 0, (0, 0)
+    clients, row, largest = driver.run.system.client_ids, 0, ((0, ""), (0, ""))
     per_client = max(4, commands // 60)
     for batch in range(commands // (per_client * len(clients))):
         for client in clients:
@@ -88,10 +88,10 @@ def largest_state(driver: Driver, commands: int) -> tuple[int, int]:
                 disks[id].update(fields)
         row = len(driver.run.trace)
         for id in filter(driver.run.is_up, driver.servers):
-            stored = sum(map(size_of, disks[id].values()))
-            held = sum(map(size_of, driver.run.handle(id).attributes().values()))
+            stored = measure(disks[id])
+            held = measure(driver.run.handle(id).attributes())
             largest = max(largest[0], stored), max(largest[1], held)
-            if stored > STORAGE_BYTES or held > ATTRIBUTE_BYTES:
+            if stored[0] > STORAGE_BYTES or held[0] > ATTRIBUTE_BYTES:
                 return largest
     return largest
 
@@ -102,7 +102,7 @@ def bounded_state(driver: Driver, commands: int) -> None:
     down = driver.others(driver.require_leader())[:1] if len(driver.servers) > 1 else []
     for id in down:
         driver.run.crash(id)
-    stored, held = largest_state(driver, commands)
+    (stored, saved_value), (held, attribute) = largest_state(driver, commands)
     after = f"after {len(driver.run.history)} commands with a snapshot threshold of 10"
     advice = (
         "whether the log is trimmed, even while a follower is down, "
@@ -110,12 +110,12 @@ def bounded_state(driver: Driver, commands: int) -> None:
     )
     expect(
         stored <= STORAGE_BYTES,
-        f"{after}, a server stores {stored:,} bytes; the limit is {STORAGE_BYTES:,}",
+        f"{after}, a server stores {stored:,} bytes; the limit is {STORAGE_BYTES:,}; {saved_value}",
         advice,
     )
     expect(
         held <= ATTRIBUTE_BYTES,
-        f"{after}, a server's attributes take {held:,} bytes; the limit is {ATTRIBUTE_BYTES:,}",
+        f"{after}, a server's attributes take {held:,} bytes; the limit is {ATTRIBUTE_BYTES:,}; {attribute}",
         advice,
     )
     for id in down:

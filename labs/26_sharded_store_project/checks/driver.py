@@ -301,14 +301,17 @@ class Driver(labkit.Driver):
 
     # -- state -------------------------------------------------------------------------------------
 
+    def attributes(self, server: NodeId) -> dict[str, Any]:
+        """Return a server's attributes as plain data. They include its store, but not its log."""
+        return self.run.handle(server).attributes() if self.run.is_up(server) else {}
+
     def storage_text(self, server: NodeId) -> str:
         """Return a server's storage as JSON: `len` measures it, and `in` finds a marker."""
         return text_of(tuple(self.monitor.storage[server].values()))
 
     def attributes_text(self, server: NodeId) -> str:
-        """Return a server's attributes as JSON. They include its store, but not its log."""
-        attributes = self.run.handle(server).attributes() if self.run.is_up(server) else {}
-        return text_of(tuple(attributes.values()))
+        """Return a server's attributes as JSON."""
+        return text_of(tuple(self.attributes(server).values()))
 
 
 def system_of(groups: Sequence[int], controller: int, clients: Sequence[NodeId]) -> System:

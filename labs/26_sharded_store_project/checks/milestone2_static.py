@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from functools import partial
+from typing import Any
 
 from given import CONTROLLER, SHARDS, GroupId
 
@@ -193,15 +194,15 @@ def latency_and_idle_cost(driver: Driver) -> None:
     expect_idle(driver)
 
 
-def state_sizes(driver: Driver, server: NodeId) -> tuple[int, int]:
-    """Measure storage and attributes. The log bounds its own entries, whose number keeps changing."""
-    stored = tuple(value for name, value in driver.monitor.storage[server].items() if name != "vr_entries")
-    return len(text_of(stored)), len(driver.attributes_text(server))
+def measured_state(driver: Driver, server: NodeId) -> tuple[dict[str, Any], dict[str, Any]]:
+    """Return storage and attributes. The log bounds its own entries, whose number keeps changing."""
+    stored = {name: value for name, value in driver.monitor.storage[server].items() if name != "vr_entries"}
+    return stored, driver.attributes(server)
 
 
 def repeated_workload(driver: Driver, *, each: int) -> None:
     driver.join("g1")
-    sizes = []
+    states = []
     for repetition in range(2):
         for client in driver.clients:
             for number in range(each):
@@ -209,16 +210,17 @@ def repeated_workload(driver: Driver, *, each: int) -> None:
                 driver.invoke(client, "put" if value else "get", f"{client}x{number % 4}", value)
         driver.finish()
         driver.wait(IDLE_MS)
-        sizes.append({server: state_sizes(driver, server) for server in driver.members("g1")})
+        states.append({server: measured_state(driver, server) for server in driver.members("g1")})
     limits = {"storage": STORAGE_GROWTH_BYTES, "attributes": ATTRIBUTE_GROWTH_BYTES}
     for server in driver.members("g1"):
-        for (what, limit), before, after in zip(
-            limits.items(), sizes[0][server], sizes[1][server], strict=True
-        ):
+        for (what, limit), old, new in zip(limits.items(), states[0][server], states[1][server], strict=True):
+            before, after = (len(text_of(tuple(fields.values()))) for fields in (old, new))
+            growth = {name: len(text_of(new[name])) - len(text_of(old.get(name))) for name in new}
             expect(
                 after - before <= limit,
                 f"bounded state: when the clients repeated {each * len(driver.clients)} operations, "
-                f"the {what} of {server} grew from {before:,} to {after:,} bytes, by over {limit:,}",
+                f"the {what} of {server} grew from {before:,} to {after:,} bytes, by over {limit:,}; "
+                f"`{max(growth, key=growth.__getitem__, default=None)}` grew the most",
                 "what a server keeps for each operation: a client needs only its last result",
             )
 

@@ -8,6 +8,7 @@ from given import SHARDS, GroupId, group_of
 
 from checks.driver import ADMIN, Driver, checks, drive
 from checks.guarantees import Guarantees
+from checks.limits import text_of
 from checks.milestone3_handover import (
     CLIENTS,
     NEW,
@@ -99,12 +100,17 @@ class MarkedShards:
 
     def _in_servers(self) -> tuple[str, int, str] | None:
         driver = self.driver
-        for place, text_of in ("storage", driver.storage_text), ("attributes", driver.attributes_text):
+        for place, whole_text, fields_of in (
+            ("storage, under", driver.storage_text, driver.monitor.storage.__getitem__),
+            ("attribute", driver.attributes_text, driver.attributes),
+        ):
             for server in driver.servers:
-                text = text_of(server)
+                text = whole_text(server)
                 for shard, owner in enumerate(driver.config.shards):
                     if owner != group_of(server) and self.value(shard) in text:
-                        return server, shard, place
+                        fields = fields_of(server)
+                        name = next(name for name in fields if self.value(shard) in text_of(fields[name]))
+                        return server, shard, f"{place} `{name}`"
         return None
 
 

@@ -287,6 +287,23 @@ def outdated_candidate(script: Script, case: tuple[Terms, Terms]) -> None:
 
 @scenario(
     2,
+    "a server that refuses its vote still adopts the candidate's higher term",
+    rule(1),
+    liveness=True,
+    relies_on=(elections.term_of_a_vote,),
+)
+def term_of_a_refusal(script: Script) -> None:
+    script.start_with(log_of(2, 2))
+    reply = script.insist("n2", 9, log_of(2))
+    if reply and not reply.vote_granted and reply.term < 9 and script.campaign().term <= 9:
+        raise Broken(
+            f"n1 refused a candidate of term 9 whose log is outdated, and replied with term {reply.term}.",
+            "It adopts term 9 before it compares the logs, and refuses in that term.",
+        )
+
+
+@scenario(
+    2,
     "a server votes for a candidate whose log is at least as up-to-date",
     rule(4),
     cases=(((2,), (2,)), ((2,), (2, 2)), ((2, 2, 2), (2, 4))),

@@ -71,6 +71,21 @@ def test_each_outcome_is_the_value_of_its_condition():
     assert min(outcomes.count(True), outcomes.count(False)) > 300
 
 
+@pytest.mark.parametrize(
+    ("test", "is_quoted"),
+    [
+        ("isinstance(m, int)", False),
+        ("not isinstance(m, str) or type(m) in (int, str)", False),
+        ("m.__class__ is int", False),
+        ("isinstance(m, int) and m > 0", True),
+        ("isinstance(self.real, int)", True),
+    ],
+)
+def test_a_condition_that_only_tests_the_class_of_a_message_is_left_out(test, is_quoted):
+    conditions = conditions_in(f"def handler(self, m):\n    if {test}:\n        return 1\n", 1, 1)
+    assert [condition.text for condition in conditions] == [test] * is_quoted
+
+
 NESTED = """
 def is_free(key):
     if key == "x":
