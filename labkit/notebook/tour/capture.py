@@ -176,7 +176,7 @@ class StepCapture:
             if moment.note and moment.note in accusations:
                 moment.marks += MarkerCode.VIOLATION
         lanes = self._drawing.lanes or self._lanes(messages)
-        scene.spans = _faults_among(lanes, scene, self.began_us)
+        scene.spans = _faults_among(lanes, scene, self.began_us, messages)
         scene.spans = [span for span in scene.spans if not span.links or _explains(span, messages, lanes)]
         columns = in_columns(scene, lanes)
         for moment in columns.moments:
@@ -219,11 +219,18 @@ class StepCapture:
         return top_client + [member for side in sides for member in side if member not in top_client]
 
 
-def _faults_among(lanes: Collection[NodeId], scene: Scene, began_us: float) -> list[Span]:
-    """Return the faults, with only the cut links between `lanes`. Earlier faults start at the edge."""
+def _faults_among(
+    lanes: Collection[NodeId], scene: Scene, began_us: float, messages: Sequence[Message]
+) -> list[Span]:
+    """Return the faults, with only the cut links between `lanes`. Earlier faults start at the edge.
+
+    A one-way cut is left out unless it stops one of the `messages`, so that a partition keeps its band.
+    """
+    lossy = {(one.send.node, one.send.peer) for one in messages if one.fate == "drop"}
     faults: list[Span] = []
     for span in sorted(scene.spans, key=lambda span: bool(span.links)):
         links = tuple(link for link in span.links if link[0] in lanes and link[1] in lanes)
+        links = tuple((a, b) for a, b in links if (b, a) in links or (a, b) in lossy)
         if (span.links and not links) or not span.extent:
             continue
         start, (first, last) = span.start, span.extent
@@ -244,11 +251,18 @@ def _links_text(links: Collection[tuple[NodeId, NodeId]]) -> str:
 
 
 def _explains(cut: Span, messages: Sequence[Message], lanes: Sequence[NodeId]) -> bool:
-    """Whether a cut stops one of the messages, or is a partition during any of them."""
+    """Whether a cut stops one of the messages, or is a partition that none of them crosses."""
     during = [
         one for one in messages if cut.start <= (one.ended_us or one.send.time_us or 0) / 1000 <= cut.end
     ]
-    if band_lanes(cut, lanes):
+    bands = band_lanes(cut, lanes)
+    is_crossed = any(
+        (one.send.node in lanes[:band]) != (one.send.peer in lanes[:band])
+        for one in during
+        for band in bands
+        if (one.send.node, one.send.peer) not in cut.links
+    )
+    if bands and not is_crossed:
         return bool(during) or not messages
     return any(one.fate == "drop" and (one.send.node, one.send.peer) in cut.links for one in during)
 

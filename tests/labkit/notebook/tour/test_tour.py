@@ -531,3 +531,16 @@ def test_the_introduction_is_shown_while_the_processes_start(monkeypatch: pytest
         assert "Two nodes." in output.display.call_args.args[0]["text/html"]
         output.update.assert_not_called()
     assert output.update.call_args.args[0]["text/html"] == ""
+
+
+@pytest.mark.parametrize(("lanes", "has_band"), [(("c1", "n1", "n2"), True), (("n1", "n2", "c1"), False)])
+def test_cuts_that_stop_no_message_are_drawn_only_as_a_band_that_no_arrow_crosses(lanes, has_band):
+    async def write_beside_cuts(run: Run) -> str:
+        run.cluster.partition(("n1",), ("n2",))
+        run.cluster.cut("n2", "c1")
+        await run.call("c1", "put", "n1", "a")
+        run.draw(lanes=lanes)
+        return "Written."
+
+    spans = picture(played(script(write_beside_cuts))).scene.spans
+    assert [span.links for span in spans] == ([(("n1", "n2"), ("n2", "n1"))] if has_band else [])
