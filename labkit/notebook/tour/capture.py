@@ -32,7 +32,7 @@ LANES_MAX = 5
 """Idle servers are drawn only if the picture then has at most this many lanes."""
 ROUTINE_US = 1_000_000
 """How far before a step to look for routine messages, at a time scale of 1."""
-FAULT_CAPTIONS = {MarkerCode.CRASH: "killed", MarkerCode.RESTART: "restarts"}
+FAULT_CAPTIONS = {"crash": "killed", "start": "restarts", "pause": "paused", "resume": "resumes"}
 EVENTS_MAX = 20_000
 """Of a longer step, only the beginning is drawn or, if it failed, the end."""
 
@@ -179,16 +179,18 @@ class StepCapture:
         scene.spans = _faults_among(lanes, scene, self.began_us, messages)
         scene.spans = [span for span in scene.spans if not span.links or _explains(span, messages, lanes)]
         columns = in_columns(scene, lanes)
-        for moment in columns.moments:
+        arrow_ends = {end for arrow in columns.arrows for end in (arrow.start, arrow.end)}
+        for index, moment in enumerate(columns.moments):
             # The cards have the state, and a timer that matters has a bar.
             moment.marks = moment.marks.replace(MarkerCode.TIMER, "").replace(MarkerCode.DISK_WRITE, "")
             if (
                 self._suspects is None
+                and index in arrow_ends
                 and len(self._drawn_requests(columns.nodes[moment.node], messages)) <= 1
             ):
                 moment.caption = ""  # the cards have the call and the result
-            if moment.marks:
-                moment.caption = FAULT_CAPTIONS.get(moment.marks[0], moment.caption)
+            if moment.marks.startswith((MarkerCode.CRASH, MarkerCode.RESTART, MarkerCode.NOTE)):
+                moment.caption = FAULT_CAPTIONS.get(moment.kind, moment.caption)
         return columns
 
     def _lanes(self, messages: Sequence[Message]) -> list[NodeId]:
