@@ -30,6 +30,9 @@ class Create:
     ephemeral: bool = False
     sequential: bool = False
 
+    def __label__(self) -> str:
+        return f"Create\n{'sequential' if self.sequential else _znode_name(self.path)}"
+
 
 @message
 class Delete:
@@ -37,6 +40,9 @@ class Delete:
 
     path: str
     version: int = -1
+
+    def __label__(self) -> str:
+        return f"Delete\n{_znode_name(self.path)}"
 
 
 @message
@@ -46,6 +52,9 @@ class Exists:
     path: str
     watch: bool = False
 
+    def __label__(self) -> str:
+        return f"Exists{', watch' if self.watch else ''}\n{_znode_name(self.path)}"
+
 
 @message
 class GetData:
@@ -53,6 +62,9 @@ class GetData:
 
     path: str
     watch: bool = False
+
+    def __label__(self) -> str:
+        return "GetData\nand watch" if self.watch else "GetData"
 
 
 @message
@@ -63,6 +75,9 @@ class SetData:
     data: Any
     version: int = -1
 
+    def __label__(self) -> str:
+        return f"SetData {brief(self.data)}" + (f"\nif version {self.version}" if self.version >= 0 else "")
+
 
 @message
 class GetChildren:
@@ -70,6 +85,9 @@ class GetChildren:
 
     path: str
     watch: bool = False
+
+    def __label__(self) -> str:
+        return "GetChildren\nand watch" if self.watch else "GetChildren"
 
 
 @message
@@ -86,6 +104,16 @@ class ZkReply:
     data: Any = None
     version: int | None = None
     children: tuple[str, ...] | None = None
+
+    def __label__(self) -> str:
+        if self.path:
+            return f"created\n{_znode_name(self.path)}"
+        if self.children is not None:
+            return f"children:\n{', '.join(map(_znode_name, self.children)) or 'none'}"
+        if self.version is not None:
+            data = "ok" if self.data is None else f"data {brief(self.data)}"
+            return f"{data}\nversion {self.version}"
+        return self.error or "ok"
 
     def short_form(self) -> str:
         fields = {"path": self.path, "data": self.data, "version": self.version, "children": self.children}
@@ -104,6 +132,9 @@ class ZkPacket:
     xid: int
     body: Any
 
+    def __label__(self) -> str:
+        return str(self.body.__label__())
+
     def short_form(self) -> str:
         return brief(self.body)
 
@@ -116,6 +147,9 @@ class WatchEvent:
     index: int
     path: str
 
+    def __label__(self) -> str:
+        return f"watch event\n{_znode_name(self.path)}"
+
     def short_form(self) -> str:
         return f"WatchEvent({self.path!r})"
 
@@ -127,6 +161,8 @@ class SessionPing:
     session: str
     events_received: int
 
+    __label__ = "ping"
+
 
 @message
 class SessionExpired:
@@ -134,7 +170,14 @@ class SessionExpired:
 
     session: str
 
+    __label__ = "session\nexpired"
+
 
 def sequence_number(name: str) -> int:
     """Return the number at the end of a sequential znode's name or path."""
     return int(name[-10:])
+
+
+def _znode_name(path: str) -> str:
+    """Shorten a path for a diagram: a sequential znode is shown by its number."""
+    return f"znode {sequence_number(path)}" if path[-10:].isdecimal() else path.rpartition("/")[2]

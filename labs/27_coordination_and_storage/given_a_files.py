@@ -20,6 +20,8 @@ class FencedRead:
     token: int
     number: int
 
+    __label__ = "read\ntoken {0.token}"
+
 
 @message
 class FencedWrite:
@@ -30,6 +32,9 @@ class FencedWrite:
     number: int
     lines: tuple[str, ...]
 
+    def __label__(self) -> str:
+        return f"write [{', '.join(self.lines)}]\ntoken {self.token}"
+
 
 @message
 class FencedReply:
@@ -38,6 +43,9 @@ class FencedReply:
     number: int
     accepted: bool
     lines: tuple[str, ...] = ()
+
+    def __label__(self) -> str:
+        return f"accepted\n{', '.join(self.lines)}" if self.accepted else "rejected"
 
 
 class FencedStore(Node):

@@ -16,11 +16,15 @@ class DbRead:
     id: int  # a response repeats the id of its request
     key: str
 
+    __label__ = "read {0.key}"
+
 
 @message
 class DbValue:
     id: int
     value: int
+
+    __label__ = "value {0.value}"
 
 
 @message
@@ -29,10 +33,14 @@ class DbWrite:
     key: str
     value: int
 
+    __label__ = "write\n{0.key} = {0.value}"
+
 
 @message
 class DbWritten:
     id: int
+
+    __label__ = "written"
 
 
 class Database(Node):

@@ -18,11 +18,15 @@ class CacheGet:
     id: int
     key: str
 
+    __label__ = "get {0.key}"
+
 
 @message
 class CacheHit:
     id: int
     value: int
+
+    __label__ = "hit: {0.value}"
 
 
 @message
@@ -30,10 +34,15 @@ class CacheMiss:
     id: int
     token: Any  # any plain data; the client repeats it in its CacheSet
 
+    def __label__(self) -> str:
+        return "miss" if self.token is None else f"miss\ntoken {self.token}"
+
 
 @message
 class CacheWait:
     id: int
+
+    __label__ = "wait"
 
 
 @message
@@ -42,16 +51,23 @@ class CacheSet:
     value: int
     token: Any
 
+    def __label__(self) -> str:
+        return f"set {self.key} = {self.value}" + ("" if self.token is None else f"\ntoken {self.token}")
+
 
 @message
 class CacheDelete:
     id: int
     key: str
 
+    __label__ = "delete {0.key}"
+
 
 @message
 class CacheDeleted:
     id: int
+
+    __label__ = "deleted"
 
 
 class NaiveCache(Node):

@@ -18,17 +18,23 @@ class LeasedValue:
     value: int
     lease: Any  # any plain data except None
 
+    __label__ = "value {0.value}\nlease {0.lease}"
+
 
 @message
 class Invalidate:
     key: str
     lease: Any
 
+    __label__ = "invalidate {0.key}\nlease {0.lease}"
+
 
 @message
 class InvalidateAck:
     key: str
     lease: Any
+
+    __label__ = "ack\nlease {0.lease}"
 
 
 class TtlClient(DatabaseClient):

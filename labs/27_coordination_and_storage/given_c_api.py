@@ -43,6 +43,9 @@ class ChunkReport:
     rack: str
     versions: tuple[tuple[str, int], ...]
 
+    def __label__(self) -> str:
+        return "heartbeat\n" + ", ".join(f"version {version}" for _, version in self.versions)
+
 
 @message
 class SetVersion:
@@ -51,6 +54,8 @@ class SetVersion:
     handle: str
     version: int
 
+    __label__ = "set\nversion {0.version}"
+
 
 @message
 class VersionRecorded:
@@ -58,6 +63,8 @@ class VersionRecorded:
 
     handle: str
     version: int
+
+    __label__ = "recorded\nversion {0.version}"
 
 
 @message
@@ -69,6 +76,8 @@ class ChunkLease:
     secondaries: tuple[str, ...]
     expires_ms: float
 
+    __label__ = "lease\nversion {0.version}"
+
 
 @message
 class FindPrimary:
@@ -77,6 +86,8 @@ class FindPrimary:
     request_id: int
     path: str
     index: int
+
+    __label__ = "who is\nprimary?"
 
 
 @message
@@ -87,6 +98,8 @@ class PrimaryFound:
     handle: str
     primary: str
 
+    __label__ = "primary\nis {0.primary}"
+
 
 @message
 class RecordAppend:
@@ -96,6 +109,8 @@ class RecordAppend:
     handle: str
     data: bytes  # 1 to CHUNK_SIZE / 4 bytes
 
+    __label__ = "append\nrecord"
+
 
 @message
 class AppendResult:
@@ -104,6 +119,9 @@ class AppendResult:
     request_id: int
     status: str  # "ok", "full" or "not primary"
     offset: int | None = None  # where the record starts, if "ok"
+
+    def __label__(self) -> str:
+        return self.status if self.offset is None else f"{self.status},\noffset {self.offset}"
 
 
 @message
@@ -115,6 +133,8 @@ class WriteChunk:
     offset: int
     data: bytes
 
+    __label__ = "write at\noffset {0.offset}"
+
 
 @message
 class ChunkWritten:
@@ -124,6 +144,8 @@ class ChunkWritten:
     version: int
     offset: int
 
+    __label__ = "written\nat {0.offset}"
+
 
 @message
 class FindChunks:
@@ -131,6 +153,8 @@ class FindChunks:
 
     request_id: int
     path: str
+
+    __label__ = "where is\n{0.path}?"
 
 
 @message
@@ -140,6 +164,9 @@ class ChunksFound:
     request_id: int
     locations: tuple[tuple[str, tuple[str, ...]], ...]
 
+    def __label__(self) -> str:
+        return "\n".join(f"on {', '.join(servers)}" for _, servers in self.locations) or "no chunks"
+
 
 @message
 class ReadChunk:
@@ -148,6 +175,8 @@ class ReadChunk:
     request_id: int
     handle: str
 
+    __label__ = "read\n{0.handle}"
+
 
 @message
 class ChunkData:
@@ -155,6 +184,9 @@ class ChunkData:
 
     request_id: int
     data: bytes
+
+    def __label__(self) -> str:
+        return f"{len(self.data)} bytes"
 
 
 @message
@@ -174,6 +206,8 @@ class CloneChunk:
     version: int
     target: str
 
+    __label__ = "clone\nto {0.target}"
+
 
 @message
 class InstallReplica:
@@ -181,3 +215,5 @@ class InstallReplica:
 
     handle: str
     replica: ChunkReplica
+
+    __label__ = "replica\nversion {0.replica.version}"

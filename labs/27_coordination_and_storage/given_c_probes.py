@@ -15,6 +15,8 @@ class CallPrepareLease:
     handle: str
     servers: tuple[str, ...]
 
+    __label__ = "prepare_lease\n{0.handle}"
+
 
 @message
 class CalledGrantLease:
@@ -22,16 +24,22 @@ class CalledGrantLease:
     version: int
     servers: tuple[str, ...]
 
+    __label__ = "grant_lease\nversion {0.version}"
+
 
 @message
 class CallIsCurrent:
     handle: str
     versions: tuple[int, ...]
 
+    __label__ = "is_current?\n{0.versions}"
+
 
 @message
 class CurrentVersions:
     versions: tuple[int, ...]
+
+    __label__ = "current:\n{0.versions}"
 
 
 @message
@@ -41,10 +49,15 @@ class CallPlanClones:
     goal: int
     limit: int
 
+    __label__ = "plan_clones\nlimit {0.limit}"
+
 
 @message
 class PlannedClones:
     clones: tuple[Clone, ...]
+
+    def __label__(self) -> str:
+        return "\n".join(f"{clone.source} to {clone.target}" for clone in self.clones) or "no clones"
 
 
 class ChunkVersionProbe(GfsMaster):

@@ -109,7 +109,6 @@ run = demos.handover()
 plots.requests(run, "c1 releases the simple lock while c2 waits")
 
 # %% [markdown]
-# The diagram labels each `ZkReply` with its result.
 # c2's first `Create` fails, so it sets a watch and waits.
 # c1's `Delete` fires the watch, and c2's second `Create` succeeds.
 #

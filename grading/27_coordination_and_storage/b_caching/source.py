@@ -29,13 +29,15 @@ from given_b_read_leases import *
 # - A **get** asks the cache first. On a *hit*, the cache has the value. On a *miss*, the client reads the database, and *fills* the cache by sending it a *set*.
 # - A **put** writes to the database, and then deletes the key from the cache. This is **cache invalidation**. The put completes when both servers have responded.
 #
-# Each response repeats the id of its request. The field that is `None` in this diagram is unused until section 2.
+# Each response repeats the id of its request.
 
 # %% run
 from support import caching_demos as demos
 from support import caching_plots as plots
+from support.diagram_notes import fill_and_hit
 
-spacetime(demos.miss_then_hit(), title="A miss, a fill and a hit")
+spacetime(demos.miss_then_hit(), title="A miss, a fill and a hit",
+          nodes=("cache", "reader", "db"), notes=fill_and_hit)
 
 # %% [markdown]
 # Now a get overlaps with a put.
@@ -52,7 +54,7 @@ from support.diagram_notes import stale_set
 
 run = demos.slow_fill(NaiveCache)
 display(spacetime(demos.messages(run), title="A slow set and a put",
-                  notes=stale_set))
+                  nodes=("reader", "cache", "db", "writer"), notes=stale_set))
 value = demos.read_an_hour_later(run)
 reveal("get_after_slow_fill", str(value))
 
@@ -225,7 +227,10 @@ assert len(stale) == 1
 # Despite the name, this is a different mechanism from memcache's lease, which never delays a write.
 
 # %% run
-spacetime(demos.lease_and_write(), title="A write revokes the lease L")
+from support.diagram_notes import revocation
+
+spacetime(demos.lease_and_write(), title="A write revokes the lease L",
+          notes=revocation, to_scale=True)
 
 # %% [markdown]
 # The given code stores the data, retries requests, and queues writes.

@@ -45,9 +45,11 @@ from given_c_master import *
 
 # %% run
 from support import file_system_demos as demos
+from support.diagram_notes import record_append
 from support.file_system_plots import replica_figure
 
-spacetime(demos.normal_append(), title="Client c1 appends a record")
+spacetime(demos.normal_append(), title="Client c1 appends a record",
+          notes=record_append)
 
 # %% claim
 assert (CHUNK_SIZE, REPLICATION_GOAL, CHUNK_LEASE_MS) == (64, 3, 400)
@@ -524,7 +526,7 @@ tour
 assert tour.passed, tour
 
 # %% [markdown]
-# The table shows the file's first chunk on each disk, and assumes one letter per record. A retried append can leave a duplicate, or a hole, which is shown as `-`.
+# A chunkserver's card shows the file's first chunk on its disk, and assumes one letter per record. A retried append can leave a duplicate, or a hole, which is shown as `-`.
 #
 # ## 8. Break it
 # Our client asks the master before every operation, which would overload the master of a large cluster.

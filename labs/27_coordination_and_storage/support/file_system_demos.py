@@ -36,13 +36,13 @@ def normal_append() -> Trace:
         (GFS_MASTER, "c1", "cs1", "cs2", "cs3"),
         [
             (0, "c1", GFS_MASTER, FindPrimary(1, PATH, 0)),
-            (6, GFS_MASTER, "c1", PrimaryFound(1, CHUNK, "cs1")),
-            (12, "c1", "cs1", RecordAppend(2, CHUNK, b"A")),
-            (18, "cs1", "cs2", write),
-            (20, "cs1", "cs3", write),
-            (26, "cs2", "cs1", written),
-            (29, "cs3", "cs1", written),
-            (35, "cs1", "c1", AppendResult(2, "ok", 0)),
+            (5, GFS_MASTER, "c1", PrimaryFound(1, CHUNK, "cs1")),
+            (10, "c1", "cs1", RecordAppend(2, CHUNK, b"A")),
+            (15, "cs1", "cs2", write),
+            (15, "cs1", "cs3", write),
+            (20, "cs2", "cs1", written),
+            (20, "cs3", "cs1", written),
+            (25, "cs1", "c1", AppendResult(2, "ok", 0)),
         ],
     )
 

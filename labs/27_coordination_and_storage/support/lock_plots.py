@@ -4,53 +4,24 @@ from __future__ import annotations
 
 from typing import Any
 
-from given_a_api import NODE_EXISTS, ZOOKEEPER, ZkPacket, ZkReply
+from given_a_api import ZOOKEEPER
 
-from labkit import Operation, Simulation, message, spacetime
+from labkit import Operation, Simulation, spacetime
 from labkit.figures.charts import sweep
 from labkit.figures.vega import enable, finished
-from labkit.nodes.trace import Trace
-
-
-@message
-class Ok:
-    """A successful reply in a diagram."""
-
-
-@message
-class Data:
-    """A successful reply with data in a diagram."""
-
-    data: Any
-
-
-@message
-class NodeExists:
-    """The reply to a failed Create in a diagram."""
-
-
-@message
-class SetData:
-    """A write in a diagram, without its path and version."""
-
-    data: Any
-
-
-def _abridged(body: Any) -> Any:
-    """Return a message that is short enough to label an arrow."""
-    if isinstance(body, ZkReply) and body.error in (None, NODE_EXISTS):
-        return NodeExists() if body.error else Ok() if body.data is None else Data(body.data)
-    return SetData(body.data) if type(body).__name__ == "SetData" else body
+from support.diagram_notes import recipe
 
 
 def requests(run: Simulation, title: str) -> Any:
-    """Draw the requests, replies and watch events of a run, without their session headers."""
-    events = run.trace.of_kind("send", "deliver", "drop")
-    rows = [
-        tuple(e._replace(data=_abridged(e.data.body)) if isinstance(e.data, ZkPacket) else e) for e in events
-    ]
+    """Draw the requests, replies and watch events of a run, with the service between its clients."""
     first, *others = run.trace.nodes[1:]
-    return spacetime(Trace((first, ZOOKEEPER, *others), rows), title=title)
+    return spacetime(
+        run,
+        title=title,
+        nodes=(first, ZOOKEEPER, *others),
+        notes=recipe,
+        timers=lambda timer: "request timeout" if timer.data == "connection loss" else None,
+    )
 
 
 def _label(operation: Operation, tokens: bool) -> str:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from itertools import dropwhile
+from itertools import dropwhile, pairwise
 
 from given_a_api import ZOOKEEPER
 from given_a_files import FILE_STORE
@@ -14,6 +14,7 @@ from labkit import KeyValue, Link, NodeId, Operation, System, Tour, check_linear
 from labkit.notebook.tour import Run, counted, duration, listed
 from labkit.state.conflicts import Mark
 from support import tour_monitors as monitors
+from support import tour_pictures as pictures
 from support.file_system_demos import PATH, letters
 from support.tour_monitors import (
     CHUNKSERVERS,
@@ -44,6 +45,8 @@ fencing = Tour(
     time_scale=5,
     shown=(ZOOKEEPER, FILE_STORE, "c1", "c2"),
     monitor=monitors.lock_states,
+    card=pictures.lock_card,
+    request=pictures.lock_request,
     display=monitors.show_locks,
     heading="Servers and workers",
     example=("read", FILE, None),
@@ -53,7 +56,7 @@ fencing = Tour(
 @fencing.step("Acquire the lock", checks=["27.2"])
 async def acquire(run: Run) -> str:
     def is_watching() -> bool:
-        requests = [send.data.body for send in run.sent("ZkPacket") if send.node == "c2"]
+        requests = [getattr(one.data, "body", None) for one in run.events("deliver") if one.peer == "c2"]
         return any(getattr(request, "watch", False) for request in requests)
 
     lock, read = await run.finish(run.submit("c1", [("acquire", LOCK), ("read", FILE)]))
@@ -68,6 +71,7 @@ async def acquire(run: Run) -> str:
     run.expect(
         not run.waiter.is_done, "c2's acquire ended, although c1 has not released the lock.", marks=TOKENS
     )
+    pictures.draw_queue(run)
     return (
         f"c1 acquired the lock with token {run.token}, and read the file in order to add a line. "
         "c2 has set a watch, and waits for its turn."
@@ -85,6 +89,7 @@ async def pause_holder(run: Run) -> str:
         marks=TOKENS,
     )
     run.new_token = lock.result
+    pictures.draw_expiry(run)
     return (
         f"c1 (process {run.pid('c1')}) was stopped with SIGSTOP, so its pings stopped and its session "
         f"expired. After {duration(run.ms_until(lock))}, c2 had the lock with token {lock.result}, "
@@ -97,6 +102,7 @@ async def raise_fence(run: Run) -> str:
     read = await run.call("c2", "read", FILE)
     run.expect(read.result != "rejected", "The storage server rejected the read of the new holder, c2.")
     run.lines = read.result
+    pictures.draw_file_access(run, "FencedRead", f"the highest token is now {run.new_token}")
     return (
         f"c2 read the file, so the highest token that the storage server has accepted is {run.new_token}. "
         "Both workers now have a copy, and each is about to add a line and write it back."
@@ -106,13 +112,15 @@ async def raise_fence(run: Run) -> str:
 async def write_with_stale_token(run: Run, subject: str) -> None:
     """Let c1 write, and fail unless the storage server, which `subject` describes, rejects the write."""
     write = await run.call("c1", "write", FILE, "A")
+    blamed = [run.blame(reply, "accepts a stale token") for reply in run.sent("FencedReply")[-1:]]
     run.expect(
         write.result != "accepted",
         f"{subject} accepted c1's write with the stale token {run.token}, although c2 had already read the "
         f"file with token {run.new_token}. The copy that c2 has read lacks line A.",
-        marks=[Mark("c1", "token"), Mark("c1", "write"), Mark(FILE_STORE, "fence")],
+        marks=[Mark("c1", "token"), Mark(FILE_STORE, "fence"), *blamed],
         continues=True,
     )
+    pictures.draw_file_access(run, "FencedWrite", f"token {run.token} < {run.new_token}: stale")
 
 
 @fencing.step("Resume the old holder", checks=["27.3"])
@@ -165,6 +173,7 @@ async def check_file(run: Run) -> str:
         marks=[Mark(FILE_STORE, "lines"), Mark("c1", "write")],
     )
     await expect_file(run, (*run.lines, "B"))
+    pictures.draw_file_access(run, "FencedWrite", f"token {run.new_token} is current: stores B")
     return (
         f"The storage server accepted c2's write with token {run.new_token}, and c2 read line B back. "
         "The rejected writes of c1 had no effect, and no accepted write was lost."
@@ -191,6 +200,8 @@ read_leases = Tour(
     time_scale=3,
     shown=(DATABASE, "reader", "writer"),
     monitor=monitors.cache_states,
+    card=pictures.cache_card,
+    request=pictures.cache_request,
     display=monitors.show_caches,
     heading="Database and clients",
     monitor_reads_disks=True,
@@ -254,6 +265,11 @@ async def fill_cache(run: Run) -> str:
     gets = await run.finish(run.submit("reader", [("get", KEY)] * GETS))
     requests, times = len(run.sent("DbRead")), sorted(map(run.latency_ms, gets))
     run.expect(requests < GETS, f"The {GETS} gets sent {requests} requests to the database: none was a hit.")
+    pictures.draw_leases(run)
+    run.draw(lanes=("reader", DATABASE))
+    for call, result in pairwise(one for one in run.events("invoke", "send", "ok") if one.node == "reader"):
+        if (call.kind, result.kind) == ("invoke", "ok"):
+            run.note(result, "cache\nhit")
     return (
         f"The reader's {GETS} gets sent {counted(requests, 'request')} to the database, and its cache "
         f"answered the rest under a lease. The slowest get took {duration(times[-1])}, and the fastest "
@@ -269,11 +285,14 @@ async def invalidate(run: Run) -> str:
     run.expect(
         read.result == 1,
         f"The put of 1 had completed, but the reader then got {read.result} from its cache: a stale read.",
-        marks=STALE_READ,
+        marks=[*STALE_READ, run.blame(run.events("ok")[-1], f"gets {read.result} from its cache")],
     )
     run.expect(run.sent("Invalidate"), "The database applied the put without asking for the reader's lease.")
     run.expect(run.sent("InvalidateAck"), "The reader did not acknowledge the invalidation of its lease.")
     run.expect(polls_after_ack(run) <= POLLS_MAX, "The put kept waiting after the reader gave up its lease.")
+    pictures.draw_leases(run)
+    run.note(run.first("send", "InvalidateAck"), "gives up its lease")
+    run.note(run.first("ok", at="writer"), f"done after {duration(run.latency_ms(write))}")
     return (
         "The reader took a new lease, and acknowledged an invalidation when the writer put 1. "
         f"The put took {duration(run.latency_ms(write))}, and the reader's next get returned 1."
@@ -291,8 +310,14 @@ async def wait_for_expiry(run: Run) -> str:
         lease_age_ms >= CACHED_TERMS_MIN * TERM_MS * run.cluster.time_scale,
         f"The put of 2 completed after {duration(run.latency_ms(write))}, while the paused reader still had "
         "a valid lease on the old value. A reader that is only cut off would still return it.",
-        marks=STALE_READ,
+        marks=[
+            *STALE_READ,
+            *(run.blame(one, "writes during the lease") for one in run.sent("DbWritten")[:1]),
+        ],
     )
+    pictures.draw_leases(run)
+    run.note(run.first("send", "DbWritten"), "no ack: it has waited\nfor the lease to expire")
+    run.note(run.first("ok", at="writer"), f"done after {duration(run.latency_ms(write))}")
     return (
         f"The reader (process {run.pid('reader')}) was stopped with SIGSTOP, with {duration(left_ms)} left "
         f"on a new lease, so it could not acknowledge an invalidation. The put of 2 took "
@@ -310,6 +335,8 @@ async def check_history(run: Run) -> str:
         f"{result} The history is not linearizable.",
         marks=STALE_READ,
     )
+    pictures.draw_leases(run)
+    run.note(run.first("send", "DbRead"), "its lease has expired:\nasks the database")
     return (
         f"{result} The history of {counted(len(history), 'operation')} is linearizable, so the cache "
         "never returned a stale value."
@@ -330,6 +357,8 @@ chunk_failure = Tour(
     link=Link(delay_ms=(2, 5)),
     time_scale=4,
     monitor=chunk_states,
+    card=pictures.chunk_card,
+    request=pictures.chunk_request,
     display=monitors.show_chunks,
     shown=(GFS_MASTER, *CHUNKSERVERS, "c1"),
     heading="Master and chunkservers",
@@ -397,6 +426,10 @@ async def append(run: Run) -> str:
     run.primary = run.sent("ChunkLease")[-1].peer
     holders = run.holders = await listed_replicas(run, REPLICATION_GOAL)
     expect_records(run, holders, "A")
+    pictures.draw_append(run, "A")
+    run.draw(lanes=(GFS_MASTER, "c1", run.primary, *holders))
+    for result in run.sent("AppendResult")[-1:]:
+        run.note(result, "all 3 replicas have A")
     return (
         f"The master placed a new chunk on {listed(holders)}, and gave {run.primary} a lease as its primary. "
         f"After {duration(run.latency_ms(operation))}, c1's record A was on all three replicas."
@@ -419,6 +452,11 @@ async def kill_primary(run: Run) -> str:
         checks=["27.6"],
         continues=True,
     )
+    pictures.draw_append(run, "B")
+    versions = [send for send in pictures.latest(run, "SetVersion") if send.peer in holders]
+    run.draw(versions, lanes=(run.primary, GFS_MASTER, "c1", *holders))
+    for send in versions[:1]:
+        run.note(send, f"a new version, without {run.primary}")
     return (
         f"{run.primary} (process {run.pid(run.primary)}) was killed with SIGKILL, and the spare, "
         f"{run.spare}, is cut off for now. The append of B took {duration(run.latency_ms(operation))}, and "
@@ -443,6 +481,10 @@ async def clone(run: Run) -> str:
     await run.until(is_cloning, "the master to order a clone")
     holders = await listed_replicas(run, REPLICATION_GOAL)
     expect_records(run, holders, "AB")
+    pictures.draw_heartbeat(run, run.spare, f"only 2 replicas, and {run.spare} is back")
+    sends = pictures.latest(run, "SetVersion", "CloneChunk", "InstallReplica")
+    run.draw(sends, lanes=(run.primary, GFS_MASTER, *holders))
+    run.note(run.first("deliver", "InstallReplica", at=run.spare), "the third replica")
     return (
         f"The master heard from {run.spare}, and had the chunk cloned to it. "
         f"Three running chunkservers again have both A and B, at version {version_at(run, run.spare)}."
@@ -468,6 +510,12 @@ async def check_read(run: Run) -> str:
         {"A", "B"} <= set(records),
         f"c1 read {listed(records)} from {server}, but both A and B had been acknowledged.",
         marks=[Mark(server, "records")],
+    )
+    pictures.draw_heartbeat(run, run.primary, f"an old version: {run.primary} is stale")
+    run.draw(
+        pictures.latest(run, "FindChunks", "ChunksFound", "ReadChunk", "ChunkData"),
+        lanes=(run.primary, GFS_MASTER, "c1", server),
+        labels={"ChunkData": lambda reply: " ".join(letters(reply.data))},
     )
     return (
         f"{run.primary} restarted with version {version_at(run, run.primary)}, which lacks B, so the master "
