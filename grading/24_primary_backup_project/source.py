@@ -217,7 +217,7 @@ assert run.violation is None
 # |---|---|
 # | `given.py` | the given code |
 # | `checks/` | the public checks, which you may read |
-# | `support/`, `recorded/` | the experiments, charts and recorded runs of this page, which you need not read |
+# | `support/` | the experiments and charts of this page, which you need not read |
 
 # %% project=primary_backup.py
 from labkit import Node, message
@@ -578,7 +578,7 @@ tour
 assert tour.passed, tour
 
 # %% [markdown]
-# The panel shows the last view that the view service told each server; `n1#2` is n1 with incarnation 2. Your own attributes are under *Other state*.
+# A server's card shows its role in the last view that the view service told it. A recording leaves out the messages between servers. Your own attributes are under *Break things yourself*, in *Other state*; there, `n1#2` is n1 with incarnation 2.
 # Most of a failover is the view service's wait for missing pings, which takes 1.2 to 1.5 s at this speed. What else must happen before a client gets its reply?
 # On a busy machine, a delayed server looks like a crashed one, so you may see extra view changes.
 #

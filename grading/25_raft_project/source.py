@@ -203,7 +203,7 @@ assert [send.data.leader_commit for send in sends[-2:]] == [1, 1]
 # |---|---|
 # | `given.py`, `given_test_clients.py` | the given code |
 # | `checks/` | the public checks, which you may read |
-# | `support/`, `recorded/` | the experiments, charts and recorded runs of this page, and the reports' scenarios, which you need not read |
+# | `support/` | the experiments and charts of this page, and the reports' scenarios, which you need not read |
 
 # %% project=raft.py
 from labkit import Node, message

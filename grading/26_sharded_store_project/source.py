@@ -267,7 +267,7 @@ spacetime(transfer(), title="A transaction across two groups")
 # |---|---|
 # | `given.py`, `given_*.py` | the given code |
 # | `checks/` | the public checks, which you may read |
-# | `support/`, `recorded/` | the experiments, charts and recorded runs of this page, which you need not read |
+# | `support/` | the experiments and charts of this page, which you need not read |
 
 # %% project=sharded_store.py
 from labkit import Node, message
@@ -797,7 +797,7 @@ tour
 assert tour.passed, tour
 
 # %% [markdown]
-# The panel shows what the given log and store report. Your own attributes, such as locks, are under *Other state*.
+# A server's card shows the shards in its store, and the balance of its first account. A recording leaves out the messages between groups. Your own attributes, such as locks, are under *Break things yourself*, in *Other state*.
 # Divide the time that the migration took into its parts: the view change in g1, your own polling or retry interval, and the log commits in both groups.
 #
 # To chart a migration under load, as at the top of this page, run `timeline(await join_and_kill_leader(load_project()))` in a new cell. After milestone 4, pass `transactions=False`.

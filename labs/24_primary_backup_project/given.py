@@ -143,6 +143,8 @@ class Ping:
     incarnation: int
     acknowledged: int
 
+    __label__ = "ping\nack view {0.acknowledged}"
+
 
 @message
 class GetView:

@@ -194,6 +194,18 @@ class ClientRequest:
 
     command: Command | Transaction | Join | Leave | Move | Query
 
+    def __label__(self) -> str:
+        match self.command:
+            case Command(f=f, key=key):
+                return f"{f} {key}"
+            case Transaction(steps=(Transfer(source, target, amount),)):
+                return f"transfer {amount}\n{source} to {target}"
+            case Transaction(keys=keys):
+                return "transaction\n" + (" ".join(keys) if len(keys) <= 4 else f"of {len(keys)} keys")
+            case Join(groups=groups) | Leave(groups=groups):
+                return f"{type(self.command).__name__} {' '.join(groups)}"
+        return type(self.command).__name__
+
 
 @message
 class ClientReply:
@@ -201,6 +213,11 @@ class ClientReply:
 
     sequence: int
     result: Any = None
+
+    def __label__(self) -> str:
+        if isinstance(self.result, Config):
+            return f"Config {self.result.number}"
+        return "done" if self.result is None else f"result\n{self.result!r}"
 
 
 @message

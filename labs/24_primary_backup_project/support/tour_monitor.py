@@ -78,7 +78,7 @@ def display(id: NodeId, state: Any, show: Any) -> None:
     if "latest_get" in state:
         show.field("latest_get", "latest get")
         return
-    show.field("view", "latest view", agrees=True)
+    show.field("view_number", "latest view", agrees=True)
     show.field("view_primary", "primary")
     show.field("view_backup", "backup")
     if id == VIEW_SERVICE:
@@ -96,4 +96,4 @@ def _latest_get(cluster: Cluster, id: NodeId) -> Text:
 
 def _columns(view: Any) -> dict[str, Any]:
     primary, backup = (server.short_form() if server else "none" for server in (view.primary, view.backup))
-    return {"view": view.number, "view_primary": primary, "view_backup": backup}
+    return {"view_number": view.number, "view_primary": primary, "view_backup": backup}

@@ -11,6 +11,7 @@ from labkit import Link, Operation, System, Tour, check_linearizable
 from labkit.nodes.trace import Event
 from labkit.notebook.tour import Batch, Run, counted, duration
 from labkit.state.conflicts import Mark
+from support import tour_pictures as pictures
 from support.tour_monitor import display, monitor_of, states
 
 SERVERS = ("n1", "n2", "n3")
@@ -30,6 +31,8 @@ failover = Tour(
     heading="View service, servers and clients",
     monitor=states,
     display=display,
+    card=pictures.card,
+    request=pictures.request,
     example=("get", KEY, None),
 )
 
@@ -49,11 +52,14 @@ async def settled_view(run: Run, without: str = "") -> Any:
 
 def expect_linearizable(run: Run, read: Operation, story: str, checks: Sequence[str] = ()) -> None:
     """End the tour if the history is not linearizable. The failure begins with the sentence `story`."""
+    replies = [
+        send for send in run.sent("Reply") if (send.peer, send.data.result) == (read.client, read.result)
+    ]
     run.expect(
         check_linearizable(run.cluster.history, StoreModel()),
         f"{story} Then {read.client}'s get of x returned {read.result!r}, and no single copy of the store "
         "could have given the clients their results.",
-        marks=[Mark(read.client, "latest_get")],
+        marks=[Mark(read.client), *(run.blame(send, f"answers {read.result!r}") for send in replies[:1])],
         checks=checks,
     )
 
@@ -95,6 +101,7 @@ def expect_replication(run: Run, primary: str, backup: str) -> None:
         any(requested_ms <= ms <= replied_ms for ms in arrivals(run, primary, backup)),
         f"The primary {primary} acknowledged c1's append before its backup {backup} could have received it. "
         "A crash at that moment would have lost an acknowledged write.",
+        marks=[run.blame(replies_to(run, "c1", "a")[0], "replies before the backup has it")],
         checks=["24.2"],
     )
 
@@ -107,6 +114,7 @@ async def append(run: Run) -> str:
     if view == before:  # a busy machine can cause a view change
         expect_replication(run, view.primary.id, view.backup.id)
     expect_linearizable(run, await run.call("c1", "get", KEY), "c1 appended 'a'.")
+    pictures.draw_replication(run, operation, view)
     return (
         f"c1 appended 'a' in {duration(run.latency_ms(operation))}. The primary, {view.primary.id}, has "
         f"acknowledged view {view.number}, which promises that the backup, {view.backup.id}, can take over."
@@ -127,6 +135,10 @@ async def kill(run: Run) -> str:
     story = f"The clients appended 'a', 'b' and 'c' once each, and retried after {old} was killed."
     expect_linearizable(run, read, story, checks=["24.1", "24.2", "24.3"])
     failover_ms = run.ms_until(operation, since=run.events("crash")[0])
+    run.draw(lanes=("c1", old, view.primary.id, VIEW_SERVICE))
+    pictures.draw_lost_reply(run, replies_to(run, "c1", "b")[0], view.primary.id)
+    pictures.draw_view(run, view, view.primary.id, "takes over")
+    pictures.draw_operation(run, operation, view.primary.id, "a retry: not\nappended again")
     return (
         f"c1 appended 'b' and c2 appended 'c', both replies were lost, and you killed {old} (process "
         f"{run.pid(old)}). {view.primary.id} took over and answered c1's retry {duration(failover_ms)} after "
@@ -145,6 +157,12 @@ async def restart(run: Run) -> str:
     run.expect(incarnation > before, f"{id} restarted, but its incarnation is not higher than {before}.")
     view = await settled_view(run)
     role = monitor_of(run.cluster).role(id)
+    pictures.draw_view(run, view, id, f"its role is now: {role}")
+    run.draw(
+        [send for send in run.sent("Ping") if send.node == id][:1],
+        lanes=(id, VIEW_SERVICE, *SERVERS),
+        labels={"Ping": "ping\nincarnation {0.incarnation}"},
+    )
     return (
         f"{id} restarted with empty memory as process {run.pid(id)}, and pings with incarnation "
         f"{incarnation} instead of {before}. It is {'' if role == 'idle' else 'the '}{role} in view "
@@ -161,12 +179,17 @@ async def partition(run: Run) -> str:
     view = await settled_view(run, without=old)
     for server in (view.primary, view.backup):
         run.cluster.network.heal(server.id, "c2")
-    await run.finish(run.unanswered)
+    (retry,) = await run.finish(run.unanswered)
     read = await run.call("c2", "get", KEY)
     story = (
         f"c2 appended 'c' once, and retried it at {view.primary.id}, which had joined by a state transfer."
     )
     expect_linearizable(run, read, story, checks=["24.3"])
+    lost = {event.id for event in run.events("drop") if event.peer == old}
+    pings = [send for send in run.sent("Ping") if send.node == old and send.id in lost]
+    run.draw(pings[:1], lanes=(old, VIEW_SERVICE, view.primary.id, "c2"))
+    pictures.draw_view(run, view, view.primary.id, "takes over")
+    pictures.draw_operation(run, retry, view.primary.id, "a retry: not\nappended again")
     return (
         f"{old} and c1 no longer hear from vs, and {view.primary.id} has taken over in view {view.number}. "
         f"It had joined by a state transfer, and answered c2's retry of 'c' without appending again: "
@@ -177,7 +200,7 @@ async def partition(run: Run) -> str:
 @failover.step("Read from the deposed primary", checks=["24.4"])
 async def read_from_deposed(run: Run) -> str:
     old = run.old
-    await run.call("c2", "append", KEY, "d")
+    write = await run.call("c2", "append", KEY, "d")
     earlier = len(arrivals(run, "c1", old))
     run.stranded = run.submit("c1", [("get", KEY)])
     await run.until(
@@ -185,6 +208,9 @@ async def read_from_deposed(run: Run) -> str:
         f"c1 to retry its get at {old}",
     )
     expect_no_stale_read(run)
+    new = monitor_of(run.cluster).view.primary.id
+    pictures.draw_operation(run, write, new, f"{old} misses this write")
+    pictures.draw_stranded_get(run, old, new)
     return (
         f"c2 appended 'd' at the new primary, so {old}'s copy is out of date. c1 then sent a get to "
         f"{old}, which can still reach its former backup, and did not get a stale value."
@@ -199,6 +225,10 @@ async def check_history(run: Run) -> str:
     view = await settled_view(run)
     expect_linearizable(run, read, "The clients appended 'a' to 'd', and the partition healed.")
     operations = counted(len(run.cluster.history), "operation")
+    run.draw(lanes=(run.old, VIEW_SERVICE, "c1", view.primary.id))
+    pictures.draw_view(run, view, run.old, "learns that it is deposed")
+    pictures.draw_view(run, view, "c1")
+    pictures.draw_operation(run, read, view.primary.id, "the latest value")
     return (
         f"{run.old} learned of view {view.number}, and c1's get returned {read.result!r}. The history "
         f"of {operations} is linearizable: no append was lost or executed twice."

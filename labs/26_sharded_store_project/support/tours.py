@@ -13,8 +13,9 @@ from labkit.nodes.facts import Violation
 from labkit.nodes.trace import Event
 from labkit.notebook.tour import Run, StepFailed, counted, duration, listed
 from labkit.state.conflicts import Mark
+from support import tour_pictures as pictures
 from support.tour_monitor import CHANGES, display, monitor_of, states, store_changes
-from support.traces import is_report
+from support.traces import is_report, latest_leader
 
 GROUPS = {"g1": ("g1a", "g1b", "g1c"), "g2": ("g2a", "g2b", "g2c")}
 ROLES = {"ctla": "Controller"} | dict.fromkeys((*GROUPS["g1"], *GROUPS["g2"]), "ShardServer")
@@ -49,6 +50,8 @@ bank = Tour(
     heading="Controller and shard groups",
     monitor=states,
     display=display,
+    card=pictures.card,
+    request=pictures.request,
     example=("get", ACCOUNTS[0], None),
 )
 
@@ -112,6 +115,11 @@ async def find_leader(run: Run, group: GroupId) -> NodeId:
     return await run.until(agreed_leader, f"{group} to agree on a leader")
 
 
+def leaders(run: Run) -> tuple[NodeId, NodeId]:
+    """Return the latest leaders of g1 and g2, which stand for their groups in the pictures."""
+    return latest_leader(run.cluster, "g1"), latest_leader(run.cluster, "g2")
+
+
 async def join(run: Run, group: GroupId) -> Any:
     """Let a group join, and return the new configuration."""
     config = (await run.call("c1", "join", None, (group,))).result
@@ -124,7 +132,7 @@ def cut_off_g2(run: Run) -> None:
     run.cluster.partition(GROUPS["g2"], ("ctla", *GROUPS["g1"]))
 
 
-@bank.step("Open ten accounts", checks=["26.1", "26.2"])
+@bank.step("Open ten accounts", checks=["26.1", "26.2"], shows=["tables"])
 async def open_accounts(run: Run) -> str:
     config = await join(run, "g1")
     await run.finish(run.submit("c1", [("put", key, str(BALANCE)) for key in ACCOUNTS]), timeout_s=SETTLING_S)
@@ -153,6 +161,12 @@ async def add_group(run: Run) -> str:
         "g2 has a shard, although it cannot have received any from g1.",
         marks=cells("g2", run.moving),
     )
+    g1, g2 = leaders(run)
+    run.draw(lanes=("ctla", "c1", g1, g2))
+    joined = [operation for operation in run.cluster.history if operation.f == "join"][-1]
+    pictures.draw_operation(run, joined, f"assigns {pictures.shards_text(run.moving)} to g2")
+    pictures.draw_exchange(run, g1, g2, "drop")
+    pictures.draw_operation(run, read, "serves a shard that stays")
     return (
         f"Configuration {config.number} assigns shards {listed(run.moving)} to g2, which is cut off from the "
         f"other servers, so they cannot move yet. g1 still serves the shards that stay: a get of {read.key} "
@@ -178,6 +192,12 @@ async def migrate(run: Run) -> str:
     await run.until(has_arrived, "g2 to install its shards", timeout_s=SETTLING_S)
     moved_ms = run.ms_until(last_install(run))
     await run.until(lambda: holds(run, "g1", run.staying), "g1 to delete its copies", timeout_s=SETTLING_S)
+    g1, g2 = leaders(run)
+    run.draw(lanes=(run.killed, g1, g2))
+    pictures.draw_takeover(run, g1)
+    pictures.note_change(run, g2, "install", "installs shards")
+    pictures.note_change(run, g1, "delete", "deletes its copies")
+    pictures.draw_exchange(run, g1, g2, "deliver")
     return (
         f"{run.killed} (process {run.pid(run.killed)}) was killed with SIGKILL, and "
         f"{await find_leader(run, 'g1')} took over. g2 had its five shards after {duration(moved_ms)}, and "
@@ -200,6 +220,14 @@ async def start_transfer(run: Run) -> str:
         marks=transfer_cells(run),
         checks=["26.5"],
     )
+    g1, g2 = leaders(run)
+    requests = [
+        send for one in run.transfer.operations for send in pictures.requests_of(run, one) if send.peer == g2
+    ]
+    run.draw(requests[:1] + requests[-1:], lanes=("c2", g2, g1))
+    pictures.draw_exchange(run, g1, g2, "drop")
+    for retry in requests[1:][-1:]:
+        run.note(retry, "retries: no commit without g1")
     return (
         f"{run.killed} restarted and caught up, and g2 is cut off again. A client keeps retrying to move "
         f"{AMOUNT} from {source} in g2 to {target} in g1, which cannot commit without both groups."
@@ -231,6 +259,13 @@ async def commit(run: Run) -> str:
         lambda: (balances(run, "g2", source), balances(run, "g1", target)) == ({debited}, {credited}),
         f"the replicas to store {debited} in {ACCOUNTS[source]} and {credited} in {ACCOUNTS[target]}",
     )
+    g1, g2 = leaders(run)
+    run.draw(lanes=(old, "c2", g2, g1), labels={"ClientReply": "committed"})
+    pictures.draw_takeover(run, g2)
+    pictures.draw_operation(run, transfer)
+    debited_ms = pictures.note_change(run, g2, "write", f"{ACCOUNTS[source]} = {debited}")
+    credited_ms = pictures.note_change(run, g1, "write", f"{ACCOUNTS[target]} = {credited}")
+    pictures.draw_exchange(run, g1, g2, "deliver", until_ms=max(debited_ms, credited_ms, committed_ms))
     return (
         f"{old} (process {run.pid(old)}) was killed, {await find_leader(run, 'g2')} took over, and the "
         f"transfer completed after {duration(committed_ms)}. It took effect once in each group: "
@@ -245,6 +280,11 @@ async def check_history(run: Run) -> str:
     result = f"One transaction read all ten accounts, and found a total of {total:,}."
     run.expect(not judge_store(run.cluster), f"{result} The history is not strict serializable.")
     operations = counted(len(store_operations(run.cluster.history)), "operation")
+    g1, g2 = leaders(run)
+    read = [operation for operation in run.cluster.history if operation.f == "txn"][-1]
+    run.draw(lanes=("c2", g1, g2), labels={"ClientReply": f"{SHARDS} balances"})
+    pictures.draw_operation(run, read, "one atomic read of both groups")
+    pictures.draw_exchange(run, g1, g2, "deliver", until_ms=run.ms_until(read))
     return (
         f"{result} The history of {operations} is strict serializable: one server that ran them one at a "
         "time could have given the same results."

@@ -1,0 +1,108 @@
+"""Choose the messages that the tour's steps draw. Those between servers are found by their links alone."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from given import VIEW_SERVICE
+
+from labkit import NodeId, Operation
+from labkit.nodes.trace import Event
+from labkit.notebook.tour import Run, one_per_link
+
+LABELS = {
+    "Request": lambda request: f"{request.command.f} {request.command.value or request.command.key}",
+    "Reply": lambda reply: (
+        f"ok, length {reply.result}" if isinstance(reply.result, int) else repr(reply.result)
+    ),
+    "ViewReply": "view {0.view.number}\nprimary {0.view.primary.id}",
+    "Ping": "ping",
+}
+
+
+def card(id: NodeId, state: Any) -> dict[str, str]:
+    """Return the texts on the card of the view service or a server."""
+    view = {"view_number": f"view {state['view_number']}"}
+    if id == VIEW_SERVICE:
+        return {"view_primary": f"primary: {state['view_primary'].partition('#')[0]}"} | view
+    return {"role": state["role"]} | view
+
+
+def request(operation: Operation) -> tuple[str, str]:
+    """Return the texts on a client's cards."""
+    if operation.f == "append":
+        return f"append {operation.value}", "done"
+    return f"{operation.f} {operation.key}", f"got {operation.result!r}"
+
+
+def delivered(run: Run, source: NodeId, destination: NodeId) -> list[tuple[Event, Event]]:
+    """Return the send and the delivery of each message that crossed a link in this step."""
+    sends = {send.id: send for send in run.sent() if (send.node, send.peer) == (source, destination)}
+    return [(sends[one.id], one) for one in run.events("deliver") if one.peer == source and one.id in sends]
+
+
+def draw_last(run: Run, source: NodeId, effect: Event | None) -> tuple[Event | None, Event | None]:
+    """Draw the last message from `source` that arrived before `effect`. Return its send and delivery."""
+    if effect:
+        for send, delivery in reversed(delivered(run, source, effect.node)):
+            if run.ms_until(delivery) <= run.ms_until(effect):
+                run.draw([send])
+                return send, delivery
+    return None, None
+
+
+def draw_operation(run: Run, operation: Operation, primary: NodeId, note: str = "") -> Event | None:
+    """Draw the reply that completed an operation, with a `note`, and the last request. Return the reply."""
+    run.draw([], labels=LABELS)
+    for send, delivery in reversed(delivered(run, primary, operation.client)):
+        if (operation.invoked_us or 0) <= (delivery.time_us or 0) <= (operation.returned_us or 0):
+            run.draw([send])
+            draw_last(run, operation.client, send)
+            if note:
+                run.note(send, note)
+            return send
+    return None
+
+
+def draw_replication(run: Run, operation: Operation, view: Any) -> None:
+    """Draw an operation, and the last exchange with the backup before its reply."""
+    primary, backup = view.primary.id, view.backup.id
+    run.draw(lanes=(operation.client, primary, backup))
+    reply = draw_operation(run, operation, primary)
+    acknowledgement, _ = draw_last(run, backup, reply)
+    _, arrival = draw_last(run, primary, acknowledgement)
+    if arrival:
+        run.note(arrival, "hears from the primary")
+        run.note(reply, "replies after hearing\nfrom the backup")
+
+
+def draw_lost_reply(run: Run, reply: Event, backup: NodeId) -> None:
+    """Draw a reply to c1 that did not arrive, its request, and the last exchange with the backup."""
+    run.draw([reply])
+    draw_last(run, "c1", reply)
+    acknowledgement, _ = draw_last(run, backup, reply)
+    draw_last(run, reply.node, acknowledgement)
+
+
+def draw_view(run: Run, view: Any, member: NodeId, note: str = "") -> None:
+    """Draw the first message that told `member` of this view's primary."""
+    for send, delivery in delivered(run, VIEW_SERVICE, member):
+        if send.data.view.primary == view.primary:
+            run.draw([send], labels=LABELS)
+            if note:
+                run.note(delivery, note)
+            return
+
+
+def draw_stranded_get(run: Run, old: NodeId, new: NodeId) -> None:
+    """Draw c1's first and last get at the deposed primary, and that server's exchange with its successor."""
+    run.draw(lanes=("c1", old, new, "c2"))
+    if gets := delivered(run, "c1", old):
+        (first, arrival), (last, last_arrival) = gets[0], gets[-1]
+        later = [send for send in run.sent() if run.ms_until(send) >= run.ms_until(arrival)]
+        replies = [send for send in later if (send.node, send.peer) == (old, "c1")]
+        run.draw(
+            [first, last, *replies, *one_per_link(one for one in later if {one.node, one.peer} == {old, new})]
+        )
+        if not replies:
+            run.note(last_arrival, f"deposed: answers\nnone of {len(gets)} attempts")
