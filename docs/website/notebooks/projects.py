@@ -64,7 +64,7 @@ def _bound_by(node: ast.AST) -> list[str]:
 
 
 def _is_harmless(output: Output) -> bool:
-    if 'data-lk-view="tour"' in output.content:  # its snapshots have only what the tour's monitor derives
+    if 'data-lk-view="tour"' in output.content:  # it has only given messages and the monitor's state
         return True
     if output.kind == "widget" or any(mark in output.content for mark in SHOWS_STATE):
         return False

@@ -98,10 +98,13 @@ class Tour(Script):
             tour = LiveTour(self, lambda: current_program(lab).bundle(), caveat=warn, is_outdated=was_edited)
 
         is_recording = os.environ.get("LABKIT_RECORD") == "1"
+        is_project = current_program(lab).code is not None
         if is_strict() or is_recording:  # an automated run, in which nobody clicks
             await tour.play()
+            if is_project:  # the output may be published, as on the website
+                tour.snapshots = tour.public_snapshots()
         if is_recording:
-            save_tour(tour, self.path_in(lab), is_project=current_program(lab).code is not None)
+            save_tour(tour, self.path_in(lab), is_project=is_project)
         return tour
 
     @contextmanager

@@ -64,7 +64,7 @@ def draw_refusal(run: Run, stale: NodeId, voter: NodeId) -> None:
     if refusals:
         draw_election(run, stale, refusals[-1].data.term)
         run.note(refusals[-1], f"its log is newer than {stale}'s")
-    elif arrival := run.first("deliver", at=voter, peer=stale):  # with a pre-vote, it starts no election
+    elif arrival := run.first("deliver", at=voter, peer=stale):  # a pre-vote, or a silent refusal
         run.draw(send for send in run.sent() if (send.node, send.id) == (stale, arrival.id))
         later = [send for send in run.sent() if run.ms_until(send, since=arrival) > 0]
         run.draw([send for send in later if (send.node, send.peer) == (voter, stale)][:1])

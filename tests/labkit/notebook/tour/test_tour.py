@@ -487,6 +487,9 @@ def test_an_earlier_crash_is_not_drawn_again_and_a_value_stays_text() -> None:
 
 
 SOLUTION = """
+from labkit import Node, message
+from given import Put, Writer
+
 @message
 class SecretMessage:
     pass
@@ -501,6 +504,7 @@ class Store(Node):
     def on_timer(self, name):
         self.send("c1", Put("done"))
 """
+SOLVED = replace(PROGRAM, sections=(Section("solution", SOLUTION),))
 
 
 def test_a_projects_recording_has_no_private_messages_timers_or_storage(tmp_path: Path) -> None:
@@ -512,14 +516,31 @@ def test_a_projects_recording_has_no_private_messages_timers_or_storage(tmp_path
         return "It is stored."
 
     tour, path = script(annotate, monitor=lambda _cluster: {}), tmp_path / "store_tour.json"
-    source = "from labkit import Node, message\nfrom given import Put, Writer\n" + SOLUTION
-    live = played(tour, program=replace(PROGRAM, sections=(Section("solution", source),)))
+    live = played(tour, program=SOLVED)
     assert all(text in picture(live).svg() for text in ("SecretMessage", "secret wait", "secret save"))
     save_tour(live, path, is_project=True)
     saved = json.loads(path.read_text(encoding="utf-8"))
     del saved["bundle"]["given"]
     assert "secret" not in json.dumps(saved).lower()
     assert [arrow["type"] for arrow in saved["snapshots"][1]["step"]["arrows"]] == ["Put", "Put"]
+
+
+@pytest.mark.parametrize("is_project", [True, False])
+def test_a_batch_run_of_a_project_displays_no_private_messages(
+    is_project: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def draw_all(run: Run) -> str:
+        await write(run)
+        run.draw(run.sent())
+        return "It is stored."
+
+    code = SimpleNamespace(unwritten=False) if is_project else None
+    program = SimpleNamespace(code=code, bundle=lambda: SOLVED)
+    results = {"current_lab_id": "00", "current_program": program, "is_strict": True, "is_outdated": False}
+    for name, result in results.items():
+        monkeypatch.setattr(f"labkit.notebook.tour.start.{name}", Mock(return_value=result))
+    live = asyncio.run(script(draw_all, monitor=lambda _cluster: {}).start())
+    assert ("SecretMessage" in json.dumps(live._repr_mimebundle_())) != is_project
 
 
 def test_the_introduction_is_shown_while_the_processes_start(monkeypatch: pytest.MonkeyPatch) -> None:
