@@ -139,7 +139,8 @@ async def retried(run: Run, batch: Batch, is_committed: Callable[[], bool]) -> N
 
 def expect_executed_once(run: Run, item: str) -> None:
     ordered = sum(operation.value == f"{item} " for operation in run.cluster.history)
-    for id, state in run.states().items():
+    states = run.states()
+    for id, state in states.items():
         count = state["cart"].split().count(item)
         requests = {entry["request"] for entry in state["log"] if entry["request"].endswith(f" {item}")}
         run.expect(
@@ -158,7 +159,7 @@ def expect_executed_once(run: Run, item: str) -> None:
         run.expect(
             count <= ordered,
             f"The cart on {id} is {state['cart']!r}: a retry of the request for {item} was executed again.",
-            marks=[Mark(id, "cart")],
+            marks=[Mark(other, "cart") for other in states if states[other]["cart"] == state["cart"]],
             checks=["10.1"],
             continues=True,
         )

@@ -253,13 +253,14 @@ async def restart_participant(run: Run) -> str:
     expect_blocked(run)
     run.cluster.crash("s2")
     run.cluster.restart("s2")
-    run.expect(
-        run.transaction in in_doubt(run, "s2"),
-        f"s2 restarted, and forgot that it had voted yes on {run.transaction}. The vote was not on its disk.",
-        marks=outcome_marks(run.transaction, "s2"),
-        checks=["12.4"],
-        continues=True,
-    )
+    if run.transaction not in in_doubt(run, "s2"):
+        blamed = [run.blame(start, "restarts without\nits yes vote") for start in run.events("start")[:1]]
+        raise StepFailed(
+            f"s2 restarted, and forgot that it had voted yes on {run.transaction}. The vote was not on its disk.",
+            marks=[*outcome_marks(run.transaction, "s2"), *blamed],
+            checks=["12.4"],
+            continues=True,
+        )
     run.cluster.set_clock("s2", drift_ppm=FAST_CLOCK_PPM)
     await run.until(lambda: has_stayed_blocked(run), "s2 to keep asking for the decision")
     run.cluster.set_clock("s2", drift_ppm=0)

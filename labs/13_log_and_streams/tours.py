@@ -178,14 +178,13 @@ async def replicate(run: Run) -> str:
 async def shrink(run: Run) -> str:
     def awaits_controller() -> bool:
         fetches = sum(fetch.data.offset > offset for fetch in received(run, leader, "Fetch"))
-        is_acknowledged = any(
-            sent.node == leader and sent.data.offset >= offset for sent in run.sent("Produced")
-        )
+        acks = [sent for sent in run.sent("Produced") if sent.node == leader and sent.data.offset >= offset]
+        blamed = [run.blame(ack, f"commits without {follower}") for ack in acks[:1]]
         run.expect(
-            not is_acknowledged and run.states()[leader]["watermark"] <= offset,
+            not acks and run.states()[leader]["watermark"] <= offset,
             f"{leader} treated parcel 3 as committed before the controller had confirmed that {follower} is out "
             f"of the ISR. {follower} lacks the record, so its election would have lost it.",
-            marks=[Mark(leader, "watermark"), Mark(leader, "isr")],
+            marks=[Mark(leader, "watermark"), *blamed],
         )
         has_asked = bool(run.sent("Alter"))
         run.expect(
@@ -336,12 +335,14 @@ async def truncate(run: Run) -> str:
     run.cluster.heal()
     (retried,) = await run.finish(run.stranded)
     state = await in_sync(run)
-    kept = min(fetch.data.offset for fetch in run.sent("Fetch") if fetch.node == old)
+    lowest = min((sent for sent in run.sent("Fetch") if sent.node == old), key=lambda sent: sent.data.offset)
+    kept = lowest.data.offset
+    blamed = [run.blame(lowest, f"truncates to {kept}, not {offset}")] if kept < offset else []
     run.expect(
         kept >= offset,
         f"{old} truncated its log to offset {kept}, but the logs diverged only at offset {offset}. "
         f"It deleted {values(state)[offset - 1]}, which was committed, and had to fetch it again.",
-        marks=[Mark(old, "log", offset - 1)],
+        marks=[Mark(old, "log", offset - 1), *blamed],
     )
     draw_truncation(run, old, state["leader"], offset)
     return (
