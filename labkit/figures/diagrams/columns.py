@@ -224,9 +224,10 @@ class _Layout:
         sent = self._column(arrow.start, arrow.sent)
         if arrow.end in self._drawn:
             received = self._column(arrow.end, arrow.received)
-            return arrow._replace(
-                sent=sent if arrow.start in self._drawn else received - 0.9, received=received
-            )
+            if arrow.start not in self._drawn:  # it was sent before the sender's first event in the scene
+                own = [self._column(i, one.at) for i, one in self._drawn.items() if one.node == arrow.source]
+                sent = min([received - 0.9, *(column - LOCAL_STEP for column in own)])
+            return arrow._replace(sent=sent, received=received)
         if arrow.fate == "lost":
             dropped = self._column(bisect_left(self._times, arrow.received) - 0.5, arrow.received)
             return arrow._replace(sent=sent, received=max(sent + LOST_HOP, dropped + NEXT_REPLY))

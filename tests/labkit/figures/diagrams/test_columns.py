@@ -9,6 +9,7 @@ from labkit.figures.diagrams.columns import in_columns
 from labkit.figures.diagrams.message_diagram import MessageDiagram
 from labkit.figures.diagrams.reading import scene_of
 from labkit.figures.diagrams.repeats import find_repeats
+from labkit.figures.diagrams.scene import NO_MOMENT, Arrow, Scene, SceneEvent
 from labkit.nodes.trace import ENDS, HANDLERS
 from tests.labkit.figures.diagrams.untidy_runs import faulty_run
 
@@ -136,3 +137,10 @@ def test_every_label_is_drawn_and_none_overlap(seed):
     for one, other in combinations(boxes, 2):
         is_beside = abs(one.x - other.x) >= one.half_width + other.half_width
         assert is_beside or abs(one.y - other.y) >= one.half_height + other.half_height
+
+
+def test_a_message_from_before_the_scene_starts_before_its_senders_first_event():
+    moments = [SceneEvent(1, 0, "timer", "", "", note="times out"), SceneEvent(2, 1, "deliver", "", "")]
+    hello = Arrow(NO_MOMENT, 1, 0, 1, sent=1.2, received=2, type="Hello", text="", fate="arrived")
+    columns = in_columns(Scene("", "step", ("n1", "n2"), moments, [hello]))
+    assert columns.arrows[0].sent < columns.moments[0].at
