@@ -62,6 +62,8 @@ def messages_in(events: Iterable[Event], culprits: Collection[EventKey]) -> list
             pending[event.node] = event.id
         elif event.kind in ENDS:
             pending.pop(event.node, None)
+            if cause:  # a timer may have sent this reply, or the operation began before `events`
+                cause.request = event.id
             for message in _chain(cause):
                 message.is_decisive = True
         elif event.kind == "send":

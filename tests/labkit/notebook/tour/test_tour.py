@@ -565,3 +565,21 @@ def test_cuts_that_stop_no_message_are_drawn_only_as_a_band_that_no_arrow_crosse
 
     spans = picture(played(script(write_beside_cuts))).scene.spans
     assert [span.links for span in spans] == ([(("n1", "n2"), ("n2", "n1"))] if has_band else [])
+
+
+def test_a_card_shows_the_operation_of_a_drawn_reply_even_if_it_began_long_before_the_step():
+    async def stall(run: Run) -> str:
+        run.cluster.pause("n1")
+        run.stalled = run.submit("c1", [("put", "n1", "a")])
+        await run.sleep(1_500)
+        return "Stalled."
+
+    async def resume(run: Run) -> str:
+        run.cluster.resume("n1")
+        await run.finish(run.stalled)
+        run.draw(run.sent(), lanes=("c1", "n1"))
+        await run.call("c1", "put", "n1", "b")
+        return "Resumed."
+
+    _, after = picture(played(script(stall, resume))).cards[0]
+    assert "request 1 of 2" in str(after)
