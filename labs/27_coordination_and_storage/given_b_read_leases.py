@@ -18,7 +18,8 @@ class LeasedValue:
     value: int
     lease: Any  # any plain data except None
 
-    __label__ = "value {0.value}\nlease {0.lease}"
+    def __label__(self) -> str:
+        return f"value {self.value}\n{_lease_text(self.lease)}"
 
 
 @message
@@ -26,7 +27,8 @@ class Invalidate:
     key: str
     lease: Any
 
-    __label__ = "invalidate {0.key}\nlease {0.lease}"
+    def __label__(self) -> str:
+        return f"invalidate {self.key}\n{_lease_text(self.lease)}"
 
 
 @message
@@ -34,7 +36,12 @@ class InvalidateAck:
     key: str
     lease: Any
 
-    __label__ = "ack\nlease {0.lease}"
+    def __label__(self) -> str:
+        return f"ack\n{_lease_text(self.lease)}"
+
+
+def _lease_text(lease: Any) -> str:
+    return f"lease {lease:g}" if isinstance(lease, float) else f"lease {lease}"
 
 
 class TtlClient(DatabaseClient):

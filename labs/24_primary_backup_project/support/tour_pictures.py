@@ -51,37 +51,28 @@ def draw_last(run: Run, source: NodeId, effect: Event | None) -> tuple[Event | N
     return None, None
 
 
-def draw_operation(run: Run, operation: Operation, primary: NodeId, note: str = "") -> Event | None:
-    """Draw the reply that completed an operation, with a `note`, and the last request. Return the reply."""
-    run.draw([], labels=LABELS)
-    for send, delivery in reversed(delivered(run, primary, operation.client)):
-        if (operation.invoked_us or 0) <= (delivery.time_us or 0) <= (operation.returned_us or 0):
-            run.draw([send])
-            draw_last(run, operation.client, send)
-            if note:
-                run.note(send, note)
-            return send
-    return None
+def repliers(run: Run) -> list[NodeId]:
+    """Return the servers that replied to a client in this step. In some designs, the backup does."""
+    return sorted({send.node for send in run.sent("Reply")})
 
 
-def draw_replication(run: Run, operation: Operation, view: Any) -> None:
-    """Draw an operation, and the last exchange with the backup before its reply."""
-    primary, backup = view.primary.id, view.backup.id
-    run.draw(lanes=(operation.client, primary, backup))
-    reply = draw_operation(run, operation, primary)
-    acknowledgement, _ = draw_last(run, backup, reply)
-    _, arrival = draw_last(run, primary, acknowledgement)
-    if arrival:
-        run.note(arrival, "hears from the primary")
-        run.note(reply, "replies after hearing\nfrom the backup")
+def draw_reply(run: Run, reply: Event, primary: NodeId, backup: NodeId = "") -> Event | None:
+    """Draw a reply, its request, and the last exchange with the `backup`. Return the arrival there."""
+    run.draw([reply], labels=LABELS)
+    at_backup = draw_last(run, backup, reply)[0] if reply.node == primary else reply
+    forward, arrival = draw_last(run, primary, at_backup)
+    draw_last(run, reply.peer or "", reply if reply.node == primary else forward)
+    return arrival
 
 
-def draw_lost_reply(run: Run, reply: Event, backup: NodeId) -> None:
-    """Draw a reply to c1 that did not arrive, its request, and the last exchange with the backup."""
-    run.draw([reply])
-    draw_last(run, "c1", reply)
-    acknowledgement, _ = draw_last(run, backup, reply)
-    draw_last(run, reply.node, acknowledgement)
+def draw_operation(run: Run, operation: Operation, primary: NodeId, note: str) -> None:
+    """Draw the reply that completed an operation, with a `note`, and its request."""
+    for server in repliers(run):
+        for reply, delivery in delivered(run, server, operation.client):
+            is_during = (operation.invoked_us or 0) <= (delivery.time_us or 0) <= (operation.returned_us or 0)
+            if is_during and reply.data.result == operation.result:
+                draw_reply(run, reply, primary)
+                run.note(reply, note)
 
 
 def draw_view(run: Run, view: Any, member: NodeId, note: str = "") -> None:
@@ -96,7 +87,7 @@ def draw_view(run: Run, view: Any, member: NodeId, note: str = "") -> None:
 
 def draw_stranded_get(run: Run, old: NodeId, new: NodeId) -> None:
     """Draw c1's first and last get at the deposed primary, and that server's exchange with its successor."""
-    run.draw(lanes=("c1", old, new, "c2"))
+    run.draw(lanes=("c1", old, new, *repliers(run), "c2"))
     if gets := delivered(run, "c1", old):
         (first, arrival), (last, last_arrival) = gets[0], gets[-1]
         later = [send for send in run.sent() if run.ms_until(send) >= run.ms_until(arrival)]

@@ -114,7 +114,10 @@ async def append(run: Run) -> str:
     if view == before:  # a busy machine can cause a view change
         expect_replication(run, view.primary.id, view.backup.id)
     expect_linearizable(run, await run.call("c1", "get", KEY), "c1 appended 'a'.")
-    pictures.draw_replication(run, operation, view)
+    run.draw(lanes=("c1", view.primary.id, view.backup.id))
+    for reply in replies_to(run, "c1", "a")[:1]:
+        arrival = pictures.draw_reply(run, reply, view.primary.id, view.backup.id)
+        run.note(arrival, "hears from the primary\nbefore c1 gets a reply")
     return (
         f"c1 appended 'a' in {duration(run.latency_ms(operation))}. The primary, {view.primary.id}, has "
         f"acknowledged view {view.number}, which promises that the backup, {view.backup.id}, can take over."
@@ -135,8 +138,8 @@ async def kill(run: Run) -> str:
     story = f"The clients appended 'a', 'b' and 'c' once each, and retried after {old} was killed."
     expect_linearizable(run, read, story, checks=["24.1", "24.2", "24.3"])
     failover_ms = run.ms_until(operation, since=run.events("crash")[0])
-    run.draw(lanes=("c1", old, view.primary.id, VIEW_SERVICE))
-    pictures.draw_lost_reply(run, replies_to(run, "c1", "b")[0], view.primary.id)
+    run.draw(lanes=("c1", old, view.primary.id, *pictures.repliers(run), VIEW_SERVICE))
+    pictures.draw_reply(run, replies_to(run, "c1", "b")[0], old, view.primary.id)
     pictures.draw_view(run, view, view.primary.id, "takes over")
     pictures.draw_operation(run, operation, view.primary.id, "a retry: not\nappended again")
     return (
@@ -187,7 +190,7 @@ async def partition(run: Run) -> str:
     expect_linearizable(run, read, story, checks=["24.3"])
     lost = {event.id for event in run.events("drop") if event.peer == old}
     pings = [send for send in run.sent("Ping") if send.node == old and send.id in lost]
-    run.draw(pings[:1], lanes=(old, VIEW_SERVICE, view.primary.id, "c2"))
+    run.draw(pings[:1], lanes=(old, VIEW_SERVICE, view.primary.id, *pictures.repliers(run), "c2"))
     pictures.draw_view(run, view, view.primary.id, "takes over")
     pictures.draw_operation(run, retry, view.primary.id, "a retry: not\nappended again")
     return (
@@ -225,7 +228,7 @@ async def check_history(run: Run) -> str:
     view = await settled_view(run)
     expect_linearizable(run, read, "The clients appended 'a' to 'd', and the partition healed.")
     operations = counted(len(run.cluster.history), "operation")
-    run.draw(lanes=(run.old, VIEW_SERVICE, "c1", view.primary.id))
+    run.draw(lanes=(run.old, VIEW_SERVICE, "c1", view.primary.id, *pictures.repliers(run)))
     pictures.draw_view(run, view, run.old, "learns that it is deposed")
     pictures.draw_view(run, view, "c1")
     pictures.draw_operation(run, read, view.primary.id, "the latest value")

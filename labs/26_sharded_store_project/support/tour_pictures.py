@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from itertools import pairwise
 from typing import Any
 
 from given import CONTROLLER, SHARDS, group_of
@@ -27,6 +28,8 @@ def card(id: NodeId, state: Any) -> dict[str, str]:
     if group_of(id) == CONTROLLER:
         counts = sorted(Counter(owner for owner in shards.values() if owner != "none").items())
         return {"by_shard": ", ".join(f"{group}: {count}" for group, count in counts), "role": state["role"]}
+    if empty := [shard for shard, data in shards.items() if data == "empty"]:
+        return {"by_shard": f"{shards_text(empty)}: empty"}
     account = f"a{min(shards)}: {shards[min(shards)]}" if shards else ""
     return {"by_shard": shards_text(sorted(shards)), "account": account}
 
@@ -86,6 +89,15 @@ def draw_exchange(run: Run, first: NodeId, second: NodeId, fate: str, until_ms: 
     sends = [send for send in sends_with_fate(run, fate) if {send.node, send.peer} == {first, second}]
     earliest = {(send.node, type(send.data)): send for send in reversed(sends)}
     run.draw(send for send in earliest.values() if run.ms_until(send) <= until_ms)
+
+
+def draw_migration(run: Run, killed: NodeId, source: NodeId, target: NodeId) -> None:
+    """Draw the messages between two leaders or, if there are none, those with the controller."""
+    is_direct = any({send.node, send.peer} == {source, target} for send in run.sent())
+    path = (source, target) if is_direct else (source, "ctla", target)
+    run.draw(lanes=(killed, *path))
+    for first, second in pairwise(path):
+        draw_exchange(run, first, second, "deliver")
 
 
 def draw_takeover(run: Run, leader: NodeId) -> None:

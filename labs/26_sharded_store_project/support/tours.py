@@ -193,11 +193,10 @@ async def migrate(run: Run) -> str:
     moved_ms = run.ms_until(last_install(run))
     await run.until(lambda: holds(run, "g1", run.staying), "g1 to delete its copies", timeout_s=SETTLING_S)
     g1, g2 = leaders(run)
-    run.draw(lanes=(run.killed, g1, g2))
     pictures.draw_takeover(run, g1)
     pictures.note_change(run, g2, "install", "installs shards")
     pictures.note_change(run, g1, "delete", "deletes its copies")
-    pictures.draw_exchange(run, g1, g2, "deliver")
+    pictures.draw_migration(run, run.killed, g1, g2)
     return (
         f"{run.killed} (process {run.pid(run.killed)}) was killed with SIGKILL, and "
         f"{await find_leader(run, 'g1')} took over. g2 had its five shards after {duration(moved_ms)}, and "
