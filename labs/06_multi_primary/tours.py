@@ -61,7 +61,8 @@ def card(_id: str, state: Mapping[str, Any]) -> dict[str, str]:
 def request(operation: Any) -> tuple[str, str]:
     if operation.f == "get":
         return "get", f"got {' | '.join(map(items_of, operation.result or ()))}"
-    return f"{operation.f} {operation.value[0] if operation.f == 'add' else items_of(operation.value)}", "done"
+    items = operation.value[0] if operation.f == "add" else items_of(operation.value)
+    return f"{operation.f} {items}", "done"
 
 
 LABELS = {
