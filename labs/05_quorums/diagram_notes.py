@@ -13,7 +13,7 @@ def values(event: Event) -> str | None:
     """Name the value that a replica receives, and the value that a read returns."""
     match event.kind, event.data:
         case "deliver", Update(value=value) if value != "platform 9":  # the station's old value needs no note
-            return f"stores {value}"
+            return f"stores {value} at {(event.time_us or 0) / 1000:.3g} ms"
         case "ok", _ if event.node == "box":
             return "the write is complete"
         case "ok", value:

@@ -40,14 +40,15 @@ def as_pairs(numbers: Mapping[str, int]) -> Pairs:
 def values_text(values: Iterable[Value]) -> str:
     """Describe the siblings of a key for a diagram.
 
-    >>> values_text(["tea", (("jam", 2),)])
-    'tea | jam: 2'
+    >>> print(values_text(["tea", (("jam", 2),)]))
+    tea
+    jam: 2
     """
     texts = (
         ", ".join(f"{name}: {number}" for name, number in value) if isinstance(value, tuple) else str(value)
         for value in values
     )
-    return " | ".join(texts) or "no value"
+    return "\n".join(texts) or "no value"
 
 
 def call_method(value: Any, method: str, *given: Any) -> Any:

@@ -55,7 +55,7 @@ def card(_id: str, state: Mapping[str, Any]) -> dict[str, str]:
     carts = state["carts"]
     if len(carts) > 1:
         return {dot: f"{items} (dot {dot})" for dot, items in carts.items()}
-    return {"cart": "".join(carts.values()) or "no cart", "dot": "".join(f"dot {dot}" for dot in carts)}
+    return {"carts": "".join(carts.values()) or "no cart", "dot": "".join(f"dot {dot}" for dot in carts)}
 
 
 def request(operation: Any) -> tuple[str, str]:

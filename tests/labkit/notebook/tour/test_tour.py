@@ -458,6 +458,16 @@ def test_a_failed_step_ignores_the_authors_choices_and_marks_the_wrong_value(pas
     assert drawn.caption == f"Showing {1 if passes else 2} of 2 messages."
 
 
+@pytest.mark.parametrize(("lanes", "bands"), [(("c1", "n1", "n2"), 1), (("n1", "n2", "c1"), 0)])
+def test_a_cut_that_stops_nothing_gets_no_band_across_delivered_messages(lanes: tuple, bands: int) -> None:
+    async def bypass(run: Run) -> str:
+        run.cluster.partition(("n1",), ("n2",))
+        run.draw(lanes=lanes)
+        return await write(run)
+
+    assert len(picture(played(script(bypass))).scene.spans) == bands
+
+
 def test_a_long_step_keeps_the_messages_that_caused_the_violation() -> None:
     async def flood(run: Run) -> str:
         await run.finish(run.submit("c1", [("put", "n1", str(number)) for number in range(30)]))
