@@ -58,7 +58,7 @@ class AnswerCalls:
                 return result
             is_similar = _is_similar(result, expected[0])
             findings = self._similar if is_similar else self._wrong
-            if exercise not in findings:
+            if exercise not in findings and not self._wrong:  # other answers may just pass that result on
                 findings[exercise] = f"exercise {exercise}: {_mismatch(function.__name__, result, expected)}"
             return expected[0](result) if is_similar and exercise == self._converted_exercise else result
 

@@ -15,18 +15,19 @@ Each rerun uses a changed copy of the job::
 from __future__ import annotations
 
 import ast
+import io
 from collections.abc import Callable, Collection, Sequence
+from contextlib import redirect_stderr, redirect_stdout
 from dataclasses import replace
 
 from labkit.judging.verdict import run_trial
-from labkit.judging.verdicts.check_types import Check, Verdict
+from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.explanation import fix_first
 from labkit.judging.verdicts.trials import Trial
 from labkit.loading.analysis.exercise_markers import answers_within, marked_exercise
 from labkit.loading.analysis.statements import parsed, rewritten
 from labkit.loading.sections import Section
 from labkit.nodes.exception_text import read_exception
-from labkit.notebook.checking import workers
 from labkit.notebook.checking.suite import Job, Suite
 from labkit.notebook.course.cell_answers import answered_in, written_in
 from labkit.notebook.course.cell_kinds import Cell, is_part
@@ -73,17 +74,39 @@ def advice_for_part(job: Job, failure: Verdict, slip_in: SlipFinder = lambda _: 
 def advice_on_earlier(job: Job, called: Collection[str], slip_in: SlipFinder) -> str:
     """Return advice that names the first earlier exercise that is at fault, or "" if there is none.
 
-    `called` has the exercises that the failed check calls.
+    `called` has the exercises that the failed check calls. If earlier answers fail only together, the advice
+    names the one with a slip, or else all of them.
     """
+    suspects: list[str] = []
     for exercise in _written_exercises(job):
         if _number(exercise) >= _number(job.exercise):
             break
         if exercise not in called or not _is_failing(job, exercise):
             continue
-        if slip := slip_in(exercise):
-            return _fix_slip_first(slip)
-        if _fails_own_checks(job, exercise, _written_after(job, exercise)):
-            return fix_first(exercise)
+        later = _written_after(job, exercise)
+        if _fails_own_checks(job, exercise, later):
+            fails_alone = not suspects or _fails_own_checks(job, exercise, [*suspects, *later])
+            return _advice_on_group([exercise] if fails_alone else [*suspects, exercise], slip_in)
+        suspects.append(exercise)
+    return ""
+
+
+def _advice_on_group(exercises: Sequence[str], slip_in: SlipFinder) -> str:
+    if slip := next(filter(None, map(slip_in, exercises)), ""):
+        return _fix_slip_first(slip)
+    if len(exercises) == 1:
+        return fix_first(exercises[0])
+    names = " and ".join(f"exercise {exercise}" for exercise in exercises)
+    return f"{names}, which fail their own checks: fix those first"
+
+
+def slip_in_failing_answer(job: Job, slip_in: SlipFinder) -> str:
+    """Describe a slip in the checked answer, or else in another failing one. It may not be the cause."""
+    if slip := slip_in(job.exercise):
+        return slip
+    for exercise in _written_exercises(job):
+        if exercise != job.exercise and (slip := slip_in(exercise)) and _is_failing(job, exercise):
+            return slip
     return ""
 
 
@@ -96,7 +119,7 @@ def _is_failing(job: Job, exercise: str) -> bool:
     return standing(job.lab, job.bundle, exercise) is not Standing.PASSED and _fails_own_checks(job, exercise)
 
 
-def advice_for_exercise(job: Job, slip_in: SlipFinder = lambda _: "") -> str:
+def advice_for_exercise(job: Job) -> str:
     """Return advice that names a later exercise, if only that one is at fault. Otherwise, return ""."""
     later = _written_after(job, job.exercise)
     if not later or _fails_own_checks(job, job.exercise, later):
@@ -106,8 +129,6 @@ def advice_for_exercise(job: Job, slip_in: SlipFinder = lambda _: "") -> str:
         # The second run confirms that the stubs themselves did not cause the failure.
         if _fails_own_checks(job, exercise, stubbed) and _fails_own_checks(job, exercise):
             return fix_first(exercise)
-        if (slip := slip_in(exercise)) and _fails_own_checks(job, exercise):
-            return _fix_slip_first(slip)
     return ""
 
 
@@ -181,14 +202,13 @@ def _fixed_by_reference(part: Job) -> str:
 
 def rerun_gives(job: Job, status: str) -> bool:
     """Run the job's simulated checks, without output, and return whether any of them gets this status."""
-    suite = Suite(job)
-
-    def status_of(check: Check) -> str:
-        trial = Trial(check, job.seed, job.budget, explains=False)
-        verdict, _output = workers.with_output(lambda: run_trial(trial, suite.program))
-        return verdict.status
-
-    return any(status_of(check) == status for check in suite.checks if check.runtime == "simulation")
+    with redirect_stdout(io.StringIO()), redirect_stderr(io.StringIO()):  # loading may print too
+        suite = Suite(job)
+        return any(
+            run_trial(Trial(check, job.seed, job.budget, explains=False), suite.program).status == status
+            for check in suite.checks
+            if check.runtime == "simulation"
+        )
 
 
 def with_source(job: Job, index: int, source: str) -> Job:

@@ -34,7 +34,12 @@ from labkit.loading.loaded import Loaded, is_in_file
 from labkit.loading.sections import Section
 from labkit.notebook.checking import failures, workers
 from labkit.notebook.checking.answer_calls import AnswerCalls
-from labkit.notebook.checking.blame import advice_for_exercise, advice_for_part, advice_on_earlier
+from labkit.notebook.checking.blame import (
+    advice_for_exercise,
+    advice_for_part,
+    advice_on_earlier,
+    slip_in_failing_answer,
+)
 from labkit.notebook.checking.replay_executor import replaying
 from labkit.notebook.checking.slips import EXPLAINED, first_slip, with_slip, with_slips
 from labkit.notebook.checking.suite import Job, Suite
@@ -200,10 +205,10 @@ def _with_blame(job: Job, verdicts: tuple[Verdict, ...]) -> tuple[Verdict, ...]:
 
     blame = advice_on_earlier(job, calls().called, slip_in)
     if not blame and calls().called - {job.exercise} and failure.status == "failed":
-        blame = advice_for_exercise(job, slip_in)
+        blame = advice_for_exercise(job)
     if blame:
         return _blamed(verdicts, blame)
-    slip = slip_in(job.exercise)
+    slip = slip_in_failing_answer(job, slip_in)
     return tuple(with_slip(verdict, slip) for verdict in verdicts)
 
 

@@ -11,11 +11,16 @@ from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.nodes.exception_text import read_exception
 from labkit.nodes.tracebacks import explain
+from labkit.notebook.checking.runner import in_process
 from labkit.notebook.checking.slips import first_slip
+from labkit.notebook.checking.suite import Job, Suite
+from labkit.notebook.course.lab import load_lab
+from labkit.notebook.display.ticker import Ticker
 from tests.labkit.notebook.checking.seeded_slips import (
     lab_with,
     later_exercises,
     named_exercises,
+    program,
     report_of,
     sample,
     until_first_failure,
@@ -162,6 +167,21 @@ class TestReports:
         report = report_of("5.5", with_body("5.5", body))
         assert report.has_failed
         assert not report.first.blame
+
+    def test_a_harmless_line_in_a_correct_answer_does_not_hide_the_real_advice(self):
+        harmless = {"5.2": lab_with("5.2").exercises["5.2"].solved + "\n    source"}
+        assert report_of("5.2", harmless).passed
+        assert named_exercises(report_of("5.3", harmless | with_body("5.3", "return 1"))) == {"5.3"}
+
+    def test_reruns_print_nothing(self, capsys):
+        answers = with_body("5.5", "import sys\nprint('called', file=sys.stderr)\nreturn SIZES")
+        answers["5.5"] += "\nSIZES = print('loaded')"
+        job = Job(load_lab("05"), program("5.5", answers), "5.5", "small")
+        in_process(Suite(job), Ticker())
+        without_reruns = capsys.readouterr()
+        assert "loaded" in without_reruns.out
+        assert report_of("5.5", answers).has_failed
+        assert capsys.readouterr() == without_reruns
 
     @pytest.mark.parametrize("line", [3, 4])
     def test_a_raise_above_or_below_the_answer_is_named(self, line):
