@@ -229,18 +229,19 @@ class Cluster:
         """Wait until ``condition()`` is true, running any actions scheduled with ``at``. Use with ``await``.
 
         Returns False as soon as an invariant is violated.  Raises TimeoutError after `timeout_s` seconds.
-        A pause of the kernel, as when the machine sleeps, counts as one second at most.
+        The longest pause of the kernel, as when the machine sleeps, counts as one second at most.
         """
-        waited_s, polled_at = 0.0, time.monotonic()
+        started_at = polled_at = time.monotonic()
+        asleep_s = 0.0  # only one pause, or a slow condition would multiply the timeout
         while not condition():
             self._step()
             if self._watch.invariants.has_violation:
                 return False
             self._use_fleet()  # raises if closed: the condition could never become true
             now = time.monotonic()
-            waited_s += min(now - polled_at, PAUSE_MAX_S)
+            asleep_s = max(asleep_s, now - polled_at - PAUSE_MAX_S)
             polled_at = now
-            if waited_s >= timeout_s:
+            if now - started_at - asleep_s >= timeout_s:
                 raise TimeoutError(
                     f"timed out after {timeout_s:g} s waiting for {text_of(condition)}. "
                     "Inspect the cluster's trace, or pass a larger timeout_s."
