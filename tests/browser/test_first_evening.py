@@ -40,6 +40,8 @@ def test_a_new_kernel_names_every_answer_to_run_and_the_menu_command(tmp_path):
             return output_of(notebook, run(code))
 
         run("from given import *")
+        run('@exercise("1.1"')
+        expect(notebook.page.locator(".jp-Cell.jp-mod-active .cm-lineNumbers")).to_be_visible()
         expect(output('check("1.1")')).to_contain_text("replace the raise line")
         part = output('check("1.A")')
         expect(part).to_contain_text("1.3, 1.4, 1.5, 1.6 and 1.7")
