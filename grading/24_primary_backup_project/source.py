@@ -597,8 +597,14 @@ explorer = store_explorer()
 explorer
 
 # %% [markdown]
-# Follow the guided tour. While Asia is cut off, the read in Singapore times out instead of returning a stale price.
-# Then isolate Amsterdam. Unlike a quorum system, your store needs no majority: the view service removes the backup, and Amsterdam is the only region that is still served.
+# Follow the guided tour. Then choose **Explore on your own**, and isolate Amsterdam: which regions are still served?
+#
+# <details><summary>What the tour showed (open it after the tour)</summary>
+#
+# While Asia is cut off, the read in Singapore times out instead of returning a stale price.
+# Unlike a quorum system, your store needs no majority: if you isolate Amsterdam, the view service removes the backup, and Amsterdam is the only region that is still served.
+#
+# </details>
 #
 # The map shows "?" because it does not know your attributes. To see the prices, give `Replica` a method `observe` that returns `{**super().observe(), "data": self.store.data}`, with your own name for the store.
 #

@@ -749,9 +749,15 @@ assert not tour.ap.linearizable
 assert steps["connected"].cp.latency_ms > 100 > 10 > steps["connected"].ap.latency_ms
 
 # %% [markdown]
-# Follow the guided tour. While Asia is cut off, your store still accepts a write in Amsterdam, on the side with three of the five servers. If the leader was in Asia, that takes an election first. Requests in Singapore time out.
+# Follow the guided tour.
+#
+# <details><summary>What the tour showed (open it after the tour)</summary>
+#
+# While Asia is cut off, your store still accepts a write in Amsterdam, on the side with three of the five servers. If the leader was in Asia, that takes an election first. Requests in Singapore time out.
 # The other store answers in Singapore too, but with a stale value.
 # Even without a partition, your store is much slower, because every operation waits for a majority.
+#
+# </details>
 #
 # To run both stores on Ray, as 20 processes, call `raft_explorer(on="ray")` in a new cell. Press **Stop processes** when you are done.
 

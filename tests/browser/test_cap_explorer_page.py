@@ -214,6 +214,14 @@ def test_messages_travel_before_the_conclusion_unless_motion_is_reduced(notebook
     assert view.texts(".cx-tally") == ["2 of 3", "1 of 1"]
 
 
+def test_a_double_click_takes_one_step(notebook):
+    view = View(notebook, "cap_explorer()")
+    for step, name in enumerate(["Start the tour", "Next", "Next", "Next", "Wait until", "Next"], 1):
+        view.button(name).dblclick()
+        view.wait()
+        assert view.texts(".lk-guide-words b")[0].startswith(f"Step {step} of 10")
+
+
 @pytest.mark.ray
 def test_the_explorer_runs_on_ray(notebook):
     view = View(notebook, 'cap_explorer(on="ray")')

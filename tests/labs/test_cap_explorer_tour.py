@@ -39,6 +39,13 @@ def test_asia_has_the_same_events_in_both_worlds():
     assert load("worlds").svg().count(">answers €3<") == 2
 
 
+def test_the_two_round_trips_of_a_write_are_explained():
+    cap = at_step("write")
+    assert len(cap.session.sides[0].scene.phases) == 2
+    assert "The CP store took two round trips" in words(cap)
+    assert "The AP store took" not in words(cap)
+
+
 def test_nothing_before_the_choice_gives_away_the_read():
     cap = explorer.cap_explorer()
     assert " ms" not in words(cap)
@@ -80,6 +87,12 @@ def test_a_read_overtakes_an_update_on_a_healthy_network():
     assert [(each.read.status, each.read.value) for each in (cp, ap)] == [("fresh", "€6"), ("stale", "€5")]
     assert 370 < cp.write.end_ms < cp.read.start_ms
     assert "consistency costs latency" in tour.steps["race"].text
+
+
+@pytest.mark.slow
+def test_the_outcomes_of_the_race_wait_for_its_animation():
+    delayed = ElementTree.fromstring(at_step("race").html()).findall(".//g[@class='cx-conclusion']")
+    assert ["Write €6: OK" in "".join(group.itertext()) for group in delayed] == [True, True]
 
 
 class Unreplicated(stores.APReplica):

@@ -24,7 +24,8 @@ function showHtml(model, root) {
     if (event.target.closest(".cx-replay")) replay(root);
     else if (event.target.closest(".cx-tour svg")) root.classList.remove("cx-playing"); // skips to the end
   });
-  onCommand(root, (command) => {
+  onCommand(root, (command, event) => {
+    if (command[0] === "tour" && event.detail > 1) return; // a double click takes one step
     root.firstElementChild.setAttribute("aria-busy", "true");
     model.send(command);
   });

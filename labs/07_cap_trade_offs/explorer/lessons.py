@@ -7,6 +7,7 @@ from labkit.figures.guide import duration
 from .availability import LOWEST, percent
 from .race import READER, race_of
 from .session import Session, Side
+from .stores import CP_STORE
 
 CHOICES = {
     "answer": "You answered €3, without knowing of Amsterdam's rise.",
@@ -31,7 +32,14 @@ def lesson(step: str, session: Session, choice: str) -> str:
         case "connected" if statuses == {"fresh"} and latencies[0] < 50 < latencies[-1]:
             return "Both are right, but consulting other regions costs a round trip. Is it worth the wait?"
         case "write" if statuses == {"acknowledged"}:
-            return "Both stores have acknowledged the write, so the price is now €4. But the news cannot reach Asia."
+            return _joined(
+                "Both stores have acknowledged the write, so the price is now €4. But the news cannot reach Asia.",
+                *(
+                    f"{side.subject} took two round trips: one to find the latest version, and one to replace it."
+                    for side in session.sides
+                    if side.store is CP_STORE
+                ),
+            )
         case "read":
             return _joined(CHOICES.get(choice, ""), _dilemma(session))
         case "proof":

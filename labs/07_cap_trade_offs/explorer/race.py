@@ -69,7 +69,7 @@ def draw_race(race: Race, window_ms: float) -> str:
     def at(time_ms: float, region: str) -> Point:
         return Point(LEFT + time_ms / window_ms * (RIGHT - LEFT), LANES[region])
 
-    lanes, events = [label(WIDTH, HEIGHT - 12, "time →", 12, "soft", text_anchor="end")], []
+    lanes, events = [label(WIDTH, HEIGHT - 6, "time →", 12, "soft", text_anchor="end")], []
     for region, y in LANES.items():
         tone = "ink" if region in (WRITER, READER) else "soft"
         lanes += [
@@ -80,17 +80,20 @@ def draw_race(race: Race, window_ms: float) -> str:
         events.append(
             line(*at(hop.start_ms, hop.route[0]), *at(hop.end_ms, hop.route[1]), color("wire"), 1.2)
         )
+    outcomes = []
     for request, offset in ((race.write, -13), (race.read, 22)):
         (left, y), (right, _) = at(request.start_ms, request.region), at(request.end_ms, request.region)
         tone = TONES[request.status]
         events.append(rect(left, y - 7, max(3, right - left), 14, color(tone)))
         x = min(left, RIGHT - 270)
-        events.append(label(x, y + offset, _outcome(request), 14, tone, text_anchor="start", font_weight=700))
+        outcomes.append(
+            label(x, y + offset, _outcome(request), 14, tone, text_anchor="start", font_weight=700)
+        )
     if update := race.update:
         start, end = at(update.sent_ms, update.route[0]), at(update.arrived_ms, READER)
         events.append(straight("message", start, end))
         events.append(price_tag(end.towards(start, 44), race.write.value or ""))
-    return "".join(lanes) + tag("g", events, class_="cx-wipe")
+    return "".join(lanes) + tag("g", events, class_="cx-wipe") + tag("g", outcomes, class_="cx-conclusion")
 
 
 def _outcome(request: Request) -> str:

@@ -131,13 +131,19 @@ STOPS = (
         "Compare the stores",
         "read",
         "Amsterdam",
-        setup="Other customers have been reading in every region during the tour. Each strip shows what one "
+        setup="Other customers have been reading in every region, except in step 3. Each strip shows what one "
         "region's customers got over time. R and W mark your own requests, and a final read in Amsterdam.",
         terms=(
             (
+                "Availability",
+                "the share of requests that succeed. CAP asks for every request to succeed, so a store "
+                "scores the lowest figure in its table, even if one side keeps working.",
+            ),
+            (
                 "Linearizable",
                 "the exact name for CAP's consistency. Every request appears to take effect on a "
-                "single copy, at one instant before its response. One run can disprove this, but cannot prove it.",
+                "single copy, at one instant before its response. One run can disprove this, but cannot prove it, "
+                "hence the question marks.",
             ),
         ),
     ),
