@@ -661,7 +661,7 @@ predict(
 )
 
 # %% run
-from labkit.judging.goals import GoalMissed
+from labkit.judging.verdicts.goals import GoalMissed
 
 wiped = simulate(load_project().Raft, 3, client=KVClient, workload={"c1": []}, until_ms=0)
 try:

@@ -200,7 +200,7 @@ def _helper_table() -> Iterator[str]:
 
 
 def _alias_table() -> Iterator[str]:
-    yield "## Aliases\n\nMany labs, old and new, use these names and import paths. They still work.\n"
+    yield "## Aliases\n\nLabs use these names, and all but 24 to 26 these paths. They still work.\n"
     yield "| alias | current name |\n|---|---|"
     paths = {f"labkit.{old}": current_path(f"labkit.{old}") for old in OLD_PATHS}
     yield from (f"| `{old}` | `{current}` |" for old, current in (OLD_NAMES | paths).items())

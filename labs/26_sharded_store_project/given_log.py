@@ -18,9 +18,9 @@ from typing import Any, Protocol
 from given_api import group_of, replicas_of
 
 from labkit import Node, NodeId, message
-from labkit.nodes.background import Background
-from labkit.nodes.instrumentation import effect_count, trace_report
+from labkit.nodes.capture.instrumentation import effect_count, trace_report
 from labkit.nodes.message import plain
+from labkit.reports.background import Background
 
 SNAPSHOT_ENTRIES = 16
 SNAPSHOT_MS = 500

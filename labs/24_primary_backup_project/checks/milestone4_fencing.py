@@ -16,7 +16,7 @@ from checks.sweeps import sweep_earlier_incarnations, sweep_old_messages
 from checks.unchanged_writes import UNCHANGING, unchanged_write_at_deposed_primary
 from labkit import NodeId
 from labkit.nodes.program import Program
-from labkit.runs.interception import Rule
+from labkit.runs.simulator.interception import Rule
 
 with_partitions = partial(run_scenario, milestone=4)
 BELIEVERS = WRITERS[:3]

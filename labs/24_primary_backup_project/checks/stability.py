@@ -8,7 +8,7 @@ from operator import itemgetter
 from typing import Any
 
 from labkit import Simulation
-from labkit.judging.uptime import Uptime
+from labkit.judging.directed.uptime import Uptime
 from labkit.nodes.trace import KIND, TIME
 
 HEALTHY_DELAY_MS = 10

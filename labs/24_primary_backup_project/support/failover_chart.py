@@ -8,7 +8,7 @@ from typing import Any
 from given import INITIAL_VIEW, VIEW_SERVICE
 
 from labkit.cluster import Recording
-from labkit.figures.load import Rows, load_chart
+from labkit.figures.plots.load import Rows, load_chart
 from support.failover import verdict, views_of
 
 

@@ -19,7 +19,7 @@ from checks.limits import (
     TIMEOUT_SLACK_MS,
 )
 from labkit import Link, expect
-from labkit.nodes.instrumentation import time_ms
+from labkit.nodes.capture.instrumentation import time_ms
 from labkit.nodes.program import Program
 from labkit.nodes.trace import KIND, NODE, PEER, Event, event_of
 

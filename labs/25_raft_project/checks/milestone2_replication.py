@@ -25,7 +25,7 @@ from checks.limits import (
 from checks.milestone1_election import sent_between_servers
 from checks.milestone1_votes import campaigns
 from labkit import Link, expect
-from labkit.nodes.instrumentation import elapsed_ms
+from labkit.nodes.capture.instrumentation import elapsed_ms
 from labkit.nodes.program import Program
 
 WRITES = ("put", "append")

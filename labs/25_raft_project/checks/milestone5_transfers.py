@@ -19,7 +19,7 @@ from checks.milestone5_snapshots import (
 from checks.uptime import MajorityUptime
 from labkit import NodeId, expect
 from labkit.nodes.program import Program
-from labkit.runs.interception import Rule
+from labkit.runs.simulator.interception import Rule
 
 KEYS = "abcdefgh"
 

@@ -27,7 +27,7 @@ from checks.phases import (
     sent_to,
 )
 from labkit import Link, NodeId, Requirement
-from labkit.judging.sweeps import Sweep
+from labkit.judging.directed.sweeps import Sweep
 from labkit.nodes.program import Program
 from labkit.nodes.trace import DATA, ID, KIND, NODE
 

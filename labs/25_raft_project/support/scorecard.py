@@ -19,7 +19,7 @@ from checks.limits import (
 from given import THRESHOLD_KEY, KVClient
 
 from labkit import CheckViolation, Node, Simulation, simulate
-from labkit.nodes.instrumentation import elapsed_ms
+from labkit.nodes.capture.instrumentation import elapsed_ms
 from labkit.nodes.trace import Event
 from labkit.notebook.study.scorecard import Figures, Scorecard
 from support.traces import latest_leader, periods, time_ms

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any, NamedTuple
 
 from labkit import NodeId
-from labkit.nodes.instrumentation import time_ms as time_ms
+from labkit.nodes.capture.instrumentation import time_ms as time_ms
 from labkit.nodes.trace import Event, Trace
 
 

@@ -33,11 +33,11 @@ from checks.limits import ADMIN_OPERATIONS, HEALTHY, PROGRESS_MS, SETTLING_MS_PE
 from checks.monitor import Monitor, mentions
 from checks.shard_view import shard_table
 from labkit import Link, NodeId, Requirement, Simulation, System, expect, reach
-from labkit.judging.driver import Condition, Parties
-from labkit.judging.series import Series
+from labkit.judging.directed.driver import Condition, Parties
+from labkit.judging.directed.series import Series
 from labkit.judging.verdict import NotExercised, trial
 from labkit.nodes.program import Program
-from labkit.runs.interception import Predicate, Rule
+from labkit.runs.simulator.interception import Predicate, Rule
 
 PROGRESS = Requirement("progress: an operation completes if the groups that it needs are available")
 ADMIN = "a1"

@@ -16,7 +16,7 @@ from checks.limits import (
     LATENCY_MS,
 )
 from labkit import Operation, expect
-from labkit.nodes.instrumentation import elapsed_ms
+from labkit.nodes.capture.instrumentation import elapsed_ms
 from labkit.nodes.trace import DATA, KIND, NODE
 
 OPERATIONS = ("get", "get", "append", "append", "put")

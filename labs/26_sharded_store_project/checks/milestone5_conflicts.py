@@ -28,7 +28,7 @@ from checks.milestone5_steps import (
 )
 from labkit.nodes.program import Program
 from labkit.nodes.trace import DATA, KIND, NODE, PEER
-from labkit.runs.interception import Rule
+from labkit.runs.simulator.interception import Rule
 
 WHEN = "after a transaction met a lock, and its client stopped"
 

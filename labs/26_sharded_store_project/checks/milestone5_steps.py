@@ -17,7 +17,7 @@ from given import SNAPSHOT_MS, GroupId, group_of, shard_of
 from checks.driver import ADMIN, Driver
 from checks.limits import CONTENTION_MS, HEALTHY, PROGRESS_MS, kind_of
 from labkit import NodeId, expect
-from labkit.runs.interception import Predicate, Rule
+from labkit.runs.simulator.interception import Predicate, Rule
 
 STEPS_MAX = 16
 STEPS_MS = 1_000

@@ -50,7 +50,7 @@ from checks.unchanged_writes import (
 )
 from labkit import expect
 from labkit.nodes.program import Program
-from labkit.runs.interception import Rule
+from labkit.runs.simulator.interception import Rule
 
 
 def move_at_each_message(

@@ -25,8 +25,8 @@ from checks.phases import (
     SHARD,
 )
 from labkit import Link
-from labkit.judging.sweep_runs import Case, Phase, SweepRun
-from labkit.judging.sweeps import Sweep
+from labkit.judging.directed.sweep_runs import Case, Phase, SweepRun
+from labkit.judging.directed.sweeps import Sweep
 from labkit.nodes.program import Program
 
 STEADY = Link(delay_ms=(2, 2))

@@ -27,10 +27,10 @@ from given import (
 
 from labkit import Node, NodeId, message
 from labkit.loading.bundle import Bundle
-from labkit.nodes.classes import program_classes
-from labkit.nodes.instrumentation import add_effects, copy_clock, effect_count, take_effects
+from labkit.nodes.capture.instrumentation import add_effects, copy_clock, effect_count, take_effects
 from labkit.nodes.message import canonical, decode, encode, plain
 from labkit.nodes.node import make_node
+from labkit.nodes.plain_data.classes import program_classes
 
 PROPOSAL_RETRY_MS = 100
 RAFT_PREFIX = "vr_raft "

@@ -16,7 +16,7 @@ from given import Aborted, StoreClient, is_log_message
 
 from labkit import Link, Simulation
 from labkit.figures.charts import instead, sweep
-from labkit.nodes.instrumentation import elapsed_ms
+from labkit.nodes.capture.instrumentation import elapsed_ms
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.study.scorecard import Figures, Scorecard, measuring
 

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 from given import GroupId, group_of
 
 from labkit import NodeId
-from labkit.nodes.instrumentation import time_ms as time_ms
+from labkit.nodes.capture.instrumentation import time_ms as time_ms
 from labkit.nodes.trace import Event
 
 

@@ -16,7 +16,7 @@ from given import CONTROLLER, SHARDS, Config, StoreClient, VRCommit
 
 from labkit import Link, Simulation, System, check_isolation, start_cluster
 from labkit.cluster.recording import Recording, load_recording
-from labkit.judging.watchdog import watched
+from labkit.judging.verdicts.watchdog import watched
 from labkit.loading.bundle import Bundle
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.trace import ENDS, Trace

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from labkit.judging.broken_rule import BrokenRule
 from labkit.judging.verdict import Verdict
+from labkit.judging.verdicts.broken_rule import BrokenRule
 from labkit.nodes.program import Program
 
 from . import elections, followers, leaders, pairs, restarts, service

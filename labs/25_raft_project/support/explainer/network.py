@@ -12,9 +12,9 @@ from typing import Any
 from given import Applied
 
 from labkit import NodeId, node_harness
-from labkit.judging.cases import RecordedCall
 from labkit.judging.node_harness import NodeHarness
-from labkit.judging.trials import trial
+from labkit.judging.verdicts.cases import RecordedCall
+from labkit.judging.verdicts.trials import trial
 from labkit.nodes.events import Effect
 from labkit.nodes.program import Program
 

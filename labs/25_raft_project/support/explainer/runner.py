@@ -8,9 +8,9 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import cache
 
-from labkit.judging.broken_rule import BrokenRule
-from labkit.judging.trials import activated, trial
 from labkit.judging.verdict import CheckViolation, Verdict
+from labkit.judging.verdicts.broken_rule import BrokenRule
+from labkit.judging.verdicts.trials import activated, trial
 from labkit.nodes.handle import origin
 from labkit.nodes.program import Program, Unwritten
 

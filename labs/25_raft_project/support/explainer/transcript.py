@@ -11,7 +11,7 @@ from typing import Any
 
 from given import AppendEntries, AppendEntriesReply, Applied
 
-from labkit.nodes.plain import counted
+from labkit.nodes.plain_data.plain import counted
 from labkit.state.text import readable
 
 from .network import Step
