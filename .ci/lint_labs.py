@@ -33,6 +33,11 @@ NEWER_FILES = (
     "explorer/quorum.py",
     "explorer/replay.py",
     "explorer/scene.py",
+    "explorer/lessons.py",
+    "explorer/race.py",
+    "explorer/stages.py",
+    "explorer/worlds.py",
+    "serving.py",
 )
 NOT_STRICT = (
     "# mypy: allow-any-generics, allow-subclassing-any, allow-untyped-calls, allow-untyped-decorators\n"

@@ -68,7 +68,8 @@ def _definitions(bundle: Bundle, exercise: str | None) -> Definitions:
     latest = {}
     for section in (*bundle.sections, *bundle.modules):
         for top_level in () if section.is_reference else parsed(section.source).statements:
-            for node in answers_within(top_level) or [top_level.statement]:
+            statements: list[ast.stmt] = [*answers_within(top_level)]
+            for node in statements or [top_level.statement]:
                 if isinstance(node, ast.FunctionDef | ast.ClassDef):
                     latest[marked_exercise(node), node.name] = (section.name, node)
 
