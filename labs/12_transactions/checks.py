@@ -397,8 +397,9 @@ def takes_in(program):
                look_at="the shard's deduplication table, `answered`")  # fmt: skip
         node.restart()
         text = served(node, 0)
-    expect(text is not None, "s2 installed shard 0, but lost it in a crash", rule=SHARD_ON_DISK)
-    expect(text == "abc", f"s2 installed shard 0 with the value 'abc', but has {text!r} after a crash", rule=SHARD_ON_DISK)
+        expect(text is not None, "s2 installed shard 0, but lost it in a crash", rule=SHARD_ON_DISK)
+        expect(text == "abc", f"s2 installed shard 0 with the value 'abc', but has {text!r} after a crash",
+               rule=SHARD_ON_DISK)  # fmt: skip
     leaving = ((4, ("s3", full(4, plan=3, text="old"))),)
     for shard in (full(4, plan=8), Shard(8, 4, (), ())):
         node = server(program, "s2", plan=Plan(3, owned(default="s3")), leaving=leaving, arrived=((4, 2),))

@@ -40,6 +40,14 @@ def test_a_leader_without_a_no_op_is_not_accused_of_committing_too_much(monkeypa
     assert verdict.what.endswith("has committed no entry of its term; commit_index is 0, expected 1")
 
 
+def test_a_shard_that_arrives_after_its_configuration_must_survive_a_crash():
+    edit = (
+        "self.keep()",
+        "self.keep() if self.plan.number < shard.plan else setattr(self, 'keep', lambda: None)",
+    )
+    assert "lost it in a crash" in verdict_after_edit("12.3", "takes_in", *edit).what
+
+
 def test_a_list_is_not_called_a_tuple():
     verdict = verdict_after_edit("2.8", "opens_all_channels", "set(self.peers)", "list(self.peers)")
     assert verdict.what.startswith("self.open is not a set")
