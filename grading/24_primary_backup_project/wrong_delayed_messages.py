@@ -180,3 +180,63 @@ bug(
         ],
     },
 )
+bug(
+    "24.4",
+    misconception="a forwarded get changes nothing, so the backup need not check its view",
+    rejected_by="old_messages",
+    edits={
+        "reference": [
+            (
+                "self.view, self.executed, self.log = view, 0, {}",
+                "self.executed += len(self.log)\n        self.view, self.log = view, {}",
+            ),
+            (
+                "    sessions: tuple[tuple[str, Reply], ...]\n",
+                "    sessions: tuple[tuple[str, Reply], ...]\n    executed: int\n",
+            ),
+            ("self.store.snapshot(), sessions)", "self.store.snapshot(), sessions, self.executed)"),
+            (
+                "self.synced_view = transfer.view",
+                "self.synced_view, self.executed = transfer.view, transfer.executed",
+            ),
+            ("Transfer() | Forward() | Ack() if", "Transfer() | Ack() if"),
+            (
+                "        if forward.index > self.executed:",
+                "        if source != self.view.primary.id or self.synced_view < self.view.number:\n"
+                "            return\n"
+                "        if forward.index > self.executed:",
+            ),
+            (
+                "case Forward():\n",
+                'case Forward(view, _, request) if view != self.view.number and request.command.f != "get":\n'
+                "                pass\n            case Forward():\n",
+            ),
+        ],
+        "one_at_a_time": [
+            (
+                "        self.executed = 0\n        self.in_flight, self.queue",
+                "        self.executed += self.in_flight is not None\n        self.in_flight, self.queue",
+            ),
+            (
+                "    replies: tuple[tuple[str, Reply], ...]\n",
+                "    replies: tuple[tuple[str, Reply], ...]\n    executed: int\n",
+            ),
+            ("tuple(self.replies.items())))", "tuple(self.replies.items()), self.executed))"),
+            (
+                "self.replies = dict(message.replies)",
+                "self.replies, self.executed = dict(message.replies), message.executed",
+            ),
+            (
+                "case _ if message.view != self.view.number:",
+                "case _ if message.view != self.view.number and not (\n"
+                "                isinstance(message, Forward) and self.view.primary and source == "
+                "self.view.primary.id\n"
+                "            ):",
+            ),
+            (
+                "isinstance(message, Forward) and",
+                'isinstance(message, Forward) and message.request.command.f == "get" and',
+            ),
+        ],
+    },
+)

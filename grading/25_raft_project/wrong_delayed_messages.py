@@ -67,6 +67,13 @@ bug(
                 "            self.send(source, InstallS",
             )
         ],
+        "stop_and_wait": [
+            (
+                "if request.term < self.term:\n            return InstallS",
+                "if request.term < self.term and request.leader_id != self.leader:\n"
+                "            return InstallS",
+            )
+        ],
         "read_index": [
             (
                 "            case AppendEntries() | InstallSnapshot() if message.term < self.term:",

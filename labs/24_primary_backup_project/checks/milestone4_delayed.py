@@ -193,6 +193,7 @@ def sweep_delayed_messages(program: Program) -> None:
         (state_transfer, [restart], early),
         (one_get, [rejoin], stale),
         (one_get, [swap, swap], stale),
+        (one_get, [swap, swap], [(False, FIRST, during_appends)]),
     ):
         phase = 1 if activity is state_transfer else 0
         for nth, arrival in product(range(CLASSES_MAX), arrivals):

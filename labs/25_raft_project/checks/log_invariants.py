@@ -162,11 +162,11 @@ class LogMonitor(ElectionMonitor):
                 self._eligible.add((node, source, term))
         elif kind in FROM_LEADER:
             self._allow_truncation(node, term)
-            if kind is InstallSnapshot:
+            if kind is InstallSnapshot and message.done:
                 self._received_snapshot[node] = max(
                     self._received_snapshot[node], message.last_included_index
                 )
-            elif message.entries:
+            elif kind is AppendEntries and message.entries:
                 numbered = enumerate(message.entries, message.prev_log_index + 1)
                 self._received[node].update([(entry.term, index) for index, entry in numbered])
         elif kind in TO_LEADER and getattr(message, "success", True) and self.leaders.get(term) == node:

@@ -68,7 +68,11 @@ def delayed_entries(driver: Driver, *, caught_up: bool) -> None:
 def delayed_snapshots(driver: Driver) -> None:
     """n3 still needs the snapshots from n1's first term when they arrive."""
     first_leader(driver, threshold=2)
+    driver.drop(
+        kinds=InstallSnapshot, where=lambda _source, _to, chunk: chunk.done, what="final snapshot chunks"
+    )
     n3_misses_two_snapshots(driver)
+    driver.wait(3 * HEARTBEAT_MS)  # a leader that waits for each chunk's reply gets to the last one
     late = sent_so_far(driver, "n1", "n3")
     driver.drop(kinds=InstallSnapshot)
     driver.reboot("n1")
