@@ -131,7 +131,7 @@ class LocalHandle:
         except KeyboardInterrupt:
             raise
         except NotImplementedError as error:  # the learner has not done this exercise yet
-            effects.append(("unwritten", str(error) or "a handler is not written yet"))
+            effects.append(("unwritten", self._describe_unwritten(error)))
         except BaseException as error:  # report anything that a handler raises, even SystemExit
             effects.append(("error", explain(error)))
         finally:
@@ -142,6 +142,9 @@ class LocalHandle:
             self._events_until_size_check = MEASURE_EVERY
             return unless_oversized(self._id, effects.copy())
         return effects.copy()
+
+    def _describe_unwritten(self, error: NotImplementedError) -> str:
+        return str(error) or "a handler is not written yet"
 
 
 def _record_new_facts(node: Node, stated: dict[Any, Any]) -> list[Effect]:

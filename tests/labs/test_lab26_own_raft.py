@@ -41,6 +41,7 @@ def test_a_pass_is_not_progress_and_an_unchecked_raft_gets_a_warning(tmp_path):
     assert python(raft, "-m", "labkit", "check", "25.1", "--budget", "small", "--jobs", "1").returncode == 0
     result = python(solved(tmp_path, "26"), *CHECK)
     assert result.returncode == 0, result.stdout + result.stderr
+    assert "Checking 26.2, 1 of " in result.stdout
     assert "has not passed 25.2, 25.3, 25.4, 25.5." in result.stdout
     assert [path.name for path in tmp_path.glob(".labkit/answers/*.json")] == ["25.json"]
 

@@ -34,7 +34,7 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
-from labkit.nodes.tracebacks import NON_LEARNER_PREFIXES
+from labkit.nodes.tracebacks import NON_LEARNER_PREFIXES, explain
 from labkit.runs.network import Network
 
 GATEWAY = "gateway"
@@ -42,6 +42,13 @@ CLIENT_IDS = 10_000
 """The servers know the clients c1 to c10000."""
 COMPACTION_BYTES = 4 * MEGABYTE
 STUCK_S = 5
+
+
+class _Handle(LocalHandle):
+    """Reports an unwritten handler with its line, since no trace shows which one ran."""
+
+    def _describe_unwritten(self, error: NotImplementedError) -> str:
+        return explain(error)
 
 
 class UntracedProcess:
@@ -85,7 +92,7 @@ class UntracedProcess:
         role = self._program.role(class_name)
         if role.facts is not Node.facts:  # a handle would compute them after every event, and keep them all
             role = type(class_name, (role,), {"facts": Node.facts, "__module__": role.__module__})
-        handle = LocalHandle(role, node, self._servers, self._id_set, self._settings.seed)
+        handle = _Handle(role, node, self._servers, self._id_set, self._settings.seed)
         self.handles[node] = handle
         self.apply(node, handle.start(storage, self._settings.number, self.clock.now_us()))
 

@@ -94,6 +94,8 @@ def _run_target(target: Target, options: argparse.Namespace) -> TargetResult:
     seed = options.seed or "public"
     # Of these two, only `in_workers` stops at the first failed check.
     executor: Executor = in_workers if options.exitfirst else every_check
+    if options.own_raft:
+        executor = own_raft.with_progress(executor)
     return TargetResult(target, target.report(options.budget, executor, seed), seed)
 
 

@@ -13,8 +13,12 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from labkit.command.saved_work.saved import SavedNotebook, should_fail_by_question
+from labkit.interpreter.alarms import SignalAlarm
 from labkit.judging.verdicts.check_types import Check
+from labkit.judging.verdicts.watchdog import NeverReturned
+from labkit.loading.loaded import Loaded
 from labkit.nodes.program import LocalProgram, ProgramError
+from labkit.nodes.tracebacks import explain
 from labkit.notebook.checking.runner import Executor
 from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.errors import CourseError
@@ -25,6 +29,8 @@ from labkit.notebook.program.earlier_cells import with_earlier, with_unsaved_ans
 from labkit.notebook.program.projects.project import project_of
 from labkit.notebook.program.projects.project_file import saved_code
 from labkit.notebook.program.python_versions.local_files import LOCAL_MODULE, local_imports
+
+LOAD_S = 20
 
 
 @dataclass(frozen=True)
@@ -55,7 +61,7 @@ class Target:
     def load(self, *class_names: str) -> LocalProgram:
         """Load the program. Raise CourseError if that fails, or if it lacks one of these node classes."""
         self.notebook.require_program()
-        loaded = self.notebook.program_for(self.exercise).load()
+        loaded = self._load_in_time()
         program = LocalProgram(loaded.namespace)
         problems = list(loaded.problems)
         try:
@@ -66,6 +72,25 @@ class Target:
         if problems:
             raise CourseError(f"Your program for lab {self.lab.id} cannot be loaded: {problems[0]}")
         return program
+
+    def _load_in_time(self) -> Loaded:
+        def interrupt(*_: object) -> None:
+            raise NeverReturned
+
+        bundle = self.notebook.program_for(self.exercise)
+        alarm = SignalAlarm(interrupt, LOAD_S)
+        is_started = alarm.start()
+        try:
+            return bundle.load()
+        except NeverReturned as stuck:
+            _, _, lines = explain(stuck).partition("\n")
+            raise CourseError(
+                f"Your program for lab {self.lab.id} is still loading after {LOAD_S} s. "
+                f"Look for code outside the handlers that loops or waits.\n{lines}"
+            ) from None
+        finally:
+            if is_started:
+                alarm.stop()
 
     def only(self, selected: Collection[Check]) -> Target:
         """Return the target with only those of its checks that are in `selected`."""

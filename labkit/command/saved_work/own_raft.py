@@ -9,8 +9,10 @@ from typing import Any
 from labkit.command.saved_work.check_targets import targets_of
 from labkit.command.saved_work.file_targets import Target
 from labkit.nodes.exception_text import read_exception
+from labkit.notebook.checking.runner import Executor
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.display.report import Report
+from labkit.notebook.display.ticker import Ticker
 
 HELP = "for lab 26: use your Raft from lab 25 instead of the given log (never graded)"
 ADAPTER = "support/raft_adapter.py"
@@ -58,6 +60,16 @@ def stacked(targets: Sequence[Target]) -> list[Target]:
         )
         for target in targets
     ]
+
+
+def with_progress(executor: Executor) -> Executor:
+    """Return an executor that names each check as it starts, because a milestone can take minutes."""
+    return lambda suite, _ticker: executor(suite, _PrintingTicker(suite.job.exercise))
+
+
+class _PrintingTicker(Ticker):
+    def running(self, number: int, total: int, title: str) -> None:
+        print(f"Checking {self._subject}, {number} of {total}: {title}", flush=True)
 
 
 def origins(failures: Iterable[str]) -> list[str]:

@@ -10,7 +10,7 @@ from contextlib import closing, suppress
 from labkit.cluster.processes.process import ClusterError
 from labkit.command.serve import Service
 from labkit.command.serve.resp import OK, Error, Parser, ProtocolError, Reply, Status, encode
-from labkit.command.serve.store import RecordedStore
+from labkit.command.serve.store import HISTORY_BYTES_MAX, RecordedStore
 
 CONNECTIONS_MAX = 128
 TIMEOUT_S = 3
@@ -19,6 +19,9 @@ AUTH_TIMEOUT_S = 10
 READ_BYTES = 256 * 1024
 TIMED_OUT = Error(f"TIMEOUT no reply within {TIMEOUT_S} s. The outcome is unknown: it may still take effect")
 SKIPPED = Error("ERR not executed, because an earlier request of this pipeline timed out")
+IN_TRANSACTION = Error(
+    "ERR not executed, because MULTI is not supported. Send DISCARD, or use pipeline(transaction=False)"
+)
 CONTROLS = ("INFO", "CRASH server", "RESTART server", "ISOLATE server", "HEAL", "SHUTDOWN")
 
 
@@ -91,6 +94,7 @@ class Gateway:
 
     async def _answer_requests(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         parser = Parser()
+        is_in_transaction = False
         async with asyncio.timeout(AUTH_TIMEOUT_S if self._password else None) as login:
             while data := await reader.read(READ_BYTES):
                 reply: Reply = None
@@ -101,14 +105,21 @@ class Gateway:
                         reply = self._authenticate(arguments, login)
                     elif not is_authenticated and name != "hello":
                         reply = Error("NOAUTH Authentication required.")
+                    elif is_in_transaction:  # its client sees a failure, so none of it may take effect
+                        reply = OK if name == "discard" else IN_TRANSACTION
                     elif reply is TIMED_OUT or reply is SKIPPED:
                         reply = SKIPPED
                     else:
                         reply = await self.execute(command, *arguments)
                     if name == "shutdown" and reply is OK:  # Redis sends no reply
                         return
+                    if is_authenticated and name in ("multi", "exec", "discard"):
+                        is_in_transaction = name == "multi"
                     writer.write(encode(reply))
-                    await writer.drain()
+                    # A client may send a whole pipeline before it reads, so waiting for it would deadlock.
+                    is_backlogged = writer.transport.get_write_buffer_size() > HISTORY_BYTES_MAX
+                    if is_backlogged or not is_authenticated or writer.is_closing():
+                        await writer.drain()
 
     def _authenticate(self, arguments: list[str], login: asyncio.Timeout) -> Reply:
         *user, password = arguments or [""]

@@ -50,17 +50,20 @@ def main(argv: Sequence[str]) -> int:
     """Run the command, and return its exit status."""
     options = _parser().parse_intermixed_args(argv)
     service, target = _find_program(options)
-    with listening(options.socket, options.port) as endpoint, ExitStack() as cleanup:
+    with ExitStack() as cleanup:
+        for number in _stop_signals():  # during start-up, each acts like Ctrl-C
+            cleanup.callback(signal.signal, number, signal.getsignal(number))
+            if number != signal.SIGINT:
+                signal.signal(number, signal.default_int_handler)
+        endpoint = cleanup.enter_context(listening(options.socket, options.port))
         history = _new_history(options.history, target.lab)
         path = Path(history.name)
         cleanup.callback(_remove_if_empty, path)
         cleanup.enter_context(history)
         cleanup.callback(close_all)
         supervisor = Supervisor(service, _start_servers(service, target, options.launcher))
-        for name in sorted({"SIGINT", "SIGTERM", "SIGHUP"} & signal.Signals.__members__.keys()):
-            number = signal.Signals[name]
-            if name != "SIGHUP" or signal.getsignal(number) is not signal.SIG_IGN:  # as under nohup
-                cleanup.callback(signal.signal, number, signal.signal(number, supervisor.stop))
+        for number in _stop_signals():  # until the cleanup ends, so that a second Ctrl-C cannot interrupt it
+            signal.signal(number, supervisor.stop)
         problem = supervisor.run(endpoint, history, on_ready=lambda: _welcome(supervisor, endpoint))
 
     if problem:
@@ -75,6 +78,13 @@ def main(argv: Sequence[str]) -> int:
     if problem:
         print(f"The run failed because of the problem above. Try: labkit check {int(target.lab.id)}")
     return 1 if problem else status
+
+
+def _stop_signals() -> list[signal.Signals]:
+    numbers = [signal.SIGINT, signal.SIGTERM]
+    if sys.platform != "win32" and signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:  # nohup ignores it
+        numbers.append(signal.SIGHUP)
+    return numbers
 
 
 def _find_program(options: argparse.Namespace) -> tuple[Service, Target]:
@@ -123,7 +133,9 @@ def _new_history(path: Path | None, lab: Lab) -> TextIO:
     numbered = (Path(f"history-{lab.id}-{number}.jsonl") for number in count(1))
     path = path or next(name for name in numbered if not os.path.lexists(name))
     try:
-        return open(path, "x", encoding="ascii", opener=lambda name, flags: os.open(name, flags, 0o600))
+        return open(
+            path, "x", buffering=1, encoding="ascii", opener=lambda name, flags: os.open(name, flags, 0o600)
+        )
     except OSError as error:
         raise CourseError(
             f"Cannot create {path}: {error.strerror}. Name a new file with --history."

@@ -85,6 +85,7 @@ def test_a_stored_bug_gives_an_explained_violation(tmp_path, capsys):
             "; 1 / (command.key != 'x')",
             "ZeroDivisionError.*\n  raft.py, line",
         ),
+        ("25", "self.commit_index = 0", "; raise NotImplementedError", "NotImplemented.*\n  raft.py, line"),
         ("25", "self.commit_index = 0", "; [][0]", "IndexError.*\n  raft.py, line"),
         (
             "25",
@@ -148,6 +149,50 @@ def test_the_printed_commands_work(store):
     cli, benchmark = (shlex.split(line) for line in re.findall(r"redis-\w+ -s .*", store.output))
     assert subprocess.check_output([*cli, "append", "cli", "abc"], timeout=60) == b"3\n"
     assert subprocess.check_output(benchmark, timeout=200).count(b"requests per second") == 2
+
+
+def test_a_pipeline_may_be_larger_than_the_buffers(store):
+    values = [b"%10000d" % number for number in range(150)]
+    with store.client(retry=None, socket_timeout=30) as client:
+        pipeline = client.pipeline(transaction=False)
+        for value in values:
+            pipeline.set("large", value).get("large")
+        assert pipeline.execute()[1::2] == values
+
+
+def test_a_refused_transaction_has_no_effect(store):
+    with store.client() as client:
+        with pytest.raises(redis.ResponseError, match="transaction=False"):
+            client.pipeline().set("refused", "1").execute()
+        assert client.get("refused") is None
+
+
+def test_the_history_survives_a_kill_of_the_command(tmp_path):
+    folder = solved(tmp_path, "25")
+    with serving(folder, "25") as served, served.client() as client:
+        client.set("x", "last")
+        served.process.kill()
+    assert '"last"' in (folder / "history-25-1.jsonl").read_text()
+
+
+@pytest.mark.parametrize(
+    ("before", "name", "status"), [("Servers", "SIGTERM", 130), ("close_all", "SIGINT", 0)]
+)
+def test_a_signal_during_start_up_or_cleanup_leaves_no_socket(before, name, status, tmp_path):
+    script = f"""
+import signal, sys
+from labkit.__main__ import main
+from labkit.command.serve import main as serve
+original = serve.{before}
+serve.{before} = lambda *arguments: signal.raise_signal(signal.{name}) or original(*arguments)
+serve._welcome = lambda supervisor, _: supervisor.stop()
+signal.signal(signal.SIGINT, signal.default_int_handler)
+sys.exit(main("serve 25 --socket socket --launcher subprocess".split()))
+"""
+    folder = solved(tmp_path, "25")
+    assert python(folder, "-c", script).returncode == status
+    assert not (folder / "socket").exists()
+    assert (folder / "history-25-1.jsonl").exists() == (status == 0)
 
 
 def test_malformed_input_and_excess_connections_affect_no_other_client(store):
@@ -216,3 +261,16 @@ def test_an_existing_file_is_left_alone(option, tmp_path):
     assert result.returncode == 2
     assert option in result.stderr
     assert (folder / "raft.py").read_text() == program
+
+
+def test_a_program_that_never_loads_is_reported_with_its_line(tmp_path):
+    script = """
+from labkit.__main__ import main
+from labkit.command.saved_work import file_targets
+file_targets.LOAD_S = 3
+raise SystemExit(main("serve 25 --launcher subprocess".split()))
+"""
+    folder = solved(tmp_path, "25", ("class Raft(", "class Stuck:\n    while True: pass\nclass Raft("))
+    result = python(folder, "-c", script)
+    assert result.returncode == 2
+    assert re.search("still loading.*raft.py, line", result.stderr, re.DOTALL)
