@@ -101,9 +101,10 @@ class _Layout:
 
     def _index_at(self, time: float) -> float:
         index = bisect_left(self._times, time)
-        if index == len(self._times) or self._times[index] == time:
+        if index == len(self._times):
             return index
-        return index - 0.5
+        moment = self._scene.moments[index]
+        return index if moment.at == time and moment.node in (*self._lanes, NETWORK) else index - 0.5
 
     def _landmarks(self) -> Iterator[float]:
         for extent in self._extents.values():
@@ -210,9 +211,15 @@ class _Layout:
     def _omitted(self, names: Sequence[str]) -> Omitted:
         """Count what is left out, except for the nodes' first starts and the network's initial settings."""
         events = 0
+        band_edges = {
+            edge
+            for span, (first, last) in self._extents.items()
+            if last >= len(self._times) or self._column(first, span.start) < self._column(last, span.end)
+            for edge in (first, last)
+        }
         for index, moment in enumerate(self._scene.moments):
             if moment.node == NETWORK:
-                events += moment.at > self._times[0] and index + 0.5 not in self._columns
+                events += moment.at > self._times[0] and index + 0.5 not in band_edges
             elif index not in self._drawn and index not in self._selected_ends:
                 events += (
                     moment.kind not in ("deliver", "send", "start") or MarkerCode.RESTART in moment.marks

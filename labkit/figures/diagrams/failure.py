@@ -13,6 +13,7 @@ The markup needs no script; report.css styles it.
 
 from __future__ import annotations
 
+import warnings
 from collections.abc import Iterator
 from html import escape
 
@@ -93,7 +94,11 @@ def _picture_suffices(example: Counterexample) -> bool:
 
 
 def _diagram(example: Counterexample, last: int | None) -> str:
-    image = counterexample_picture(example, last=last or len(example.steps))
+    try:
+        image = counterexample_picture(example, last=last or len(example.steps))
+    except Exception as error:  # the rest of the report must still appear
+        warnings.warn(f"labkit could not draw a diagram: {error!r}", RuntimeWarning, stacklevel=1)
+        return "<p>The diagram could not be drawn. This is a bug in labkit.</p>"
     return image and f'<div class="lk-scrolls" tabindex="0" role="group" aria-label="Diagram">{image}</div>'
 
 

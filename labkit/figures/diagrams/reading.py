@@ -198,7 +198,9 @@ class _TraceReader:
             for node, leads in leader_changes.get(index, ()):
                 self._set_leading(node, leads)
             if index == violated_at and self.moments:
-                self.moments[-1].marks += MarkerCode.VIOLATION
+                # On a real cluster, another node's event may come between a handler and its effects.
+                latest = -1 if event.kind in _TOP_LEVEL else self._latest_moment[event.node]
+                self.moments[latest].marks += MarkerCode.VIOLATION
         self._apply_unlogged_heals(len(self.trace))
 
     def finish(self, title: str, annotations: Iterable[Annotation]) -> Scene:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from bisect import bisect_left
+from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 from copy import copy, deepcopy
 from operator import itemgetter
@@ -210,10 +211,12 @@ class StepCapture:
 
         members = members or list(self._panel.nodes)
         sides: list[list[NodeId]] = []
+        links = Counter((message.send.node, message.send.peer) for message in messages)
         for member in members:
-            reachable = (side for side in sides if any((member, other) not in self._cuts for other in side))
-            if side := next(reachable, None):
-                side.append(member)
+            reachable = [side for side in sides if any((member, other) not in self._cuts for other in side)]
+            if reachable:
+                sent = [sum(links[member, other] for other in side) for side in reachable]
+                reachable[sent.index(max(sent))].append(member)
             else:
                 sides.append([member])
         sides.sort(key=len)

@@ -50,7 +50,8 @@ class _State:
                 ):
                     self.wrong.add(field.name)
                 if field is self.log_field:
-                    self.log = {index: entry_cell(index, row) for index in (*row.entries, *row.conflicts)}
+                    indexes = [key for key in (*row.entries, *row.conflicts) if key is not None]
+                    self.log = {index: entry_cell(index, row) for index in indexes}
                 else:
                     self.fields[field.name] = _field_text(row)
         if script.card:
@@ -59,7 +60,12 @@ class _State:
             with suppress(*STATE_ERRORS):
                 chosen = script.card(member, {**replica.storage, **replica.attributes})
             self.fields = {name: str(text) for name, text in chosen.items() if text != ""}
-            self.fields |= {name: text for name, text in marked.items() if name not in self.fields}
+            for name, text in marked.items():
+                same = {other for other, line in self.fields.items() if line == text.removeprefix("… ")}
+                if same and name not in self.fields:
+                    self.wrong |= same
+                else:
+                    self.fields.setdefault(name, text)
         if self.status == "down":
             self.fields.pop("role", None)  # a monitor still has the last one
 

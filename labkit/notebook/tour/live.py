@@ -158,18 +158,24 @@ class LiveTour(TourPanel):
             self.close()
 
     def diagram(self, step: int | None = None) -> SpaceTime:
-        """Draw the beginning of a `step`, by default the latest, or the events that led to its violation."""
+        """Draw the events that led to a violation, or else the beginning of the latest step.
+
+        With the number of a `step`, draw its beginning, unless that would leave out its violation.
+        """
         captures = self._runner.captures[:step]
         trace = self.cluster.trace
         start_us = captures[-1].began_us if captures else 0
-        end = bisect_left(trace.rows, start_us, key=itemgetter(TIME)) + EVENTS_MAX
+        first = bisect_left(trace.rows, start_us, key=itemgetter(TIME))
+        last = captures[-1].end if captures else len(trace)
+        end = first + EVENTS_MAX
         title = f"The first {EVENTS_MAX} events of the step"
-        if self.known_violation and captures == self._runner.captures:
-            end = self.known_violation.at + 1
+        violation = self.known_violation
+        if violation and (step is None or end <= violation.at < last):
+            end = violation.at + 1
             start_us = trace[max(0, end - EVENTS_MAX)].time_us or 0
             title = "The events before the violation"
-        elif captures and captures[-1].end <= end:
-            end = captures[-1].end
+        elif last <= end:
+            end = last
             title = "The events of the step"
         return spacetime(excerpt(trace, start_us, end), title=title, to_scale=True)
 

@@ -7,6 +7,7 @@ the learner has predicted.
 
 from __future__ import annotations
 
+import warnings
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import asdict
@@ -65,23 +66,29 @@ class StepRunner:
 
         self.free_play.step_ended()
         narration = self.guide.shown
-        has_failed = narration.tone == "failed"
-        capture = self.captures[-1]
-        with stops.ignored():  # the tour itself reports an unwritten exercise
-            # The author's choices assume correct code.
-            capture.finish(Drawing() if self._first_failure else self.drawing, has_failed=has_failed)
-        picture = capture.picture()
-        shows = ["messages"] if has_failed else list(step.shows)
-        if shows == ["messages"] and not picture.scene.moments:
-            shows = ["tables"]
         return {
-            "shows": shows,
-            "step": picture.encoded() if "messages" in shows else None,
+            **self._views(step, has_failed=narration.tone == "failed"),
             "panel": self._panel.snapshot(),
             "text": narration.text,
             "tone": narration.tone,
             "reveals": reveals,
         }
+
+    def _views(self, step: TourStep, *, has_failed: bool) -> dict[str, Any]:
+        """Return the part of a snapshot that describes the picture of the step that has just ended."""
+        capture = self.captures[-1]
+        try:
+            with stops.ignored():  # the tour itself reports an unwritten exercise
+                # The author's choices assume correct code.
+                capture.finish(Drawing() if self._first_failure else self.drawing, has_failed=has_failed)
+            picture = capture.picture()
+        except Exception as error:  # the narration must still appear
+            warnings.warn(f"labkit could not draw {step.title!r}: {error!r}", RuntimeWarning, stacklevel=1)
+            return {"shows": ["tables"], "step": None}
+        shows = ["messages"] if has_failed else list(step.shows)
+        if shows == ["messages"] and not picture.scene.moments:
+            shows = ["tables"]
+        return {"shows": shows, "step": picture.encoded() if "messages" in shows else None}
 
     async def _execute(self, step: TourStep) -> Reveals:
         """Undo the faults that the learner has injected, run `step`, and narrate its outcome."""

@@ -2,6 +2,7 @@
 
 from collections import Counter
 from itertools import combinations, pairwise
+from types import SimpleNamespace
 
 import pytest
 
@@ -9,8 +10,8 @@ from labkit.figures.diagrams.columns import in_columns
 from labkit.figures.diagrams.message_diagram import MessageDiagram
 from labkit.figures.diagrams.reading import scene_of
 from labkit.figures.diagrams.repeats import find_repeats
-from labkit.figures.diagrams.scene import NO_MOMENT, Arrow, Scene, SceneEvent
-from labkit.nodes.trace import ENDS, HANDLERS
+from labkit.figures.diagrams.scene import NETWORK, NO_MOMENT, Arrow, Scene, SceneEvent, Span
+from labkit.nodes.trace import ENDS, HANDLERS, Trace
 from tests.labkit.figures.diagrams.untidy_runs import faulty_run
 
 SEEDS = range(24)
@@ -144,3 +145,33 @@ def test_a_message_from_before_the_scene_starts_before_its_senders_first_event()
     hello = Arrow(NO_MOMENT, 1, 0, 1, sent=1.2, received=2, type="Hello", text="", fate="arrived")
     columns = in_columns(Scene("", "step", ("n1", "n2"), moments, [hello]))
     assert columns.arrows[0].sent < columns.moments[0].at
+
+
+def test_a_fault_may_begin_at_an_event_of_a_node_without_a_lane():
+    moments = [SceneEvent(1, 0, "timer", ""), SceneEvent(2, 1, "timer", "", note="late")]
+    scene = Scene("", "ms", ("n1", "n2"), moments, spans=[Span("cut", NETWORK, 1, 3, "slow")])
+    columns = in_columns(scene, ["n2"])
+    assert columns.spans[0].start < columns.moments[0].at < columns.spans[0].end
+
+
+def test_a_partition_without_a_band_is_counted():
+    moments = [
+        SceneEvent(1, 0, "timer", "", note="before"),
+        SceneEvent(2, NETWORK, "net", "cut"),
+        SceneEvent(3, NETWORK, "net", "heal"),
+        SceneEvent(4, 0, "timer", "", note="after"),
+    ]
+    columns = in_columns(
+        Scene("", "ms", ("n1",), moments, spans=[Span("cut", NETWORK, 2, 3, "", (1.5, 2.5))])
+    )
+    assert (columns.spans, columns.omitted.events) == ([], 2)
+
+
+def test_a_violation_is_marked_on_its_own_node_if_handlers_overlap():
+    rows = [
+        (1, "timer", "n1", None, "t", 0),
+        (2, "timer", "n2", None, "t", 0),
+        (3, "error", "n1", None, "", 0),
+    ]
+    run = SimpleNamespace(trace=Trace(("n1", "n2"), rows), violation=SimpleNamespace(at=2))
+    assert ["V" in moment.marks for moment in scene_of(run).moments] == [True, False]

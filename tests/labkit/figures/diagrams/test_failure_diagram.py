@@ -5,6 +5,8 @@ from __future__ import annotations
 import json
 from dataclasses import replace
 
+import pytest
+
 from grading.classroom.records.stored_counterexamples import counterexample_of
 from labkit import message
 from labkit.figures.diagrams.failure import failure_html
@@ -106,3 +108,11 @@ def test_a_counterexample_without_labels_keeps_its_name_and_shows_class_names():
     stored = counterexample_of({"counterexample": raw})
     assert stored.name == failure(FIRST).name
     assert "c1 to n1: Order." in failure_diagram(stored, 12).description()
+
+
+def test_an_error_in_the_diagram_does_not_hide_the_report(monkeypatch):
+    monkeypatch.setattr("labkit.figures.diagrams.failure_diagram.in_columns", lambda *_: 1 / 0)
+    with pytest.warns(RuntimeWarning, match="ZeroDivisionError"):
+        html = failure_html(failure(FIRST, AGAIN), 12)
+    assert "could not be drawn" in html
+    assert "teatea" in html

@@ -593,3 +593,44 @@ def test_a_card_shows_the_operation_of_a_drawn_reply_even_if_it_began_long_befor
 
     _, after = picture(played(script(stall, resume))).cards[0]
     assert "request 1 of 2" in str(after)
+
+
+def test_show_all_has_the_whole_step_during_and_after_a_violation():
+    async def crown_and_write(run: Run) -> str:
+        await crown_both(run)
+        return await write(run)
+
+    live = played(script(crown_and_write, write, expects_violation=True))
+    assert [len(live.diagram(step).scene.arrows) for step in (1, 2)] == [6, 2]
+    assert live.diagram().title == "The events before the violation"
+
+
+def test_an_error_in_the_picture_does_not_stop_the_tour():
+    with pytest.warns(RuntimeWarning, match="could not draw 'write': ZeroDivisionError"):
+        live = played(script(write, write, request=lambda _operation: 1 / 0))
+    assert live.passed
+    assert live.snapshots[-1]["shows"] == ["tables"]
+
+
+def test_a_client_is_drawn_on_the_side_of_the_server_that_it_calls():
+    async def call_n2(run: Run) -> str:
+        run.cluster.partition(("n1",), ("n2",))
+        await run.call("c1", "put", "n2", "tea")
+        return "Written."
+
+    assert picture(played(script(call_n2))).scene.nodes == ("n1", "n2", "c1")
+
+
+def test_marks_add_no_repeated_line_and_no_false_log_index():
+    def display(_id, _state, show):
+        show.table("data")
+        show.log("log")
+
+    async def fail(_run: Run) -> str:
+        raise StepFailed("Wrong.", marks=[Mark("n1", "data", "x"), Mark("n1", "log")])
+
+    state = {"n1": {"data": {"x": 1, "y": 2}, "log": ("a", "b")}}
+    tour = script(fail, display=display, monitor=lambda _: state, card=lambda *_: {"x": "x: 1"})
+    _, after = played(tour)._runner.captures[0].picture().cards[0]
+    assert str(after) == "n1 ✗ x: 1, a, b"
+    assert len(after.log) == 2
