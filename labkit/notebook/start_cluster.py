@@ -141,4 +141,10 @@ def _load_recorded_cluster(path: Path) -> Recorded:
         "Real clusters are disabled or unavailable here, so this is a recording of an earlier run. "
         "Nodes are shown in their final state, and commands such as crash() have no effect."
     )
-    return Recorded(load_recording(path))
+    recording = load_recording(path)
+    # A recording has its own copy of the given code, which may be older than the lab's labels.
+    for recorded_class in {type(send.data) for send in recording.trace.of_kind("send")}:
+        current = getattr(sys.modules.get("given"), recorded_class.__name__, object)
+        if label := vars(current).get("__label__"):
+            recorded_class.__label__ = label
+    return Recorded(recording)

@@ -5,8 +5,6 @@ from __future__ import annotations
 from itertools import groupby
 from typing import Any
 
-from given import Hello
-
 from labkit import spacetime
 from labkit.nodes.trace import Event, Trace
 
@@ -48,6 +46,5 @@ def draw_takeover(trace: Trace, title: str) -> Any:
         nodes=("n1", "n3", "n4"),
         show=lambda send: send in shown or send in changes,
         notes=note,
-        labels={"Hello": Hello.__label__},  # the messages of a recorded cluster have no labels
         timers=lambda timer: "350 ms of silence" if (timer.node, timer.data) == ("n3", "n1") else None,
     )

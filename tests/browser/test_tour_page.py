@@ -48,6 +48,7 @@ def test_a_recorded_tour_says_so_and_shows_the_state_of_each_step(notebook: Note
     assert tour.locator(".lk-circle[data-status=down]").count() == 1
     press(tour.get_by_role("button", name="Back"), "Enter")
     assert tour.locator(".lk-circle[data-status=down]").count() == 0
+    expect(tour.locator(".lk-step-footer")).to_contain_text("This is a recording")
 
 
 def test_a_live_tour_waits_for_clicks_and_follows_free_play(notebook: Notebook) -> None:

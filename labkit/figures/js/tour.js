@@ -36,8 +36,8 @@ class TourView extends PanelView {
     button(this.footer, "Back", "Back to the previous step", () => this.back());
     this.replay = button(this.footer, "Replay", "Replay this step", () => this.reveal());
     this.caption = element("span", { class: "lk-caption" }, this.footer);
-    if (this.state.isRecorded) return;
-    this.showAll = button(this.footer, "Show all", "Show all events", () => this.send("diagram", this.place));
+    if (this.state.isRecorded) this.footer.append(this.clock); // it says that this is a recording
+    else this.showAll = button(this.footer, "Show all", "Show all events", () => this.send("diagram", this.place));
   }
 
   /** The narration speaks of the clients' requests, so they belong beside the ring. */
