@@ -105,3 +105,16 @@ def test_a_slow_search_says_that_it_is_working(tmp_path):
         (tmp_path / "continue").touch()
         expect(view.locator(".lk-current")).to_contain_text("prints voting for n2")
         expect(view.locator(".lk-notice")).to_be_empty()
+
+
+def test_the_debugger_shows_a_verdict_of_several_lines(tmp_path):
+    cell = f"""{RUN}
+view = debug(run)
+type(view).verdict = "wrong reply\\nexpected: 1\\nactual:   2"
+view
+"""
+    write_notebook(tmp_path / "try.ipynb", cell)
+    with jupyterlab(tmp_path, WHOLE) as lab, chromium() as browser:
+        notebook = open_notebook(browser, lab, "try.ipynb")
+        assert notebook.run_all()
+        expect(output_of(notebook, 0).locator(".lk-verdict .lk-aligned")).to_contain_text("expected: 1")

@@ -131,7 +131,7 @@ function keyed(parent, key, face, label, action, kind = "") {
 function drawControls(parts, state) {
   const [headline, ...aligned] = state.verdict.split("\n");
   parts.verdict.textContent = headline;
-  if (aligned.length) add("span", "lk-aligned", parts.verdict).textContent = `\n${aligned.join("\n")}`;
+  if (aligned.length) element("span", { class: "lk-aligned" }, parts.verdict, `\n${aligned.join("\n")}`);
   parts.callout.classList.toggle("lk-fail", state.hasFailed);
   parts.notes.replaceChildren(...state.notes.map((note) => element("div", {}, null, note)));
   parts.notice.textContent = state.notice;
