@@ -50,7 +50,8 @@ def normal_write() -> Trace:
             (5, "n2", "ana", Reply(1, False, None, "n1")),
             (12, "ana", "n1", request),
             *((17, "n1", peer, AppendEntries(1, "n1", 0, 0, (entry,), 0)) for peer in ("n2", "n3")),
-            *((22, peer, "n1", AppendEntriesReply(1, True, 1)) for peer in ("n2", "n3")),
+            (22, "n2", "n1", AppendEntriesReply(1, True, 1)),
+            (24, "n3", "n1", AppendEntriesReply(1, True, 1)),
             (27, "n1", "ana", Reply(1, True, None, "n1")),
         ],
     )
@@ -74,7 +75,8 @@ def normal_read(*, lease: bool = False) -> Trace:
         [
             (request_ms, "reader", "n1", Request(1, "get", "door")),
             *((ping_ms, "n1", peer, Ping(1, "n1", 1)) for peer in ("n2", "n3")),
-            *((ping_ms + 5, peer, "n1", Pong(1, 1)) for peer in ("n2", "n3")),
+            (ping_ms + 5, "n2", "n1", Pong(1, 1)),
+            (ping_ms + 7, "n3", "n1", Pong(1, 1)),
             (reply_ms, "n1", "reader", Reply(1, True, "code 1", "n1")),
         ],
     )

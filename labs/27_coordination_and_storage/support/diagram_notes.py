@@ -46,7 +46,7 @@ def revocation(event: Event) -> str | None:
         ("deliver", "LeasedValue"): "caches x",
         ("deliver", "DbWrite"): "x is leased:\nthe write waits",
         ("deliver", "Invalidate"): "drops its copy",
-        ("send", "DbWritten"): "no lease is left:\napplies the write",
+        ("send", "DbWritten"): "the next poll finds no lease:\napplies the write",
     }.get((event.kind, type(event.data).__name__))
 
 
