@@ -231,8 +231,12 @@ class _Layout:
         sent = self._column(arrow.start, arrow.sent)
         if arrow.end in self._drawn:
             received = self._column(arrow.end, arrow.received)
-            if arrow.start not in self._drawn:  # it was sent before the sender's first event in the scene
-                own = [self._column(i, one.at) for i, one in self._drawn.items() if one.node == arrow.source]
+            if arrow.start not in self._drawn:  # start it left of the sender's later events
+                own = [
+                    self._column(index, moment.at)
+                    for index, moment in self._drawn.items()
+                    if moment.node == arrow.source and moment.at >= arrow.sent
+                ]
                 sent = min([received - 0.9, *(column - LOCAL_STEP for column in own)])
             return arrow._replace(sent=sent, received=received)
         if arrow.fate == "lost":

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from labkit.figures.diagrams.columns import in_columns
 from labkit.figures.diagrams.message_diagram import NOTE_MARGIN, Frame, MessageDiagram, callout_box
 from labkit.figures.diagrams.scene import NO_MOMENT, Arrow, MarkerCode, Omitted, Scene, SceneEvent
-from labkit.figures.diagrams.step_callouts import Headline, callout, caption, outcomes
+from labkit.figures.diagrams.step_callouts import Headline, callout, caption, keeps_state, outcomes
 from labkit.figures.diagrams.step_scene import is_delivered, scene_of_selection
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.effect_lines import EffectLine
@@ -43,7 +43,11 @@ def failure_diagram(example: Counterexample, last: int) -> MessageDiagram:
     for moment, (number, formatted) in zip(scene.moments, shown.items(), strict=True):
         moment.note = callouts.get(number, "")
         moment.caption = "\n".join(caption(formatted))
+        if not moment.caption and keeps_state(formatted):
+            moment.caption = "no change"
         moment.marks = moment.marks.replace(MarkerCode.STATE_CHANGE, "").replace(MarkerCode.TIMER, "")
+        if example.is_unsafe and number == _symptom(example) and MarkerCode.VIOLATION not in moment.marks:
+            moment.marks += MarkerCode.VIOLATION
     for index, arrow in enumerate(scene.arrows):
         delivery = list(shown.values())[arrow.end]
         scene.arrows[index] = arrow._replace(label=message_label(delivery.step.data) or delivery.label)
@@ -64,6 +68,11 @@ def failure_diagram(example: Counterexample, last: int) -> MessageDiagram:
     return MessageDiagram(columns, Frame.of(columns)._replace(top=headroom, headroom=headroom))
 
 
+def _symptom(example: Counterexample) -> int:
+    """Return the number of the step at which the failure shows."""
+    return example.numbered(None if example.setup.get("broke", True) else 1)[-1][0]
+
+
 def _callouts(example: Counterexample, steps: Steps) -> dict[int, str]:
     headline, claims = Headline(example), example.named_steps
     changing = [
@@ -71,7 +80,7 @@ def _callouts(example: Counterexample, steps: Steps) -> dict[int, str]:
         for number, formatted in steps.items()
         if formatted.step.kind != "invoke" and headline.changes(formatted)
     ]
-    symptom = max(steps) if example.setup.get("broke", True) else example.numbered(last=1)[0][0]
+    symptom = _symptom(example)
     numbers = {symptom, *claims, *changing[-CHANGING_STEPS_MAX:]}
     if example.ranking or claims:
         numbers.update(dict(example.key_steps(KEY_STEPS_SHOWN)))
@@ -85,6 +94,8 @@ def _callouts(example: Counterexample, steps: Steps) -> dict[int, str]:
             lines.insert(0, f"same message as step {first}")
         if number == symptom and example.is_unit_test and _is_waiting(example):
             lines.append("does not return")
+        if number == symptom:
+            lines += headline.unchanged(formatted)
         texts[number] = f"step {number}: " + "\n".join(lines)
     return texts
 

@@ -34,6 +34,7 @@ class Headline:
         description = example.what.partition("\n")[0]
         self._words = set(_WORD.findall(f"{example.rule} {description}".lower())) - _FILLERS
         self._values = whole_word_pattern(values_mentioned_in(description))
+        self._attributes = dict.fromkeys(re.findall(r"\bself\.(\w+)\b(?!\()", description))
 
     def changes(self, formatted: FormattedStep) -> list[ChangeText]:
         """Return the step's changes that the headline is about."""
@@ -43,6 +44,10 @@ class Headline:
         path, _, new = change
         words = [*_WORD.findall(attribute_of(path)), new.lower()]
         return not self._words.isdisjoint(words) or bool(self._values.search(" ".join(change)))
+
+    def unchanged(self, formatted: FormattedStep) -> list[str]:
+        """Name each ``self.attribute`` of the headline, if the step is known to change no state."""
+        return [f"{name} is unchanged" for name in self._attributes if keeps_state(formatted)]
 
     def effects(self, formatted: FormattedStep) -> list[str]:
         """Return the step's uses of timers and of the disk, if the headline mentions those."""
@@ -58,6 +63,14 @@ class Headline:
             elif is_complete and formatted.changes and formatted.step.kind != "start":
                 texts.append("saves nothing")
         return texts
+
+
+def keeps_state(formatted: FormattedStep) -> bool:
+    """Whether a handler ran to its end, and the recorded state shows that it changed nothing."""
+    step, results = formatted.step, formatted.results
+    if not results or step.kind == "start" or step.cut is not None:
+        return False
+    return results.hidden_changes == 0 and not (formatted.changes or results.background)
 
 
 def _news(formatted: FormattedStep) -> list[ChangeText]:
@@ -100,10 +113,11 @@ def callout(formatted: FormattedStep, headline: Headline, claim: str) -> list[st
     texts = [as_words(change) for change in changes]
     whole = [text for text in texts if len(text) <= WHOLE_MAX and "…" not in text]
     details = [*(whole[:CHANGES_MAX] or texts[:1]), *headline.effects(formatted), formatted.note]
-    if formatted.is_in_excerpt and not (changes or formatted.note):  # its messages may have no arrows
+    if formatted.is_in_excerpt and not formatted.note:  # its messages may have no arrows
         details += [
             wording.sends(line.peers, " ".join(line.label.split()) or line.message)
             for line in formatted.sendings[:1]
+            if line.label or not changes
         ]
     lines = [*caption(formatted), claim, *(cut(line, LINE_MAX) for line in details if line not in claim)]
     if formatted.missing_effects_note == wording.NOTHING:

@@ -67,7 +67,10 @@ def scene_of_selection(example: Counterexample, title: str, shown: list[tuple[in
         if step.kind == "start" and not step.is_first_start:  # a restart, so draw a short outage before it
             scene.spans.append(Span("down", node_index, time - 0.7, time - 0.1, f"{step.node} is down"))
         if (sender := shown_sender(formatted)) is not None:
-            scene.arrows.append(_delivery_arrow(scene, time, sender, formatted, steps[:index]))
+            arrow = _delivery_arrow(scene, time, sender, formatted, steps[:index])
+            if arrow.start == NO_MOMENT and formatted.message_id and example.setup.get("kind") == "schedule":
+                arrow = arrow._replace(sent=max(_hidden_send_time(example, number), shown[0][0] - 0.5))
+            scene.arrows.append(arrow)
         # A test of one node never delivers that node's messages, so they get no arrows.
         scene.moments.append(event_of_step(formatted, time, node_index, lists_sends=example.is_unit_test))
 
@@ -134,6 +137,16 @@ def _delivery_arrow(
         text=readable(message, TEXT_MAX, is_exact=True),
         fate="arrived",
     )
+
+
+def _hidden_send_time(example: Counterexample, number: int) -> float:
+    """Return the latest step of a schedule that can have sent step `number`'s message, or 0 for start-up."""
+    delivery = example.steps[number - 1]
+    for earlier, sender in reversed(example.numbered()[: number - 1]):
+        is_source = sender.step.node == delivery.step.source
+        if is_source and any(line.is_gap or is_delivered(line, delivery) for line in sender.effects):
+            return earlier + 0.1
+    return 0
 
 
 def _sending_step(earlier_steps: list[FormattedStep], delivery: FormattedStep) -> int:

@@ -142,7 +142,7 @@ def test_every_label_is_drawn_and_none_overlap(seed):
 
 def test_a_message_from_before_the_scene_starts_before_its_senders_first_event():
     moments = [SceneEvent(1, 0, "timer", "", "", note="times out"), SceneEvent(2, 1, "deliver", "", "")]
-    hello = Arrow(NO_MOMENT, 1, 0, 1, sent=1.2, received=2, type="Hello", text="", fate="arrived")
+    hello = Arrow(NO_MOMENT, 1, 0, 1, sent=0.5, received=2, type="Hello", text="", fate="arrived")
     columns = in_columns(Scene("", "step", ("n1", "n2"), moments, [hello]))
     assert columns.arrows[0].sent < columns.moments[0].at
 

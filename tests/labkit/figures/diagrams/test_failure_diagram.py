@@ -11,6 +11,7 @@ from grading.classroom.records.stored_counterexamples import counterexample_of
 from labkit import message
 from labkit.figures.diagrams.failure import failure_html
 from labkit.figures.diagrams.failure_diagram import failure_diagram
+from labkit.figures.diagrams.scene import MarkerCode
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.trace import Event
 from labkit.reports.counterexample import NODE_HARNESS, Counterexample
@@ -116,3 +117,30 @@ def test_an_error_in_the_diagram_does_not_hide_the_report(monkeypatch):
         html = failure_html(failure(FIRST, AGAIN), 12)
     assert "could not be drawn" in html
     assert "teatea" in html
+
+
+def test_an_input_of_a_unit_test_starts_after_the_previous_reply():
+    arrows = failure_diagram(failure(FIRST, FIRST, FIRST, kind=NODE_HARNESS), 12).scene.arrows
+    inputs, replies = arrows[:3], arrows[3:]
+    assert replies[0].received < inputs[1].sent < replies[1].received < inputs[2].sent
+
+
+def test_a_message_from_start_up_starts_before_the_steps_of_its_sender():
+    timer = FormattedStep.of(ScheduleStep("timer", "c1", None, "retry"), [], None)
+    scene = failure_diagram(failure(timer, FormattedStep.of(FIRST.step, [], None, message_id=1)), 12).scene
+    assert scene.arrows[0].sent < scene.moments[0].at
+
+
+def test_the_symptom_of_a_timed_run_is_red_only_if_the_run_is_unsafe():
+    steps = [replace(step, number=place, at_ms=1) for place, step in enumerate(NOISE[:2], 1)]
+    example = failure(*steps, kind="run", broke=False, summary={"ranking": [1, 2]})
+    for is_unsafe in True, False:
+        moments = failure_diagram(replace(example, is_unsafe=is_unsafe), 12).scene.moments
+        assert [MarkerCode.VIOLATION in each.marks for each in moments] == [is_unsafe, False]
+
+
+def test_a_missing_change_is_shown_only_if_the_state_was_recorded():
+    ignored = delivery(Order("jam"), effects=[REPLY])
+    example = failure(NOISE[0], FormattedStep.of(FIRST.step, [], None), ignored, what="self.data lacks jam")
+    assert [each.caption for each in failure_diagram(example, 12).scene.moments[:2]] == ["no change", ""]
+    assert callouts(example)[-1].endswith("data is unchanged")
