@@ -81,6 +81,13 @@ def card(_id: str, state: Mapping[str, Any]) -> dict[str, str]:
     return {"role": role, "current_term": f"term {state['current_term']}"}
 
 
+def draw_timeout(run: Run, request: Event, events: Sequence[Event]) -> None:
+    """Draw the timeout that made a candidate send this request for a vote."""
+    before = takewhile(lambda event: event != request, events)
+    for timeout in [event for event in before if (event.kind, event.node) == ("timer", request.node)][-1:]:
+        run.timer(timeout, "election timeout")
+
+
 def draw_campaign(run: Run, candidate: str, term: int, events: Sequence[Event] = ()) -> None:
     """Draw a candidate's timeout, its requests, the votes, and its first heartbeats if it won."""
     events = events or run.events("send", "timer", "fact")
@@ -94,9 +101,7 @@ def draw_campaign(run: Run, candidate: str, term: int, events: Sequence[Event] =
     run.draw(one_per_link(send for send in replies if send.peer == candidate))
     run.draw(one_per_link(send for send in heartbeats if send.node == candidate))
     if requests:
-        before = takewhile(lambda event: event != requests[0], events)
-        for timeout in [event for event in before if (event.kind, event.node) == ("timer", candidate)][-1:]:
-            run.timer(timeout, "election timeout")
+        draw_timeout(run, requests[0], events)
     for won_term, winner, won in victories(events):
         if (winner, won_term) == (candidate, term):
             run.note(won, "a majority: leads")
@@ -236,6 +241,8 @@ async def compete(run: Run) -> str:
     lanes = (vote_of(run, voter, term), voter, request.peer)
     votes = [send for send in run.sent("RequestVote", "RequestVoteReply") if send.data.term == term]
     run.draw((send for send in votes if voter in (send.node, send.peer)), lanes=lanes)
+    for send in one_per_link(send for send in votes if send.node in lanes and send.peer == voter):
+        draw_timeout(run, send, run.events("send", "timer"))
     run.note(request, f"has already voted for {lanes[0]}")
     return (
         f"Messages from {old} are now lost, and all others take {SPLIT_DELAY_MS} ms, so several nodes become "
@@ -512,6 +519,9 @@ async def stale_candidate(run: Run) -> str:
     await run.sleep(SLOW_MOTION * 2 * LINK.delay_ms[1])  # the refusals are still in flight
     draw_campaign(run, run.old, term)
     run.draw(lanes=(voters[0], run.old, *voters[1:]))
+    arrivals = [event for event in run.events("deliver") if event.node == run.old]
+    for arrival in [event for event in arrivals if getattr(event.data, "term", 0) > old_term][:1]:
+        run.note(arrival, f"hears of term {arrival.data.term}:\nsteps down")
     for reply in run.sent("RequestVoteReply"):
         if (reply.node, reply.peer, reply.data.term) == (refusers[0], run.old, term):
             run.note(reply, f"its log is newer than {run.old}'s")

@@ -243,7 +243,7 @@ async def grow(run: Run) -> str:
     await in_sync(run)
     has_arrived, end = arrivals(run), len(run.states()[leader]["log"])
     draw_first(run, "Fetch", lambda sent: sent.node == follower and has_arrived(sent))
-    draw_first(run, "Fetched", lambda sent: sent.peer == follower)
+    draw_first(run, "Fetched", lambda sent: sent.peer == follower, f"lost: {follower} stays\nout of the ISR")
     draw_first(run, "Fetched", lambda sent: sent.peer == follower and has_arrived(sent))
     draw_first(run, "Fetch", lambda sent: sent.node == follower and sent.data.offset == end, "has caught up")
     draw_first(run, "Alter", has_arrived)

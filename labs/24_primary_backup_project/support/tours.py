@@ -192,7 +192,7 @@ async def partition(run: Run) -> str:
     pings = [send for send in run.sent("Ping") if send.node == old and send.id in lost]
     run.draw(pings[:1], lanes=(old, VIEW_SERVICE, view.primary.id, *pictures.repliers(run), "c2"))
     pictures.draw_view(run, view, view.primary.id, "takes over")
-    pictures.draw_operation(run, retry, view.primary.id, "a retry: not\nappended again")
+    pictures.draw_operation(run, retry, view.primary.id, "a retry from step 2:\nnot appended again")
     return (
         f"{old} and c1 no longer hear from vs, and {view.primary.id} has taken over in view {view.number}. "
         f"It had joined by a state transfer, and answered c2's retry of 'c' without appending again: "

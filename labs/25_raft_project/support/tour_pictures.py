@@ -29,17 +29,21 @@ def draw_election(run: Run, candidate: NodeId, term: int) -> None:
 
 
 def draw_replication(run: Run, leader: NodeId, index: int | None) -> None:
-    """Draw the first messages in which `leader` sends the entry at `index`, and their acknowledgements."""
+    """Draw the entry at `index` on its way to each follower: the acknowledged attempt, or else the first."""
     if index is None:
         return
     appends = [send for send in run.sent("AppendEntries") if send.node == leader]
     replies = [send for send in run.sent("AppendEntriesReply") if send.peer == leader and send.data.success]
-    run.draw(
-        one_per_link(
-            send for send in appends if 0 < index - send.data.prev_log_index <= len(send.data.entries)
-        )
-    )
-    run.draw(one_per_link(send for send in replies if send.data.match_index >= index))
+    attempts = [send for send in appends if 0 < index - send.data.prev_log_index <= len(send.data.entries)]
+    by_id = {send.id: send for send in attempts}
+    by_follower = {send.peer: send for send in one_per_link(attempts)}
+    for reply in one_per_link(send for send in replies if send.data.match_index >= index):
+        run.draw([reply])
+        for arrival in run.events("deliver"):
+            is_attempt = (arrival.peer, arrival.node) == (leader, reply.node) and arrival.id in by_id
+            if is_attempt and (arrival.time_us or 0) <= (reply.time_us or 0):
+                by_follower[reply.node] = by_id[arrival.id]
+    run.draw(by_follower.values())
 
 
 def draw_request(run: Run, client: NodeId, note: str) -> None:

@@ -481,7 +481,7 @@ async def clone(run: Run) -> str:
     await run.until(is_cloning, "the master to order a clone")
     holders = await listed_replicas(run, REPLICATION_GOAL)
     expect_records(run, holders, "AB")
-    pictures.draw_heartbeat(run, run.spare, f"only 2 replicas, and {run.spare} is back")
+    pictures.draw_heartbeat(run, run.spare, "only 2 replicas, and a spare is reachable")
     sends = pictures.latest(run, "SetVersion", "CloneChunk", "InstallReplica")
     run.draw(sends, lanes=(run.primary, GFS_MASTER, *holders))
     run.note(run.first("deliver", "InstallReplica", at=run.spare), "the third replica")
