@@ -238,7 +238,7 @@ async def compete(run: Run) -> str:
     request = await run.until(lambda: second_request(run), "two candidates to ask for the same vote")
     voter, term = request.node, request.data.term
     await run.sleep(SPLIT_DELAY_MS + 50)  # the refusal is still in flight
-    lanes = (vote_of(run, voter, term), voter, request.peer)
+    lanes = (vote_of(run, voter, term), voter, str(request.peer))
     votes = [send for send in run.sent("RequestVote", "RequestVoteReply") if send.data.term == term]
     run.draw((send for send in votes if voter in (send.node, send.peer)), lanes=lanes)
     for send in one_per_link(send for send in votes if send.node in lanes and send.peer == voter):
