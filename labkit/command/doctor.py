@@ -32,9 +32,8 @@ def main() -> int:
     """Print this machine's platform and any problems. Return 0 if there are none, else 1."""
     machine = this_machine()
     python_version = ".".join(map(str, sys.version_info[:3]))
-    print(f"labkit {version('labkit')}, Python {python_version}, {machine.name}")
+    print(f"labkit {version('labkit')}, Python {python_version} ({sys.executable}), {machine.name}")
     print(f"clusters: {machine.clusters} ({machine.test_status})")
-    print(f"interpreter: {sys.executable} (choose it as the kernel in other editors)")
 
     problems = [
         *_package_problems(),

@@ -248,6 +248,7 @@ def test_the_doctor_names_an_unlisted_platform(
     healthy.setattr(platform, "release", lambda: "14.1-RELEASE")
     assert doctor.main() == 0
     first, clusters, _ = capsys.readouterr().out.splitlines()
+    assert f"({sys.executable})" in first
     assert first.endswith("freebsd14")
     assert "not a supported platform" in clusters
 
