@@ -1,8 +1,8 @@
 """Draw the message diagram of a failure report.
 
-A step has a callout if the check fails there, if the report names it, or if it changes the state that the
-headline is about (see step_callouts.py). Those steps and the clients' operations are drawn even if they are
-early in the run. The steps that are left out are counted.
+A step has a callout if the check fails there, if the report names it or, except in a timed run, if it changes
+the state that the headline is about (see step_callouts.py). Those steps and the clients' operations are drawn
+even if they are early in the run. The steps that are left out are counted.
 """
 
 from __future__ import annotations
@@ -46,8 +46,6 @@ def failure_diagram(example: Counterexample, last: int) -> MessageDiagram:
         if not moment.caption and keeps_state(formatted):
             moment.caption = "no change"
         moment.marks = moment.marks.replace(MarkerCode.STATE_CHANGE, "").replace(MarkerCode.TIMER, "")
-        if example.is_unsafe and number == _symptom(example) and MarkerCode.VIOLATION not in moment.marks:
-            moment.marks += MarkerCode.VIOLATION
     for index, arrow in enumerate(scene.arrows):
         delivery = list(shown.values())[arrow.end]
         scene.arrows[index] = arrow._replace(label=message_label(delivery.step.data) or delivery.label)
@@ -81,7 +79,9 @@ def _callouts(example: Counterexample, steps: Steps) -> dict[int, str]:
         if formatted.step.kind != "invoke" and headline.changes(formatted)
     ]
     symptom = _symptom(example)
-    numbers = {symptom, *claims, *changing[-CHANGING_STEPS_MAX:]}
+    numbers = {symptom, *claims}
+    if not example.ranking:  # in a timed run, most steps change that state
+        numbers.update(changing[-CHANGING_STEPS_MAX:])
     if example.ranking or claims:
         numbers.update(dict(example.key_steps(KEY_STEPS_SHOWN)))
 

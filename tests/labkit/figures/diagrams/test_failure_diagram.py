@@ -131,12 +131,12 @@ def test_a_message_from_start_up_starts_before_the_steps_of_its_sender():
     assert scene.arrows[0].sent < scene.moments[0].at
 
 
-def test_the_symptom_of_a_timed_run_is_red_only_if_the_run_is_unsafe():
+def test_a_step_is_not_red_just_because_it_ranks_first():
     steps = [replace(step, number=place, at_ms=1) for place, step in enumerate(NOISE[:2], 1)]
     example = failure(*steps, kind="run", broke=False, summary={"ranking": [1, 2]})
     for is_unsafe in True, False:
         moments = failure_diagram(replace(example, is_unsafe=is_unsafe), 12).scene.moments
-        assert [MarkerCode.VIOLATION in each.marks for each in moments] == [is_unsafe, False]
+        assert [MarkerCode.VIOLATION in each.marks for each in moments] == [False, False]
 
 
 def test_a_missing_change_is_shown_only_if_the_state_was_recorded():
