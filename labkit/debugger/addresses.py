@@ -9,10 +9,10 @@ from __future__ import annotations
 import gc
 from collections import Counter, deque
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from functools import lru_cache
 from types import MethodType, SimpleNamespace
-from typing import Any
+from typing import Any, cast
 
 from labkit.debugger.saved_definitions import is_library
 from labkit.interpreter import running
@@ -74,6 +74,10 @@ class SetSearch:
         if self._credit[node.id] <= 0:
             return
 
+        with suppress(Exception):  # a learner's class may override ``__len__``, ``__iter__`` or ``__class__``
+            self._search(node)
+
+    def _search(self, node: Node) -> None:
         visited: set[int] = set()
         values = list(own_attributes(node).values())
         while values:
@@ -82,8 +86,8 @@ class SetSearch:
                 id(value): value for value in filter(gc.is_tracked, values) if id(value) not in visited
             }
             visited.update(unvisited)
-            data = [value for value in unvisited.values() if _is_data(value.__class__)]
-            sets = (value for value in data if isinstance(value, (set, frozenset)) and len(value) > 1)
+            data = [value for value in unvisited.values() if _is_data(cast(Any, type(value)))]
+            sets = (value for value in data if issubclass(type(value), set | frozenset) and len(value) > 1)
             if any(_is_hashed_by_address(member) for members in sets for member in members):
                 self.found_in = node.id
                 return
