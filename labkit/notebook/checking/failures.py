@@ -152,7 +152,7 @@ def read_counterexample(path: Path, program: LocalProgram) -> Counterexample:
         if not is_simulation:
             raise
         # A message class has changed. Drop the stored steps: a simulation can be rerun from its seed alone.
-        without_steps = raw | {"steps": [], "results": [], "leaders": []}
+        without_steps = raw | {"steps": [], "results": [], "leaders": [], "labels": []}
         example = Counterexample.from_encoded(without_steps, program.classes)
     if not isinstance(example.setup, dict) or not isinstance(example.seed, str):
         raise CourseError(f"{path} is damaged; download it again, or run the check to get a new one")
