@@ -118,7 +118,7 @@ def test_a_feedback_page_compares_replicas_that_ran_in_the_sandbox():
     assert "logs as last seen in messages" in shown.views
     assert "commit_index" in shown.views
     diagram = base64.b64decode(re.search(r'base64,([^"]+)', shown.views)[1]).decode()
-    assert "RequestVote" in diagram
+    assert "vote for me" in diagram  # the label of RequestVote
     assert "field0" not in diagram  # the page decodes messages into classes with made-up field names
 
 
