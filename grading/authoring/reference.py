@@ -95,7 +95,7 @@ HELPERS = {
     "judging.directed.driver": "Condition Parties",
     "judging.directed.series": "Series",
     "judging.directed.sweeps": "Sweep long_pause",
-    "judging.directed.sweep_runs": "Case Phase SweepRun",
+    "judging.directed.sweep_runs": "kind_of Case Phase SweepRun",
     "judging.verdicts.goals": "GoalMissed",
     "judging.directed.uptime": "Uptime",
     "judging.rules": "subjects_of",
@@ -117,6 +117,12 @@ HELPERS = {
     "figures.plots.load": "load_chart Rows",
     "figures.vega": "enable chart_of finished rendered tooltip LINES WIDTH",
     "figures.diagrams.history": "HistoryFigure",
+    "figures.assets": "themed_image",
+    "figures.diagrams.columns": "in_columns",
+    "figures.diagrams.message_diagram": "Frame MessageDiagram",
+    "figures.diagrams.reading": "scene_of",
+    "figures.diagrams.scene": "MarkerCode Scene SceneEvent",
+    "figures.html_tree": "markup",
     "figures.theme": "WASH NODE_COLOURS CLIENT_COLOUR VIOLATION INK FAINT PAPER BAND HIGHLIGHT clean clip"
     " node_colours",
     "figures.display": "Figure image module nothing_yet stylesheet",
@@ -137,6 +143,7 @@ HELPERS = {
     "notebook.program.answers": "find kept program NOBODY",
     "notebook.study.predictions": "saved_guess",
     "notebook.study.scorecard": "Scorecard Figures measuring",
+    "command.serve": "Service",
 }
 """Maps each submodule of ``labkit`` to the names that labs import from it, separated by spaces.
 
@@ -163,7 +170,7 @@ OLD_PATHS = (
     "runs.explorer", "runs.frozen", "runs.interception", "runs.nemesis", "runs.search", "runs.shrink",
     "runs.simulation", "runs.states", "runs.world",
 )  # fmt: skip
-"""The old module paths that labs still use."""
+"""The old module paths that current or released labs use."""
 
 HEAD = """\
 # API reference
@@ -200,7 +207,7 @@ def _helper_table() -> Iterator[str]:
 
 
 def _alias_table() -> Iterator[str]:
-    yield "## Aliases\n\nLabs use these names, and all but 24 to 26 these paths. They still work.\n"
+    yield "## Aliases\n\nCurrent and released labs use these names and import paths. They still work.\n"
     yield "| alias | current name |\n|---|---|"
     paths = {f"labkit.{old}": current_path(f"labkit.{old}") for old in OLD_PATHS}
     yield from (f"| `{old}` | `{current}` |" for old, current in (OLD_NAMES | paths).items())

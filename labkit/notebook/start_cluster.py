@@ -143,7 +143,7 @@ def _load_recorded_cluster(path: Path) -> Recorded:
     )
     recording = load_recording(path)
     # A recording has its own copy of the given code, which may be older than the lab's labels.
-    for recorded_class in {type(send.data) for send in recording.trace.of_kind("send")}:
+    for recorded_class in dict.fromkeys(type(send.data) for send in recording.trace.of_kind("send")):
         current = getattr(sys.modules.get("given"), recorded_class.__name__, object)
         if label := vars(current).get("__label__"):
             recorded_class.__label__ = label
