@@ -78,7 +78,9 @@ def stale_side(program: LocalProgram) -> Picture:
 
 def two_worlds(program: LocalProgram) -> Picture:
     """The picture of the proof from the CAP explorer's tour."""
-    worlds = lab_package("07", "explorer").worlds
+    explorer = lab_package("07", "explorer")
+    assert explorer is not None
+    worlds = explorer.worlds
     return Picture(worlds.svg(), worlds.DESCRIPTION)
 
 

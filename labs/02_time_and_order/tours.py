@@ -59,7 +59,7 @@ def show_timestamps(_id: str, _state: Mapping[str, Any], show: Show) -> None:
 
 def card(_id: str, state: Mapping[str, Any]) -> dict[str, str]:
     """Show the hybrid timestamp of a node's latest event."""
-    *_, latest = "no event yet", *state["hybrid_times"].values()
+    latest = ["no event yet", *state["hybrid_times"].values()][-1]
     return {"hybrid_times": str(latest), "caption": "hybrid clock"}
 
 

@@ -257,7 +257,7 @@ def autoscale(autoscaler: type[Node], loads: Sequence[int]) -> list[int]:
 
 
 def paused_server(
-    client: type[Node], pause_ms: float = 500, until_ms: float = 12_000, server: type[Node] = QueueingServer
+    client: type[Any], pause_ms: float = 500, until_ms: float = 12_000, server: type[Node] = QueueingServer
 ) -> Simulation:
     """Simulate one client and one server, which pauses after 2 s."""
 

@@ -211,7 +211,9 @@ async def read_from_deposed(run: Run) -> str:
         f"c1 to retry its get at {old}",
     )
     expect_no_stale_read(run)
-    new = monitor_of(run.cluster).view.primary.id
+    primary = monitor_of(run.cluster).view.primary
+    assert primary is not None  # only the initial view has none
+    new = primary.id
     pictures.draw_operation(run, write, new, f"{old} misses this write")
     pictures.draw_stranded_get(run, old, new)
     return (

@@ -12,7 +12,7 @@ import sys
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import cache
-from typing import Any, ClassVar
+from typing import Any, ClassVar, cast
 
 from given import (
     SNAPSHOT_ENTRIES,
@@ -130,7 +130,7 @@ class RaftLog(ReplicatedLog):
             storage={name: node.storage.get(RAFT_PREFIX + name) for name in node.storage.get("vr_names", ())},
             seed=f"raft {node.random.seed_text}",
         )
-        self._raft._adapter = self
+        cast(Any, self._raft)._adapter = self
 
     @property
     def machine(self) -> Any:
@@ -237,7 +237,8 @@ class RaftLog(ReplicatedLog):
                     names = node.storage.get("vr_names", frozenset()).union(values)
                     node.storage.save(vr_names=names, **{RAFT_PREFIX + name: values[name] for name in values})
                 case ("set_timer" | "cancel_timer" as kind, name, *delays):
-                    add_effects(node, [(kind, RAFT_PREFIX + canonical(encode(name)), *delays)])
+                    renamed: Any = (kind, RAFT_PREFIX + canonical(encode(name)), *delays)
+                    add_effects(node, [renamed])
                 case ("send", peer, content) if peer in self._replicas:
                     self._send(peer, content)
                 case ("send", _, reply) if self._raft.peers and type(reply).__name__ == "NotLeader":
