@@ -232,7 +232,7 @@ def test_every_page_meets_wcag_and_fits_the_window(built, width):
 CLICKS = {
     "cap": [
         "Start the tour: Read in Singapore",
-        "Reset",
+        "Skip the tour",
         "Cut off Asia",
         "Write in Amsterdam",
         "Read in Tokyo",
