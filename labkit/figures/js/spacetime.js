@@ -280,7 +280,7 @@ function renderFolded(model, el, picture) {
   element("div", { class: "lk-diagram-picture", tabindex: 0, role: "group", "aria-label": "Diagram" }, root)
     .append(picture);
   // In a narrow window, the picture scrolls before its text gets too small to read.
-  const limitShrinking = () => { picture.style.minWidth = `${0.76 * picture.naturalWidth}px`; };
+  const limitShrinking = () => { picture.style.minWidth = `${0.76 * Math.min(picture.naturalWidth, 760)}px`; };
   picture.addEventListener("load", limitShrinking);
   limitShrinking();
   const fold = element("details", { class: "lk-explore" }, root);
