@@ -210,3 +210,31 @@ bug(
     rejected_by="transactions_across_moves",
     edits={"internal_retries": [("attempt == acknowledge.attempt", "attempt[1] == acknowledge.attempt[1]")]},
 )
+bug(
+    "26.5",
+    misconception="a new configuration releases the locks of a transaction whose earlier attempt aborted",
+    rejected_by="transactions_across_moves",
+    edits={
+        "internal_retries": [
+            (
+                "        self.config = config\n",
+                "        self.config = config\n"
+                "        self.prepared = {i: p for i, p in self.prepared.items() if i not in self.aborted}\n",
+            )
+        ]
+    },
+)
+bug(
+    "26.5",
+    misconception="a retry drops the unacknowledged aborts of the previous attempt",
+    rejected_by="transactions_across_moves",
+    edits={
+        "internal_retries": [
+            (
+                "self.begin(self.coordinating.pop",
+                "self.decisions = {k: d for k, d in self.decisions.items() if k[0] != id}\n"
+                "                self.begin(self.coordinating.pop",
+            )
+        ]
+    },
+)

@@ -91,34 +91,6 @@ def attempt_after_timeout(driver: Driver, *, nth: int, misses_attempts: bool = F
     audit(driver, keys)
 
 
-def attempt_in_next_configuration(driver: Driver, *, nth: int) -> None:
-    """A link fails at each step, and a new configuration may end the attempt, although the keys do not move.
-
-    The `nth` kind of message of that attempt arrives during the next one, which has the same coordinator.
-    """
-    keys = start(driver)[:2]
-    owners = driver.groups[:2]
-    other_shard = driver.shards_of("g3")[0]
-    since = 0
-
-    def begin() -> None:
-        nonlocal since
-        since = len(driver.run.trace)
-        transact(driver, "c1", each("append", keys))
-
-    for stuck in sweep_messages(driver, begin, stops="link", groups=owners, most=3):
-        with stopped(driver):
-            driver.move(other_shard, "g3")
-            driver.wait(2 * QUIET_MS)
-            stuck.lift()
-            driver.wait(2 * QUIET_MS)
-        old = one_of_each_kind(driver, since, owners)
-        if nth < len(old):
-            continue_with(driver, old[nth], keys)
-        complete(driver, when="after a new configuration arrived during a transaction")
-    audit(driver, keys)
-
-
 def move_ends_attempt(driver: Driver, old: Row, keys: Sequence[str], *, silent: int) -> None:
     """c1's transaction gets as far as it can without one group's messages. Then a move may end it for good.
 

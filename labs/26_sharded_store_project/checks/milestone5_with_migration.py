@@ -12,12 +12,16 @@ from checks.faults import random_faults
 from checks.guarantees import Guarantees
 from checks.milestone5_adversary import face_adversary
 from checks.milestone5_attempts import (
-    attempt_in_next_configuration,
     former_coordinator,
     message_after_abort,
     retry_at_new_coordinator,
 )
 from checks.milestone5_basics import FIVE_CLIENTS, FOUR_CLIENTS, LOCKSTEP, queue_banking
+from checks.milestone5_configurations import (
+    attempt_in_next_configuration,
+    configurations_during_later_attempt,
+    rival_between_attempts,
+)
 from checks.milestone5_several_shards import retry_after_split, split_at_each_message
 from checks.milestone5_slow_commits import retry_during_slow_commit, slow_transaction
 from checks.milestone5_stale_routes import (
@@ -262,8 +266,13 @@ def transactions_across_moves(program: Program) -> None:
 
 
 def attempts_across_configurations(program: Program) -> None:
+    run = partial(drive, program, groups=(1, 1, 1), clients="c1 c2 c3")
     for nth in range(5):
-        drive(program, partial(attempt_in_next_configuration, nth=nth), groups=(1, 1, 1), clients="c1 c2 c3")
+        run(partial(attempt_in_next_configuration, nth=nth))
+    for source, to in ("g1", "g2"), ("g2", "g1"):
+        run(partial(configurations_during_later_attempt, source=source, to=to))
+    for rivalry_ms in range(750, 3_000, 500):
+        run(partial(rival_between_attempts, rivalry_ms=rivalry_ms))
 
 
 def moves_that_separate_shards(program: Program) -> None:
