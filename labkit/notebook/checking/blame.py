@@ -103,21 +103,24 @@ def _suspects(job: Job, calls: AnswerCalls) -> Suspects:
     if suspects == [job.exercise]:
         return Suspects(suspects, guilty=[], is_certain=False)
 
-    def is_cleared(exercise: str) -> bool:
-        others = (other for other in suspects if other != exercise)
-        passes_with_stub = any(passes(with_stubs(own_checks(job, exercise), [other])) for other in others)
-        return passes_with_stub and exercise not in AnswerCalls(own_checks(job, exercise)).in_last_step
+    uncalled = [exercise for exercise in written if exercise not in calls.called]
+    untested = [exercise for exercise in uncalled if not _has_passed(job, exercise)]
 
     def is_guilty(exercise: str, doubted: Collection[str]) -> bool:
         stubbed = {*doubted, *untested} - {exercise}
         return bool(calls.mismatch(exercise)) or fails_without(own_checks(job, exercise), stubbed)
 
-    uncalled = [exercise for exercise in written if exercise not in calls.called]
-    untested = [exercise for exercise in uncalled if not _has_passed(job, exercise)]
-    remaining = [exercise for exercise in suspects if not is_cleared(exercise)]
+    remaining = [exercise for exercise in suspects if not _is_cleared(job, exercise, suspects)]
     guilty = [exercise for exercise in remaining if is_guilty(exercise, remaining)]
     needs_no_clearing = remaining == suspects or all(is_guilty(exercise, suspects) for exercise in guilty)
     return Suspects(remaining, guilty, is_certain=bool(guilty) and needs_no_clearing)
+
+
+def _is_cleared(job: Job, exercise: str, suspects: Sequence[str]) -> bool:
+    checks = own_checks(job, exercise)
+    others = (other for other in suspects if other != exercise)
+    passes_with_stub = any(passes(with_stubs(checks, [other])) for other in others)
+    return passes_with_stub and exercise not in AnswerCalls(checks).in_last_step
 
 
 def _fixed_by_reference(failed_check: Job, exercises: Collection[str]) -> str:
