@@ -261,8 +261,7 @@ class AppendTest:
         used = max(len(self.replica(handle).data), self.reserved.get((handle, lease.version), 0))
         is_retry = any(one.request.data == request.data for one in self.appends.values())
         reason = (
-            f"its lease is valid, and a record of {size} bytes arrived with {used} of {CHUNK_SIZE} bytes "
-            "in use"
+            f"its lease is valid, and a {size}-byte record arrived with {used} of {CHUNK_SIZE} bytes in use"
         )
         self.appends[client, request_id] = Append(
             request, "ok" if used + size <= CHUNK_SIZE else "full", reason, lease, used, is_retry=is_retry
@@ -319,7 +318,7 @@ class AppendTest:
                     expect(
                         size == CHUNK_SIZE,
                         f"{client}'s {append.request} got 'full' and all writes have arrived, but "
-                        f"{server}'s replica has {size} bytes; expected padding to {CHUNK_SIZE}",
+                        f"{server}'s replica has {size} of {CHUNK_SIZE} bytes; expected padding to its end",
                         look_at=self.advice(),
                         rule=PADDING,
                     )
