@@ -22,10 +22,12 @@ def expect_prediction(program: Program, client: Region, leader: Region, replicas
     """Compare the predicted latency with that of a simulated write."""
     predicted = program.call("commit_latency_ms", client, leader, tuple(replicas))
     measured = measured_latency_ms(simulate_write(client, leader, replicas))
+    others = [region for region in dict.fromkeys((client, *replicas)) if region != leader]
+    round_trips = ", ".join(f"{region} {rtt_ms(leader, region):g} ms" for region in others)
     expect(
         isinstance(predicted, int | float) and abs(predicted - measured) < 0.01,
         f"commit_latency_ms({client!r}, {leader!r}, {tuple(replicas)}) returned {predicted!r}, "
-        f"but the simulated write took {measured:g} ms",
+        f"but the simulated write took {measured:g} ms. Round trips from the leader: {round_trips or 'none'}",
         rule=Requirement("the predicted latency matches a simulated write", source=QUORUMS),
     )
 
