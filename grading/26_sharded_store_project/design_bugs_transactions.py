@@ -523,3 +523,9 @@ bug(
         ]
     },
 )
+bug(
+    "26.5",
+    misconception="shards that move together wait only for the locks of the first one",
+    rejected_by="migration_under_transactions",
+    edits={"no_wait": [("if locked.isdisjoint(shards):", "if shards[0] not in locked:")]},
+)

@@ -35,9 +35,9 @@ def next_configuration(driver: Driver) -> None:
 
 
 def attempt_in_next_configuration(driver: Driver, *, nth: int) -> None:
-    """A link fails at each step, and a new configuration may end the attempt, although the keys do not move.
+    """A link fails at each early step, and a new configuration may end the attempt.
 
-    The `nth` kind of message of that attempt arrives during the next one, which has the same coordinator.
+    The `nth` kind of message of that attempt arrives during the next one.
     """
     keys = start(driver)[:2]
     owners = driver.groups[:2]
@@ -61,7 +61,10 @@ def attempt_in_next_configuration(driver: Driver, *, nth: int) -> None:
 
 
 def configurations_during_later_attempt(driver: Driver, *, source: GroupId, to: GroupId) -> None:
-    """A link fails until any timeout has expired. Then each step meets a new configuration, and rivals."""
+    """A link fails for `TIMEOUT_MS`, which may end an attempt.
+
+    At each later step, a new configuration and the oldest message arrive, and rivals write if they can.
+    """
     keys = start(driver)[:2]
     since = len(driver.run.trace)
     lost = driver.drop(source, to)
@@ -73,9 +76,9 @@ def configurations_during_later_attempt(driver: Driver, *, source: GroupId, to: 
         next_configuration(driver)
         try_to_append(driver, keys)
 
-    for oldest in one_of_each_kind(driver, since, (source, to))[:1]:
-        deliver_at_each_step(driver, oldest, meanwhile=disturb)
-    when = "after a link had failed, and new configurations had arrived during a transaction"
+    when = "after a link between two groups was repaired"
+    if old := one_of_each_kind(driver, since, (source, to)):
+        when = deliver_at_each_step(driver, old[0], meanwhile=disturb) + " between new configurations"
     complete(driver, when=when)
     audit(driver, keys, when)
 
@@ -86,12 +89,12 @@ def rival_between_attempts(driver: Driver, *, rivalry_ms: int) -> None:
     Both clients stop, and a new configuration may end both transactions. No lock may remain.
     """
     keys = dict(zip(driver.groups, start(driver), strict=True))
-    when = "after two transactions had competed for a key during a partition, and their clients had stopped"
+    when = "after two transactions had competed for a key during a partition"
     for shared, first, second in permutations(driver.groups):
-        driver.drop(first, shared)
+        driver.drop(first, shared)  # a prepare can reach `first`, but its vote is lost
         transact(driver, "c1", each("append", (keys[shared], keys[first])))
         driver.wait(2 * HOP_MS)
-        driver.drop(shared, (first, second))
+        driver.drop(shared, (first, second))  # so is an abort, and a vote on the rival's prepare
         transact(driver, "c2", each("append", (keys[second], keys[shared])))
         driver.wait(rivalry_ms)
         with stopped(driver, "c1"), stopped(driver, "c2"):
@@ -99,7 +102,7 @@ def rival_between_attempts(driver: Driver, *, rivalry_ms: int) -> None:
             driver.wait(QUIET_MS)
             next_configuration(driver)
             driver.repair()
-            audit(driver, list(keys.values()), when)
+            audit(driver, list(keys.values()), f"{when}, and their clients had stopped")
         complete(driver, when=when)
         driver.wait(QUIET_MS)
     driver.read_back()

@@ -1,6 +1,7 @@
-"""Milestone 5: a transaction uses two shards of the same group, and a move separates them.
+"""Milestone 5: a move separates the shards that a transaction uses, or takes other shards along.
 
-A group may treat a transaction's keys as one unit, but each shard needs its locks and results when it moves.
+A group may treat a transaction's keys, or the shards of one handover, as a unit. But each shard needs its own
+locks and results when it moves.
 """
 
 from __future__ import annotations
@@ -14,9 +15,11 @@ from checks.driver import Driver
 from checks.milestone5_steps import (
     HOP_MS,
     QUIET_MS,
+    append_to_each,
     audit,
     complete,
     each,
+    keys_of,
     move_and_audit,
     owner_of,
     start,
@@ -32,7 +35,7 @@ def two_keys_each(driver: Driver, owners: Sequence[GroupId]) -> list[str]:
 
 
 def split_at_each_message(driver: Driver, *, moved: int) -> None:
-    """A transaction on four shards of g1 and g2 is stuck at each step. One of them is reassigned to g3."""
+    """A transaction on four shards of g1 and g2 is stuck at each early step. One shard moves to g3."""
     start(driver)
     keys = two_keys_each(driver, ("g1", "g2"))
     key, home = keys[moved], owner_of(driver, keys[moved])
@@ -44,7 +47,7 @@ def split_at_each_message(driver: Driver, *, moved: int) -> None:
             driver.invoke("c2", "append@g3a", key)
             driver.wait(4 * HOP_MS)
         driver.repair()
-        complete(driver, when="after one of two shards of a group was reassigned during a transaction")
+        complete(driver, when=f"after shard {shard_of(key)} was reassigned to g3 during a transaction")
         move_and_audit(driver, key, home, keys)
 
 
@@ -64,3 +67,25 @@ def retry_after_split(driver: Driver, *, owners: Sequence[GroupId], to: GroupId)
             audit(driver, keys, "after a move")
         complete(driver, when=f"when it was retried after shard {shard_of(key)} had moved to {to}")
         move_and_audit(driver, key, home, keys)
+
+
+def leave_with_one_lock(driver: Driver, *, group: GroupId) -> None:
+    """A group leaves while a transaction is stuck. All its shards must move, but its second may be locked."""
+    keys = start(driver)
+
+    def begin() -> None:
+        keys[:] = keys_of(driver, nth=1)
+        transact(driver, "c1", each("append", keys))
+
+    when = f"after {group} had left during a transaction on one of its shards"
+    for _ in sweep_messages(driver, begin, stops="repeats", most=4):
+        driver.leave(group)
+        driver.wait(2 * QUIET_MS)
+        append_to_each(driver, keys)
+        driver.repair()
+        complete(driver, when=when)
+        audit(driver, keys, when)
+        driver.join(group)
+        driver.wait(2 * QUIET_MS)
+        driver.invoke("c1", "query")
+        audit(driver, keys, f"after {group} had joined again")

@@ -22,7 +22,7 @@ from checks.milestone5_configurations import (
     configurations_during_later_attempt,
     rival_between_attempts,
 )
-from checks.milestone5_several_shards import retry_after_split, split_at_each_message
+from checks.milestone5_several_shards import leave_with_one_lock, retry_after_split, split_at_each_message
 from checks.milestone5_slow_commits import retry_during_slow_commit, slow_transaction
 from checks.milestone5_stale_routes import (
     half_finished_move,
@@ -267,11 +267,11 @@ def transactions_across_moves(program: Program) -> None:
 
 def attempts_across_configurations(program: Program) -> None:
     run = partial(drive, program, groups=(1, 1, 1), clients="c1 c2 c3")
-    for nth in range(5):
+    for nth in range(5):  # the kinds of message: a request, a prepare, a vote, a decision and its answer
         run(partial(attempt_in_next_configuration, nth=nth))
     for source, to in ("g1", "g2"), ("g2", "g1"):
         run(partial(configurations_during_later_attempt, source=source, to=to))
-    for rivalry_ms in range(750, 3_000, 500):
+    for rivalry_ms in range(750, 3_000, 500):  # the rivals may hold the key in turn, so vary the end
         run(partial(rival_between_attempts, rivalry_ms=rivalry_ms))
 
 
@@ -360,6 +360,8 @@ def migration_under_transactions(program: Program) -> None:
     for descending in False, True:
         scenario = partial(rejoin_with_old_configuration, descending=descending)
         drive(program, scenario, groups=(1, 1, 1), clients="c1 c2 c3")
+    for group in "g1", "g2":
+        drive(program, partial(leave_with_one_lock, group=group), clients="c1 c2 c3")
 
 
 def everything_at_once(driver: Driver, *, rounds: int, moves: bool = True) -> None:
