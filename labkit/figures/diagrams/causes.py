@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator
 
+from labkit.figures.diagrams.scene import Arrow
 from labkit.nodes.trace import ENDS, HANDLERS, Event
 
 
@@ -17,6 +18,19 @@ def with_handlers(trace: Iterable[Event]) -> Iterator[tuple[Event, Event | None]
         if event.kind in HANDLERS:
             handlers[event.node] = event
         yield event, handlers.get(event.node)
+
+
+def ends_of(arrows: Iterable[Arrow]) -> set[int]:
+    """Return the moments that send or receive these messages."""
+    return {end for arrow in arrows for end in (arrow.start, arrow.end)}
+
+
+def origins_of(arrows: Iterable[Arrow]) -> dict[int, int]:
+    """Map each delivery to the moment that began its chain of triggers."""
+    origins: dict[int, int] = {}
+    for arrow in sorted(arrow for arrow in arrows if arrow.end >= 0):
+        origins[arrow.end] = origins.get(arrow.start, arrow.start)
+    return origins
 
 
 def caused_by(trace: Iterable[Event], requests: Collection[Event]) -> Callable[[Event], bool]:

@@ -14,15 +14,25 @@ from __future__ import annotations
 
 import math
 from bisect import bisect_left, bisect_right
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from labkit.figures.diagrams.axis import number, round_ticks
+from labkit.figures.diagrams.causes import ends_of
 from labkit.figures.diagrams.gaps import find_gaps
 from labkit.figures.diagrams.partitions import grouped_by_side
 from labkit.figures.diagrams.repeats import find_repeats
-from labkit.figures.diagrams.scene import NETWORK, NO_MOMENT, Arrow, MarkerCode, Omitted, Scene, Span
+from labkit.figures.diagrams.scene import (
+    NETWORK,
+    NO_MOMENT,
+    Arrow,
+    MarkerCode,
+    Omitted,
+    Scene,
+    SceneEvent,
+    Span,
+)
 
 SHORT_ARROWS_MAX = 48
 SHORT_COLUMNS_MAX = 20
@@ -71,6 +81,63 @@ def is_short(columns: Scene) -> bool:
     )
 
 
+class _Cursor:
+    """Puts each stop in turn as far left as the rules allow. `setters` has the start of each timer's bar."""
+
+    def __init__(self, arrows: Sequence[Arrow], setters: dict[float, float]) -> None:
+        self.columns: dict[float, float] = {}
+        self._setters = setters
+        self._incoming = {arrow.end: arrow for arrow in arrows}
+        self._senders = {arrow.start for arrow in arrows}
+        self._losses = {arrow.start for arrow in arrows if arrow.fate == "lost"}
+        self._free_from: defaultdict[int, float] = defaultdict(float)  # for each node's next event
+        self._departures: defaultdict[float, list[float]] = defaultdict(list)  # of each column's messages
+        self._column = self._after_losses = self._after_returns = 0.0
+        self._latest_event = self._latest_change = -1.0
+        self._time: float | None = None
+
+    def add_network_change(self, stop: float) -> None:
+        self._column = max(self._column, self._latest_event + LOCAL_STEP, self._after_losses)
+        self.columns[stop] = self._latest_change = self._column
+
+    def add_event(self, index: int, moment: SceneEvent) -> None:
+        arrow = self._incoming.get(index)
+        departure = self.columns.get(arrow.start, max(self._latest_event, 0)) if arrow else math.inf
+        earliest = self._arrival(moment, departure) if arrow else self._local_step(moment)
+        column = round(max(self._column, earliest, *self._clearances(index, moment)), 3)
+        self.columns[index] = self._latest_event = self._column = column
+
+        self._time = moment.at
+        self._departures[column].append(departure)
+        has_effect = index in self._senders or moment.note or moment.caption or moment.marks
+        self._free_from[moment.node] = column + (LOCAL_STEP if has_effect else NEXT_REPLY)
+        if index in self._losses:
+            self._after_losses = column + LOST_HOP + CLEARANCE
+        if _RETURNS.intersection(moment.marks):
+            self._after_returns = column + NEXT_OPERATION
+
+    def _arrival(self, moment: SceneEvent, departure: float) -> float:
+        is_same_hop = all(round(abs(departure - other), 3) < 1 for other in self._departures[self._column])
+        if moment.at == self._time or is_same_hop:
+            return departure + 1
+        return max(departure + 1, self._column + LOCAL_STEP)
+
+    def _local_step(self, moment: SceneEvent) -> float:
+        if moment.at == self._time:
+            return self._column
+        return max(self._latest_event + LOCAL_STEP, 0 if moment.kind == "crash" else self._after_losses)
+
+    def _clearances(self, index: int, moment: SceneEvent) -> Iterator[float]:
+        yield self._latest_change + CLEARANCE
+        yield self._free_from[moment.node] + (GAP_ROOM if moment.gap else 0)
+        if MarkerCode.INVOKED in moment.marks:
+            yield self._after_returns
+        if MarkerCode.RESTART in moment.marks:
+            yield self._after_losses
+        if index in self._setters:
+            yield self.columns.get(self._setters[index], 0) + TIMER_BAR
+
+
 class _Layout:
     """Identifies an event by its index in ``scene.moments``, and the end of a span as in ``Span.extent``."""
 
@@ -79,39 +146,47 @@ class _Layout:
         self._nodes = nodes
         self._times = [moment.at for moment in scene.moments]
         self._lanes = {index for index, name in enumerate(scene.nodes) if not nodes or name in nodes}
-        self._extents = {
-            span: span.extent or (self._index_at(span.start), self._index_at(span.end))
-            for span in (*scene.spans, *scene.leaders, *scene.timers)
-            if span.node in self._lanes or span.node == NETWORK
-        }
+        self._extents = dict(self._span_extents())
+        self._selected = {index: arrow for index, arrow in enumerate(scene.arrows) if self._is_shown(arrow)}
+        self._selected_ends = ends_of(self._selected.values())
+        self._omitted_messages = len(scene.arrows) - len(self._selected)
 
-        selected = {
-            index: arrow
-            for index, arrow in enumerate(scene.arrows)
-            if arrow.is_selected and {arrow.source, arrow.destination} <= self._lanes
-        }
-        self._selected_ends = {end for arrow in selected.values() for end in (arrow.start, arrow.end)}
-        self._omitted_messages = len(scene.arrows) - len(selected)
         landmarks = set(self._landmarks())
-        faults = {end for span in scene.spans for end in self._extents.get(span, ())}
-        originals = {} if to_scale else find_repeats(scene, landmarks, faults)
-        counts = Counter(originals.get(index, index) for index in selected)
-        self._arrows = [selected[index]._replace(repeats=count) for index, count in sorted(counts.items())]
-        last_repeats = {originals.get(index, index): arrow for index, arrow in selected.items()}
-        self._last_sends = [last_repeats[index].sent for index in sorted(counts)]
-
-        stops = landmarks | {end for arrow in self._arrows for end in (arrow.start, arrow.end)}
-        self._drawn = {index: moment for index, moment in enumerate(scene.moments) if index in stops}
-        for index, gap in find_gaps(scene, selected, self._drawn):
-            moment = self._drawn[index]
-            self._drawn[index] = replace(moment, marks=moment.marks + MarkerCode.GAP, gap=gap)
+        self._folds = self._fold(landmarks, to_scale)
+        self._arrows = [fold[0]._replace(repeats=len(fold)) for fold in self._folds]
+        stops = landmarks | ends_of(self._arrows)
         self._stops = sorted(stop for stop in stops if 0 <= stop < len(scene.moments))
+        self._drawn = self._moments_at(stops)
         self._columns = self._assign_columns()
-        self._scale = 0.0  # columns per unit of time, if they are proportional
-        if to_scale and self._drawn:
-            self._origin = min(moment.at for moment in self._drawn.values())
-            duration = max(moment.at for moment in self._drawn.values()) - self._origin
-            self._scale = max(*self._columns.values(), 8) / duration if duration else 0.0
+        self._origin = min((moment.at for moment in self._drawn.values()), default=0)
+        self._scale = self._columns_per_time() if to_scale else 0.0
+
+    def _span_extents(self) -> Iterator[tuple[Span, tuple[float, float]]]:
+        for span in (*self._scene.spans, *self._scene.leaders, *self._scene.timers):
+            if span.node in (*self._lanes, NETWORK):
+                yield span, span.extent or (self._index_at(span.start), self._index_at(span.end))
+
+    def _is_shown(self, arrow: Arrow) -> bool:
+        return arrow.is_selected and {arrow.source, arrow.destination} <= self._lanes
+
+    def _fold(self, landmarks: set[float], to_scale: bool) -> list[list[Arrow]]:
+        """Group each selected arrow with its repeats."""
+        faults = {end for span in self._scene.spans for end in self._extents.get(span, ())}
+        originals = {} if to_scale else find_repeats(self._scene, landmarks, faults)
+        folds = {index: [arrow] for index, arrow in self._selected.items() if index not in originals}
+        for index in sorted(self._selected.keys() & originals):
+            folds[originals[index]].append(self._selected[index])
+        return list(folds.values())
+
+    def _moments_at(self, stops: set[float]) -> dict[int, SceneEvent]:
+        drawn = {index: moment for index, moment in enumerate(self._scene.moments) if index in stops}
+        for index, gap in find_gaps(self._scene, self._selected, drawn):
+            drawn[index] = replace(drawn[index], marks=drawn[index].marks + MarkerCode.GAP, gap=gap)
+        return drawn
+
+    def _columns_per_time(self) -> float:
+        duration = max((moment.at - self._origin for moment in self._drawn.values()), default=0)
+        return max(*self._columns.values(), 8) / duration if duration else 0.0
 
     def _index_at(self, time: float) -> float:
         index = bisect_left(self._times, time)
@@ -143,53 +218,14 @@ class _Layout:
                 yield from (events[0], index)
 
     def _assign_columns(self) -> dict[float, float]:
-        """Put each stop as far to the left as the rules allow."""
-        incoming = {arrow.end: arrow for arrow in self._arrows}
-        senders = {arrow.start for arrow in self._arrows}
-        losses = {arrow.start for arrow in self._arrows if arrow.fate == "lost"}
         setters = {last: first for span, (first, last) in self._extents.items() if span.kind == "waits"}
-
-        columns: dict[float, float] = {}
-        free_from: dict[int, float] = {}  # the least column of each node's next event
-        column = after_losses = after_returns = 0.0
-        previous_time = None
-        departures: defaultdict[float, list[float]] = defaultdict(list)  # of each column's messages
-        latest_event = latest_change = -1.0
+        cursor = _Cursor(self._arrows, setters)
         for stop in self._stops:
-            if stop not in self._drawn:  # the network changes
-                columns[stop] = latest_change = column = max(column, latest_event + LOCAL_STEP, after_losses)
-                continue
-            index = int(stop)
-            moment = self._drawn[index]
-            bounds = [column, free_from.get(moment.node, 0), latest_change + CLEARANCE]
-            departure = math.inf
-            if arrow := incoming.get(index):
-                departure = columns.get(arrow.start, max(latest_event, 0))
-                bounds.append(departure + 1)
-                is_same_hop = all(round(abs(departure - other), 3) < 1 for other in departures[column])
-                if moment.at != previous_time and not is_same_hop:
-                    bounds.append(column + LOCAL_STEP)
-            elif moment.at != previous_time:
-                bounds += [latest_event + LOCAL_STEP, 0 if moment.kind == "crash" else after_losses]
-            if MarkerCode.INVOKED in moment.marks:
-                bounds.append(after_returns)
-            if MarkerCode.RESTART in moment.marks:
-                bounds.append(after_losses)
-            if moment.gap:
-                bounds.append(free_from.get(moment.node, 0) + GAP_ROOM)
-            if index in setters:
-                bounds.append(columns.get(setters[index], 0) + TIMER_BAR)
-            columns[index] = latest_event = column = round(max(bounds), 3)
-
-            previous_time = moment.at
-            departures[column].append(departure)
-            is_silent = not (index in senders or moment.note or moment.caption or moment.marks)
-            free_from[moment.node] = column + (NEXT_REPLY if is_silent else LOCAL_STEP)
-            if index in losses:
-                after_losses = column + LOST_HOP + CLEARANCE
-            if _RETURNS.intersection(moment.marks):
-                after_returns = column + NEXT_OPERATION
-        return columns
+            if stop in self._drawn:
+                cursor.add_event(int(stop), self._drawn[int(stop)])
+            else:
+                cursor.add_network_change(stop)
+        return cursor.columns
 
     def _column(self, index: float, time: float) -> float:
         """Return the column of the last stop up to `index`, or that of `time` if the axis is to scale."""
@@ -214,9 +250,9 @@ class _Layout:
 
         time_format = "step {}" if scene.unit == "step" else "{} ms"
         folded_deliveries = {arrow.end for arrow in result.arrows if arrow.repeats > 1}
-        for index, (arrow, time) in enumerate(zip(result.arrows, self._last_sends, strict=True)):
+        for index, arrow in enumerate(result.arrows):
             if arrow.repeats > 1 and arrow.start not in folded_deliveries:  # replies need no time
-                result.last_sends[index] = time_format.format(self._tick(time))
+                result.last_sends[index] = time_format.format(self._tick(self._folds[index][-1].sent))
 
         right_edge = result.ends[1] + 1
         for span, (first, last) in self._extents.items():

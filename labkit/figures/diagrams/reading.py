@@ -18,6 +18,7 @@ from collections.abc import Callable, Iterable, Mapping
 from itertools import pairwise
 from typing import Any
 
+from labkit.figures.diagrams.causes import with_handlers
 from labkit.figures.diagrams.scene import (
     NETWORK,
     NO_MOMENT,
@@ -182,6 +183,7 @@ class _TraceReader:
 
         self._now = 0.0
         self._latest_moment: dict[str, int] = {}  # an index into `moments`, by node
+        self._handler_moments: dict[int, int] = {}  # the same, by the id() of a handler's event
         self._arrow_indexes: dict[tuple[str | None, int], int] = {}  # by (sender, message id)
         self._stored: dict[str, dict[str, str]] = {}  # the text of each value on disk, by node and name
         self._timer_setters: dict[tuple[str, Any], int] = {}  # an index into `moments`, by (node, timer)
@@ -192,17 +194,17 @@ class _TraceReader:
         for event_index, node, leads in self.trace.leadership:
             leader_changes.setdefault(event_index, []).append((node, leads))
 
-        for index, event in enumerate(self.trace):
+        for index, (event, handler) in enumerate(with_handlers(self.trace)):
             self._apply_unlogged_heals(index)
             self._advance_clock(event)
-            self._add_event(event)
-            self._add_note(event)
+            moment = self._add_event(event, handler)
+            if moment and self.notes:
+                _annotate(moment, self.notes(event))
             for node, leads in leader_changes.get(index, ()):
                 self._set_leading(node, leads)
             if index == violated_at and self.moments:
-                # On a real cluster, another node's event may come between a handler and its effects.
-                latest = -1 if event.kind in _TOP_LEVEL else self._latest_moment[event.node]
-                self.moments[latest].marks += MarkerCode.VIOLATION
+                violating = moment if moment and event.kind != "drop" else self.moments[-1]
+                violating.marks += MarkerCode.VIOLATION
         self._apply_unlogged_heals(len(self.trace))
 
     def finish(self, title: str, annotations: Iterable[Annotation]) -> Scene:
@@ -236,31 +238,30 @@ class _TraceReader:
         elif event.kind in _TOP_LEVEL:
             self._now = float(len(self.moments))
 
-    def _add_note(self, event: Event) -> None:
-        """Attach the text that the `notes` function returns for this event to its node's latest moment."""
-        if not self.notes or event.node not in self._latest_moment:
-            return
-        _annotate(self.moments[self._latest_moment[event.node]], self.notes(event))
-
-    def _add_event(self, event: Event) -> None:
+    def _add_event(self, event: Event, handler: Event | None) -> SceneEvent | None:
+        """Return the moment that the event begins or belongs to. For a drop, that is its node's latest."""
+        if event is handler:
+            self._handler_moments[id(handler)] = len(self.moments)
+        index = self._latest_moment.get(event.node)
         if event.kind in _TOP_LEVEL:
             _TOP_LEVEL[event.kind](self, event)
-            return
-        if self._lacks_cause(event):
-            self._begin_moment(event)
-        latest = self._latest_moment[event.node]
-        if event.kind == "send":
-            self._begin_arrow(event, latest)
+            index = self._latest_moment.get(event.node)
+        elif event.kind == "send":
+            index = self._cause_of(event, self._handler_moments.get(id(handler)), index)
+            self._begin_arrow(event, index)
         else:
-            self._add_effect(event, self.moments[latest])
+            index = self._cause_of(event, index)
+            self._add_effect(event, self.moments[index])
+        return None if index is None else self.moments[index]
 
-    def _lacks_cause(self, effect: Event) -> bool:
-        """Whether the event that triggered `effect` is missing, as in a scripted or a filtered trace."""
-        latest = self._latest_moment.get(effect.node)
-        if latest is None:
-            return True
-        is_later = self._now - self.moments[latest].at >= 1
-        return is_later and effect.kind == "send" and (self._is_scripted or self._has_instant_handlers)
+    def _cause_of(self, effect: Event, *candidates: int | None) -> int:
+        """Return the first moment that can have this effect. If the trace leaves it out, begin one."""
+        is_instant = effect.kind == "send" and (self._is_scripted or self._has_instant_handlers)
+        for index in candidates:
+            if index is not None and (not is_instant or self._now - self.moments[index].at < 1):
+                return index
+        self._begin_moment(effect)
+        return len(self.moments) - 1
 
     def _begin_moment(self, event: Event, marks: str = "") -> None:
         node_index = self._node_indexes.get(event.node, NETWORK)

@@ -39,7 +39,7 @@ class StepStart(NamedTuple):
 
 @dataclass(frozen=True)
 class StepRecord:
-    """What happened in one step."""
+    """The events and states of one step."""
 
     script: Script
     drawing: Drawing

@@ -45,32 +45,37 @@ class _State:
         self.log_field = next((field for field in replica.display.fields.values() if field.kind == LOG), None)
         for field in replica.display.fields.values():
             for row in rows_of(field, {member: replica}, wrong):
-                name = field.name
-                if row.conflicts and all(key is not None and key not in row.entries for key in row.conflicts):
-                    name += " lacks"  # on a line of its own, since the other entries may be correct
-                if row.is_conflict(None, row.value) or any(
-                    entry_cell(key, row).is_conflict for key in row.conflicts
-                ):
-                    self.wrong.add(name)
-                if field is self.log_field:
-                    indexes = [key for key in (*row.entries, *row.conflicts) if key is not None]
-                    self.log = {index: entry_cell(index, row) for index in indexes}
-                else:
-                    self.fields[name] = _field_text(row)
+                self._add_row(row)
         if script.card:
-            marked = {name: text for name, text in self.fields.items() if name in self.wrong}
             chosen: Mapping[str, object] = {}
             with suppress(*STATE_ERRORS):
                 chosen = script.card(member, {**replica.storage, **replica.attributes})
-            self.fields = {name: str(text) for name, text in chosen.items() if text != ""}
-            for name, text in marked.items():
-                same = {other for other, line in self.fields.items() if line == text.removeprefix("… ")}
-                if same and name not in self.fields:
-                    self.wrong |= same
-                else:
-                    self.fields.setdefault(name, text)
+            self._replace_fields(chosen)
         if self.status == "down":
             self.fields.pop("role", None)  # a monitor still has the last one
+
+    def _add_row(self, row: ReplicaRow) -> None:
+        name = row.field.name
+        if row.conflicts and {None, *row.entries}.isdisjoint(row.conflicts):
+            name += " lacks"  # on a line of its own, since the other entries may be correct
+        if row.is_conflict(None, row.value) or any(entry_cell(key, row).is_conflict for key in row.conflicts):
+            self.wrong.add(name)
+        if row.field is self.log_field:
+            indexes = [key for key in (*row.entries, *row.conflicts) if key is not None]
+            self.log = {index: entry_cell(index, row) for index in indexes}
+        else:
+            self.fields[name] = _field_text(row)
+
+    def _replace_fields(self, chosen: Mapping[str, object]) -> None:
+        """Show the author's lines, and each wrong field that they leave out."""
+        marked = {name: text for name, text in self.fields.items() if name in self.wrong}
+        self.fields = {name: str(text) for name, text in chosen.items() if text != ""}
+        for name, text in marked.items():
+            same = {other for other, line in self.fields.items() if line == text.removeprefix("… ")}
+            if same and name not in self.fields:
+                self.wrong |= same
+            else:
+                self.fields.setdefault(name, text)
 
     def entry(self, index: Any) -> tuple[str, str]:
         cell = self.log.get(index, Cell())

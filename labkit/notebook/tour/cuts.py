@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from itertools import product
 
 from labkit.figures.diagrams.partitions import band_lanes
@@ -12,9 +12,9 @@ from labkit.nodes.network_change import LinkEnds
 from labkit.notebook.tour.selection import Message
 
 
-def drawn_cuts(cuts: Sequence[Span], messages: Sequence[Message], lanes: Sequence[NodeId]) -> list[Span]:
-    """Reduce consecutive `cuts` to the links that matter to `messages`."""
-    cuts = [_with_links(cut, (link for link in cut.links if {*link} <= {*lanes})) for cut in cuts]
+def drawn_faults(faults: Sequence[Span], messages: Sequence[Message], lanes: Sequence[NodeId]) -> list[Span]:
+    """Reduce the cuts among `faults` to the links that matter to `messages`."""
+    cuts = [_with_links(cut, (link for link in cut.links if {*link} <= {*lanes})) for cut in faults]
     relevant = {link for cut in cuts for link in _relevant_links(cut, messages, lanes)}
     drawn: list[Span] = []
     for cut in cuts:
@@ -25,11 +25,11 @@ def drawn_cuts(cuts: Sequence[Span], messages: Sequence[Message], lanes: Sequenc
                 drawn[drawn.index(previous)] = previous._replace(end=part.end, extent=extent)
             elif part.links:
                 drawn.append(part)
-    return drawn
+    return [fault for fault in faults if not fault.links] + drawn
 
 
-def heals(columns: Scene, faults: Sequence[Span]) -> Iterator[SceneEvent]:
-    """Yield an event for each column at which drawn links heal. `faults` also has the omitted cuts."""
+def add_heals(columns: Scene, faults: Sequence[Span]) -> None:
+    """Add an event for each column at which drawn links heal. `faults` also has the omitted cuts."""
     cuts = [span for span in columns.spans if span.links]
     omitted = {link for fault in faults for link in fault.links if {*link} <= {*columns.nodes}}
     omitted -= {link for cut in cuts for link in cut.links}
@@ -38,7 +38,9 @@ def heals(columns: Scene, faults: Sequence[Span]) -> Iterator[SceneEvent]:
         remaining = {link for cut in cuts if cut.start <= column < cut.end for link in cut.links}
         if healed := ending - remaining:
             caption = f"healed: {_links_text(healed)}" if remaining or omitted else "healed"
-            yield SceneEvent(column, NETWORK, "net", "", caption=caption)
+            columns.moments.append(SceneEvent(column, NETWORK, "net", "", caption=caption))
+        elif column <= 0:  # a cut that grows at once is drawn only as the larger one
+            columns.spans = [span for span in columns.spans if span.end > 0 or not span.links]
 
 
 def _relevant_links(cut: Span, messages: Sequence[Message], lanes: Sequence[NodeId]) -> set[LinkEnds]:

@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterator, Sequence
 from copy import deepcopy
 
 from labkit.figures.cards import Card, Value
+from labkit.figures.diagrams.causes import ends_of
 from labkit.figures.diagrams.columns import in_columns
 from labkit.figures.diagrams.reading import scene_of
 from labkit.figures.diagrams.scene import MarkerCode, Scene, Span, arrow_type
@@ -15,7 +16,7 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.trace import Event
 from labkit.notebook.tour.capture import StepRecord
 from labkit.notebook.tour.cards import add_request
-from labkit.notebook.tour.cuts import drawn_cuts, heals
+from labkit.notebook.tour.cuts import add_heals, drawn_faults
 from labkit.notebook.tour.picture import StepPicture
 from labkit.notebook.tour.run import event_key
 from labkit.notebook.tour.selection import Message, ranked, with_requests, without_repeats, without_routine
@@ -68,6 +69,17 @@ def _selections(step: StepRecord, candidates: list[Message], arrows_max: int) ->
 
 
 def _scene(step: StepRecord, messages: Sequence[Message], is_public: bool) -> Scene:
+    scene = _annotated_scene(step, messages, is_public)
+    lanes = step.drawing.lanes or _lanes(step, messages)
+    faults = list(_faults(step, scene))
+    scene.spans = drawn_faults(faults, messages, lanes)
+    columns = in_columns(scene, lanes)
+    _leave_to_cards(step, columns, messages)
+    add_heals(columns, faults)
+    return columns
+
+
+def _annotated_scene(step: StepRecord, messages: Sequence[Message], is_public: bool) -> Scene:
     shown = {event_key(message.send) for message in messages}
     notes = {**step.culprits, **step.drawing.notes}
 
@@ -89,17 +101,7 @@ def _scene(step: StepRecord, messages: Sequence[Message], is_public: bool) -> Sc
             moment.marks = ""
         if accusation and moment.note == accusation:
             moment.marks += MarkerCode.VIOLATION
-    lanes = step.drawing.lanes or _lanes(step, messages)
-    faults = list(_faults(step, scene))
-    scene.spans = [span for span in faults if not span.links]
-    scene.spans += drawn_cuts([span for span in faults if span.links], messages, lanes)
-    columns = in_columns(scene, lanes)
-    _leave_to_cards(step, columns, messages)
-    healed = list(heals(columns, faults))
-    columns.moments += healed
-    if all(heal.at > 0 for heal in healed):  # a cut that grows at once is drawn only as the larger one
-        columns.spans = [span for span in columns.spans if span.end > 0 or not span.links]
-    return columns
+    return scene
 
 
 def _faults(step: StepRecord, scene: Scene) -> Iterator[Span]:
@@ -113,7 +115,7 @@ def _faults(step: StepRecord, scene: Scene) -> Iterator[Span]:
 
 def _leave_to_cards(step: StepRecord, columns: Scene, messages: Sequence[Message]) -> None:
     """Remove the disk writes, calls and results that the cards have, and name the faults."""
-    arrow_ends = {end for arrow in columns.arrows for end in (arrow.start, arrow.end)}
+    arrow_ends = ends_of(columns.arrows)
     for index, moment in enumerate(columns.moments):
         moment.marks = moment.marks.replace(MarkerCode.DISK_WRITE, "")
         is_on_card = len(_drawn_requests(step, columns.nodes[moment.node], messages)) <= 1

@@ -7,7 +7,7 @@ also occurred shortly before the step, as a heartbeat's does.
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 
@@ -68,39 +68,56 @@ def messages_in(
     events: Iterable[Event], culprits: Collection[EventKey], clients: Collection[NodeId]
 ) -> list[Message]:
     """Return the messages that were sent in `events`, among which the `culprits` made the step fail."""
-    messages: dict[tuple[NodeId | None, int], Message] = {}
-    pending: dict[NodeId, int] = {}  # the open operation of each client
-    attempts: dict[NodeId | None, list[Message]] = {client: [] for client in clients}  # for that operation
+    reader = _MessageReader(clients)
     for event, handler in with_handlers(events):
-        cause = messages.get((handler.peer, handler.id)) if handler else None
-        if event.kind in ("deliver", "drop") and (event.peer, event.id) in messages:
-            messages[event.peer, event.id].fate = event.kind
-            messages[event.peer, event.id].ended_us = event.time_us
-        elif event.kind == "invoke":
-            pending[event.node] = event.id
-            attempts[event.node] = []
-        elif event.kind in ENDS:
-            pending.pop(event.node, None)
-            if cause:  # a timer may have sent this reply, or the operation began before `events`
-                cause.request = event.id
-                cause.answers = cause.answers or cause.attempts
-            for message in _chain(cause):
-                message.is_decisive = True
-        elif event.kind == "send":
-            label = label_of(event.data) or arrow_type(event.data)
-            request = pending.get(event.node, cause.request if cause else None)
-            sent = messages[event.node, event.id] = Message(event, label, handler, cause, request)
-            if event.node in clients:
-                attempts[event.node].append(sent)
-            else:
-                _find_request(sent, attempts.get(event.peer, []))
-            if cause:
-                cause.consequences.add(label)
+        latest = reader.read(event, handler)
         if event_key(event) in culprits:
-            for message in _chain(messages[event.node, event.id] if event.kind == "send" else cause):
+            for message in _chain(latest):
                 message.is_guilty = True
-    _unlink_broadcasts([message for message in messages.values() if message.send.peer not in clients])
-    return list(messages.values())
+    _unlink_broadcasts([message for message in reader.messages.values() if message.send.peer not in clients])
+    return list(reader.messages.values())
+
+
+class _MessageReader:
+    def __init__(self, clients: Collection[NodeId]) -> None:
+        self.messages: dict[tuple[NodeId | None, int], Message] = {}
+        self._clients = clients
+        self._pending: dict[NodeId, int] = {}  # the open operation of each client
+        self._attempts: defaultdict[NodeId | None, list[Message]] = defaultdict(list)  # for that operation
+
+    def read(self, event: Event, handler: Event | None) -> Message | None:
+        """Return the message that the event sends, or else the one that triggered it."""
+        cause = self.messages.get((handler.peer, handler.id)) if handler else None
+        if event.kind == "send":
+            return self._send(event, handler, cause)
+        if event.kind == "invoke":
+            self._pending[event.node] = event.id
+            self._attempts[event.node] = []
+        elif event.kind in ENDS:
+            self._end_operation(event, cause)
+        elif event.kind in ("deliver", "drop") and (message := self.messages.get((event.peer, event.id))):
+            message.fate, message.ended_us = event.kind, event.time_us
+        return cause
+
+    def _send(self, event: Event, handler: Event | None, cause: Message | None) -> Message:
+        label = label_of(event.data) or arrow_type(event.data)
+        request = self._pending.get(event.node, cause.request if cause else None)
+        sent = self.messages[event.node, event.id] = Message(event, label, handler, cause, request)
+        if event.node in self._clients:
+            self._attempts[event.node].append(sent)
+        else:
+            _find_request(sent, self._attempts[event.peer])
+        if cause:
+            cause.consequences.add(label)
+        return sent
+
+    def _end_operation(self, event: Event, reply: Message | None) -> None:
+        self._pending.pop(event.node, None)
+        if reply:  # a timer may have sent it, or the operation began before the first event
+            reply.request = event.id
+            reply.answers = reply.answers or reply.attempts
+        for message in _chain(reply):
+            message.is_decisive = True
 
 
 def _unlink_broadcasts(messages: Sequence[Message]) -> None:

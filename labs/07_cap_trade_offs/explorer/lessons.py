@@ -152,7 +152,7 @@ def _price_without_partition(session: Session) -> str:
 
 
 def consistency(side: Side) -> Verdict:
-    """What the tour's run shows about a store's consistency."""
+    """The evidence from the tour's run about a store's consistency."""
     if side.report.linearizable is None:
         return Verdict("the checker could not decide", False)
     if side.report.linearizable:
@@ -163,7 +163,7 @@ def consistency(side: Side) -> Verdict:
 
 
 def availability(side: Side) -> Verdict:
-    """What the tour's run shows about a store's availability."""
+    """The evidence from the tour's run about a store's availability."""
     if not verdicts(side)["Availability"].is_refuted:
         return Verdict("every request got an answer", False)
     unanswered = [

@@ -160,7 +160,7 @@ def _results(session: Session, side: Side) -> str:
 
 
 def strips(session: Session, side: Side) -> str:
-    """What each region's clients got from one store over time."""
+    """The results that each region's clients got from one store over time."""
     size, words = f"0 0 {WIDTH} {STRIPS_HEIGHT}", _strips_in_words(session, side)
     return tag("svg", drawing.draw_strips(session, side), viewBox=size, role="img", aria_label=words)
 

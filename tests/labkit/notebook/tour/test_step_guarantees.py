@@ -21,7 +21,7 @@ from labkit.figures.diagrams.scene import NETWORK, MarkerCode, Scene, SceneEvent
 from labkit.figures.diagrams.signs import SIGN_NAMES
 from labkit.nodes.trace import HANDLERS
 from labkit.notebook.tour.capture import StepStart, record_step
-from labkit.notebook.tour.cuts import heals
+from labkit.notebook.tour.cuts import add_heals
 from labkit.notebook.tour.drawing import draw_step
 from labkit.notebook.tour.picture import StepPicture
 from labkit.notebook.tour.run import Drawing, event_key, one_per_link
@@ -222,7 +222,8 @@ def test_a_heal_names_its_links_if_an_omitted_cut_remains_between_the_lanes(peer
     drawn = Span("cut", NETWORK, -1, 1, "", links=(("n1", "n2"),))
     omitted = Span("cut", NETWORK, 0, 9, "", links=(("n2", peer),))
     columns = Scene("", "hop", ("n1", "n2", "n3"), [SceneEvent(2, 0, "timer", "", "")], spans=[drawn])
-    assert [heal.caption for heal in heals(columns, [drawn, omitted])] == [caption]
+    add_heals(columns, [drawn, omitted])
+    assert [heal.caption for heal in columns.moments[1:]] == [caption]
 
 
 def test_a_fold_has_equal_messages_and_spans_no_news_at_its_sender():
