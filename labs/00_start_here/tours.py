@@ -58,18 +58,12 @@ def claims(run: Run, id: str) -> list[Event]:
     return [event for event in run.sent("Hello") if event.node == event.data.captain == id]
 
 
-def ended_heartbeats(run: Run) -> list[Event]:
-    """Return the heartbeats of n1 that arrived or were dropped, and not those that died with its process."""
-    ended = {event.id for event in run.events("deliver", "drop") if event.peer == "n1"}
-    return [send for send in claims(run, "n1") if send.id in ended]
-
-
 async def draw_takeover(run: Run, new: str, observers: Sequence[str]) -> None:
     """Draw the heartbeats of n1, the timeouts of the `observers`, and the first heartbeat of the `new` leader."""
     await run.sleep(ROUND_MS)
     timeouts = [event for event in run.events("timer") if event.node in observers and event.data == "n1"]
     until_ms = min(map(run.ms_until, timeouts), default=0)
-    run.draw(send for send in ended_heartbeats(run) if run.ms_until(send) < until_ms)
+    run.draw(send for send in claims(run, "n1") if run.ms_until(send) < until_ms)
     run.draw(one_per_link(claims(run, new)))
     for id in observers:
         run.timer(run.first("timer", "n1", at=id), "no heartbeat from n1")
@@ -91,7 +85,7 @@ async def watch(run: Run) -> str:
 
 @naive_election.step("Kill n1")
 async def kill(run: Run) -> str:
-    await run.until(lambda: len(one_per_link(ended_heartbeats(run))) == len(NODES) - 1, "a heartbeat from n1")
+    await run.until(lambda: run.first("deliver", peer="n1") and claims(run, "n1"), "a heartbeat from n1")
     run.cluster.crash("n1")
     await run.until(lambda: all_follow(run, "n2", NODES[1:]), "the others to follow n2")
     await draw_takeover(run, "n2", NODES[1:])

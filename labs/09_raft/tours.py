@@ -69,7 +69,7 @@ def explain(run: Run, violation: Violation) -> StepFailed | None:
         )
     return StepFailed(
         f"A committed write is lost: the {violation.what}. This violates State Machine Safety.",
-        marks=[second],
+        marks=violation.marks,
     )
 
 
@@ -295,8 +295,6 @@ async def check_election_safety(run: Run) -> str:
         run.cluster.restart(id)
     leader = await elected(run)
     draw_campaign(run, leader, term_of(run, leader))
-    followers = others(leader)
-    run.draw(lanes=(*followers[:2], leader, *followers[2:]))  # longer arrows would touch the crosses
     won = {(term, winner) for term, winner, _ in victories(run.cluster.trace)}
     return (
         f"With a majority back, {leader} leads term {term_of(run, leader)}. "
@@ -412,7 +410,6 @@ async def expect_no_lost_write(run: Run) -> list[Operation]:
                 applied == one.value,
                 f"{one.value!r} was acknowledged at index {one.result}, but {id} applied {applied!r} there. "
                 "The state machines have diverged, so an acknowledged write is lost.",
-                marks=[Mark(id, "log", one.result)],
             )
     return done
 

@@ -68,7 +68,7 @@ def explain(_run: Run, violation: Violation) -> StepFailed | None:
     return StepFailed(
         f"After log entry {first.key}, {second.node} had a different cart than {first.node} had at that entry. "
         "Every replica must skip the same duplicates, whatever its role, and also when it replays its log.",
-        marks=[Mark(second.node, "cart")],
+        marks=[mark._replace(claim=f"applies entry {mark.key}") for mark in violation.marks],
         checks=["10.1"],
     )
 
@@ -311,7 +311,7 @@ async def check_history(run: Run) -> str:
     run.expect(
         verdict == "ok",
         f"c1 ordered tea, jam and rye once each, but c2 read {cart!r}. The history is not linearizable.",
-        marks=[Mark(id, "cart") for id in NODES],
+        marks=[Mark("c2")],
     )
     draw_attempts(run, "c2", "reads the cart", "a duplicate,\ngets the saved result")
     return (

@@ -53,7 +53,7 @@ def explain(_run: Run, violation: Violation) -> StepFailed | None:
     first, second = violation.marks
     return StepFailed(
         f"{second.node} executed a request at position {first.key}, where {first.node} had executed another.",
-        marks=[Mark(second.node, "book", second.key)],
+        marks=[mark._replace(claim=f"executes position {mark.key}") for mark in violation.marks],
     )
 
 

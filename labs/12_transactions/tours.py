@@ -88,7 +88,7 @@ def explain(run: Run, violation: Violation) -> StepFailed | None:
         return None
     first, second = violation.marks
     name, id = second.key, second.node
-    marks = outcome_marks(name, id)
+    marks = [mark._replace(claim=f"decides {name}") for mark in violation.marks]
     checks = ["12.5"] if id == "k1" else ["12.4", "12.6"]
     if first.node == id:
         text = f"{id} had already decided {name}, and then changed its decision, which must be final."

@@ -80,7 +80,7 @@ def explain(run: Run, violation: Violation) -> StepFailed | None:
     return StepFailed(
         f"{second.node} treats {rival} as the committed record at offset {first.key}, but for {first.node} it was "
         f"{committed}. A broker must not commit a record that its ISR lacks, or keep one that its leader lacks.",
-        marks=[Mark(second.node, "log", second.key)],
+        marks=[first._replace(claim=f"commits {committed}"), second._replace(claim=f"commits {rival}")],
     )
 
 

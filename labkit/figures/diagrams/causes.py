@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator
 
-from labkit.figures.diagrams.scene import Arrow
+from labkit.figures.diagrams.scene import Arrow, Scene
 from labkit.nodes.trace import ENDS, HANDLERS, Event
 
 
@@ -25,12 +25,12 @@ def ends_of(arrows: Iterable[Arrow]) -> set[int]:
     return {end for arrow in arrows for end in (arrow.start, arrow.end)}
 
 
-def origins_of(arrows: Iterable[Arrow]) -> dict[int, int]:
-    """Map each delivery to the moment that began its chain of triggers."""
-    origins: dict[int, int] = {}
-    for arrow in sorted(arrow for arrow in arrows if arrow.end >= 0):
-        origins[arrow.end] = origins.get(arrow.start, arrow.start)
-    return origins
+def crash_after(scene: Scene, arrow: Arrow) -> int | None:
+    """Return the first crash of a message's sender or receiver. A killed process logs no drop for it."""
+    for index, moment in enumerate(scene.moments[arrow.start :], arrow.start):
+        if moment.kind == "crash" and moment.node in (arrow.source, arrow.destination):
+            return index
+    return None
 
 
 def caused_by(trace: Iterable[Event], requests: Collection[Event]) -> Callable[[Event], bool]:

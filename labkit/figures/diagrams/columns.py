@@ -3,7 +3,7 @@
 A message takes at least one column, a *hop*, and waiting takes almost no room. The layout stays truthful:
 
 - No event is drawn to the left of an earlier one. Only events of different nodes may share a column, and
-  only if they are simultaneous or are the deliveries of one hop.
+  only if they are simultaneous or are the deliveries of one hop, less than a hop late.
 - An operation that began after another had returned is drawn strictly after it.
 - Every message is drawn, folded into an equal one (see repeats.py), or counted in ``Scene.omitted``.
 
@@ -19,7 +19,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from labkit.figures.diagrams.axis import number, round_ticks
-from labkit.figures.diagrams.causes import ends_of
+from labkit.figures.diagrams.causes import crash_after, ends_of
 from labkit.figures.diagrams.gaps import find_gaps
 from labkit.figures.diagrams.partitions import grouped_by_side
 from labkit.figures.diagrams.repeats import find_repeats
@@ -118,7 +118,8 @@ class _Cursor:
 
     def _arrival(self, moment: SceneEvent, departure: float) -> float:
         is_same_hop = all(round(abs(departure - other), 3) < 1 for other in self._departures[self._column])
-        if moment.at == self._time or is_same_hop:
+        is_overtaken = round(self._column - departure, 3) >= 2
+        if moment.at == self._time or (is_same_hop and not is_overtaken):
             return departure + 1
         return max(departure + 1, self._column + LOCAL_STEP)
 
@@ -305,6 +306,9 @@ class _Layout:
         if arrow.fate == "lost":
             dropped = self._column(bisect_left(self._times, arrow.received) - 0.5, arrow.received)
             return arrow._replace(sent=sent, received=max(sent + LOST_HOP, dropped + NEXT_REPLY))
+        if arrow.fate == "open" and (crash := crash_after(self._scene, arrow)) is not None:
+            crashed = self._column(crash, self._times[crash])
+            return arrow._replace(sent=sent, received=max(sent + LOST_HOP, crashed), fate="unknown")
         last = max((self._column(index, moment.at) for index, moment in self._drawn.items()), default=sent)
         return arrow._replace(sent=sent, received=max(sent, last) + LOST_HOP, fate="open")
 

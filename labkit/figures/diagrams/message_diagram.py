@@ -9,28 +9,20 @@ from __future__ import annotations
 import math
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator
-from itertools import groupby
+from dataclasses import replace
+from itertools import groupby, product
 from typing import NamedTuple
 
 from labkit.figures import svg
+from labkit.figures.diagrams.gaps import GAP_LEGEND
 from labkit.figures.diagrams.labels import outward_direction, width_of
 from labkit.figures.diagrams.partitions import band_lanes, sides_of
 from labkit.figures.diagrams.picture import LegendEntry, ScenePicture
 from labkit.figures.diagrams.picture_geometry import ARRIVED, NAME_MAX, WIDTH, ArrowEnds, DiagramGeometry
 from labkit.figures.diagrams.scene import NETWORK, NO_MOMENT, Arrow, MarkerCode, Scene, SceneEvent, Span
 from labkit.figures.diagrams.signs import SIGNS
-from labkit.figures.diagrams.text_boxes import Box, BoxLayout, Candidate, along, near_point, on_arrows
-from labkit.figures.theme import (
-    BAND,
-    FAINT,
-    HIGHLIGHT,
-    INK,
-    PAPER,
-    TIMER_BAR,
-    VIOLATION,
-    WASH,
-    clip,
-)
+from labkit.figures.diagrams.text_boxes import Box, BoxLayout, Candidate, Point, along, near_point, on_arrows
+from labkit.figures.theme import BAND, FAINT, HIGHLIGHT, INK, PAPER, TIMER_BAR, VIOLATION, WASH, clip
 from labkit.state.text import cut
 
 HEADING_HEIGHT = 30
@@ -44,6 +36,8 @@ WIDTH_MAX = 960
 HOP_WIDTH = 72
 """A picture grows up to WIDTH_MAX to give each column this many pixels."""
 HOP_WIDTH_MAX = 190
+CROSS_ROOM = Box(0, 0, [], 8, 8)
+"""The area around a lost message's cross that other arrows must not enter."""
 Layer = tuple[float, str]
 """The column at which a part of the picture is complete, and its markup."""
 
@@ -55,6 +49,8 @@ _UNMARKED = (
     MarkerCode.FACT,
 )
 """Operations have captions in place of markers, and facts matter only to the checks."""
+_CUT_SHORT = "lost", "unknown"
+_FATES = {"lost": " (lost)", "open": " (in flight)", "unknown": " (not delivered)"}
 _TIMES = "\N{MULTIPLICATION SIGN}"
 
 
@@ -68,6 +64,7 @@ class Frame(NamedTuple):
     lane_spacing: float
     headroom: float = NOTE_MARGIN  # for callouts above the first lane
     has_solid_bands: bool = False  # a cut whose band an arrow would pass through shades all lanes instead
+    has_legend: bool = False  # and the nodes' ids, without which gaps and counts of losses are left out
 
     @classmethod
     def of(cls, scene: Scene) -> Frame:
@@ -78,7 +75,8 @@ class Frame(NamedTuple):
         spacing = max(56, min(104, 340 // max(1, len(scene.nodes) - 1)))
         if scene.axis_caption == "step":
             spacing = max(20, min(150, STEPS_HEIGHT // max(1, len(scene.nodes) - 1)))
-        return cls(width, left, 12, NOTE_MARGIN + HEADING_HEIGHT * bool(scene.title), spacing)
+        top = NOTE_MARGIN + HEADING_HEIGHT * bool(scene.title)
+        return cls(width, left, 12, top, spacing, has_legend=True)
 
 
 class _Geometry(DiagramGeometry):
@@ -99,6 +97,31 @@ class _Geometry(DiagramGeometry):
         self._padding = (self.right - self.left) / 24
         room = self.right - self.left - 2 * self._padding
         self._hop_width = min(HOP_WIDTH_MAX, room / max(self._last - self._first, 1))
+
+        self._shafts = [self._direct_ends(each) for each in scene.arrows if each.fate not in _CUT_SHORT]
+        self._crosses: dict[Point, Point] = {}  # the final place of each, by its first
+        for arrow in scene.arrows:
+            ends = self._direct_ends(arrow)
+            if arrow.fate in _CUT_SHORT and ends[2:] not in self._crosses:
+                places = self._places_for_cross(ends) if any(self._collisions(ends[2:])) else [ends[2:]]
+                self._crosses[ends[2:]] = min(places, key=self._collisions)
+
+    def _places_for_cross(self, ends: ArrowEnds) -> list[Point]:
+        """Return places in the same faults and between the same lanes, nearest first."""
+        x1, y1, x, y = ends
+        edges = [self.x(time) for span in self.scene.spans for time in (span.start, span.end)]
+        left = max([x1, *(edge for edge in edges if edge <= x)])
+        right = min([self.right, *(edge for edge in edges if edge >= x)])
+        is_in_band = y in map(self.band_y, self._lanes_below_bands)
+        retreats = [0] if is_in_band else range(0, int(self._frame.lane_spacing / 3), 4)
+        xs = [x + shift for shift in range(60, -61, -4) if left + 4 < x + shift < right - 4]
+        ys = [y + math.copysign(retreat, y1 - y) for retreat in retreats]
+        return sorted(product([x, *xs], ys), key=lambda place: round(math.dist(place, (x, y)), 3))
+
+    def _collisions(self, place: Point) -> tuple[int, int]:
+        room = CROSS_ROOM.at(*place)
+        crosses = sum(room.covers(*other, margin=6) for other in self._crosses.values())
+        return sum(map(room.is_crossed_by, self._shafts)), crosses
 
     def _band_lanes(self, span: Span) -> list[int]:
         names = self.scene.nodes
@@ -128,16 +151,16 @@ class _Geometry(DiagramGeometry):
         return (self.y(lane - 1) + self.y(lane)) / 2
 
     def is_drawn(self, mark: str) -> bool:
-        return mark in SIGNS and mark not in _UNMARKED
+        return self._frame.has_legend if mark == MarkerCode.GAP else mark in SIGNS and mark not in _UNMARKED
 
     def arrow_ends(self, arrow: Arrow) -> ArrowEnds:
+        ends = self._direct_ends(arrow)
+        return ArrowEnds(*ends[:2], *self._crosses[ends[2:]]) if arrow.fate in _CUT_SHORT else ends
+
+    def _direct_ends(self, arrow: Arrow) -> ArrowEnds:
         """A lost message ends in the band that stops it, or else just before its destination."""
-        x1, y1, x2, y2 = (
-            self.x(arrow.sent),
-            self.y(arrow.source),
-            self.x(arrow.received),
-            self.y(arrow.destination),
-        )
+        x1, y1 = self.x(arrow.sent), self.y(arrow.source)
+        x2, y2 = self.x(arrow.received), self.y(arrow.destination)
         if y1 == y2:  # the level part of a message to oneself
             y = y1 + 18 * outward_direction(self.scene, arrow.source)
             return ArrowEnds(x1 + (x2 - x1) / 6, y, x2 - (x2 - x1) / 6, y)
@@ -149,10 +172,8 @@ class _Geometry(DiagramGeometry):
             is_during = span.start <= arrow.received and arrow.sent <= span.end
             if lanes and arrow.fate == "lost" and is_during and link in map(tuple, span.links):
                 crossed = [y for y in map(self.band_y, lanes) if min(y1, y2) < y < max(y1, y2)]
-                x = min(
-                    max(self.x(min(arrow.received, arrow.sent + 0.5)), self.x(span.start) + 8),
-                    self.x(span.end),
-                )
+                half_hop = self.x(min(arrow.received, arrow.sent + 0.5))
+                x = min(max(half_hop, self.x(span.start) + 8), self.x(span.end))
                 return ArrowEnds(x1, y1, x, min(crossed) if y1 < y2 else max(crossed))
         return ArrowEnds(x1, y1, x2, y2 - math.copysign(15, y2 - y1))
 
@@ -174,6 +195,8 @@ class MessageDiagram(ScenePicture):
         self.head_length = 10
         self.line_styles = {}  # all arrows are solid, and the legend lists no message types
         self._events = [event for event in scene.moments if event.node != NETWORK]
+        if not self.frame.has_legend:
+            self._events = [replace(event, gap="") for event in self._events]
         self._heals = [event for event in scene.moments if event.node == NETWORK and event.caption]
         self._labelled = [
             arrow._replace(label=_text(arrow, scene.last_sends.get(index)))
@@ -187,21 +210,14 @@ class MessageDiagram(ScenePicture):
             symbols += [geometry.centre(event), *((x, y) for _, x, y in geometry.markers(event))]
         top_left = geometry.left, max(0, self.frame.top - self.frame.headroom) + 2
         corners = top_left, (geometry.right, self._last_lane + NOTE_MARGIN)
-        self.layout = BoxLayout(
-            corners, shafts, symbols, [geometry.y(node) for node in range(len(scene.nodes))]
-        )
+        lane_ys = [geometry.y(node) for node in range(len(scene.nodes))]
+        self.layout = BoxLayout(corners, shafts, symbols, lane_ys)
         self._pointers: list[Layer] = []
         self._texts = [*self._callouts(), *self._loss_counts(), *self._labels(), *self._gaps()]
         self._texts += [*self._heal_labels(), *self._span_labels(), *self._captions()]
-        self.bottom = round(
-            max(
-                [
-                    self._last_lane + 24,
-                    *(y + 8 for _, y in symbols),
-                    *(box.y + box.half_height + 4 for box in self.layout.boxes),
-                ]
-            )
-        )
+        below_symbols = [y + 8 for _, y in symbols]
+        below_texts = [box.y + box.half_height + 4 for box in self.layout.boxes]
+        self.bottom = round(max([self._last_lane + 24, *below_symbols, *below_texts]))
 
     def layers(self) -> list[Layer]:
         """Return the drawing from back to front."""
@@ -248,20 +264,15 @@ class MessageDiagram(ScenePicture):
     def description(self) -> str:
         """Tell the picture from left to right, for a reader who cannot see it."""
         scene, names = self.scene, self.scene.nodes
-        told = [
-            (span.start, _fault_text(span) if span.kind == "cut" else span.text)
-            for span in scene.spans + scene.leaders
-        ]
+        told = [(span.start, _fault_text(span)) for span in scene.spans + scene.leaders]
         told += [(span.end, f"{names[span.node]}: {span.text}") for span in scene.timers]
         told += [(heal.at, heal.caption) for heal in self._heals]
         for event in self._events:
             for text in filter(None, [event.gap, event.note or event.caption]):
                 told.append((event.at, f"{names[event.node]}: {text}"))
         for arrow in self._labelled:
-            fate = {"lost": " (lost)", "open": " (in flight)"}.get(arrow.fate, "")
-            told.append(
-                (arrow.sent, f"{names[arrow.source]} to {names[arrow.destination]}: {arrow.label}{fate}")
-            )
+            link = f"{names[arrow.source]} to {names[arrow.destination]}"
+            told.append((arrow.sent, f"{link}: {arrow.label}{_FATES.get(arrow.fate, '')}"))
         sentences = [f"{clip(text, 160)}." for _, text in sorted(told, key=lambda item: item[0])]
         return " ".join([*sentences, str(scene.omitted)]).strip()
 
@@ -273,9 +284,8 @@ class MessageDiagram(ScenePicture):
         sends = {arrow.sent for arrow in self.scene.arrows}
         boxes: list[Box] = []
         parts = []
-        for column, text in sorted(
-            self.scene.ticks, key=lambda tick: (tick[0] not in noted, tick[0] not in sends)
-        ):
+        ticks = sorted(self.scene.ticks, key=lambda tick: (tick[0] not in noted, tick[0] not in sends))
+        for column, text in ticks:
             box = Box.around(text, padding=1).at(self._x(column), 0)
             if not any(map(box.overlaps, boxes)):
                 boxes.append(box)
@@ -318,6 +328,8 @@ class MessageDiagram(ScenePicture):
             return loop + svg.line(*ends, colour, 1.3) + self._loss(ends.x2, ends.y2)
         if arrow.fate == "open":
             return loop + _in_flight(ends, colour)
+        if arrow.fate == "unknown":
+            return loop + _undelivered(ends, colour)
         return loop + self._styled_arrow(ends, arrow.type, colour, arrow.fate)
 
     def _loss(self, x: float, y: float) -> str:
@@ -325,10 +337,14 @@ class MessageDiagram(ScenePicture):
 
     def _legend_entries(self) -> Iterator[LegendEntry]:
         yield from super()._legend_entries()
-        if any(arrow.fate == "open" for arrow in self.scene.arrows):
-            yield LegendEntry(
-                _in_flight(ArrowEnds(0, -4, 26, -4), INK), svg.text_at(31, 0, "still in flight"), 112
-            )
+        fates, sample = {arrow.fate for arrow in self.scene.arrows}, ArrowEnds(0, -4, 26, -4)
+        if "open" in fates:
+            yield LegendEntry(_in_flight(sample, INK), svg.text_at(31, 0, "still in flight"), 112)
+        if "unknown" in fates:
+            yield LegendEntry.of(_undelivered(sample, INK), 33, "not delivered; sender or receiver crashed")
+        for words, meaning in GAP_LEGEND.items():
+            if any(f"{words} " in event.gap for event in self._events):
+                yield LegendEntry.of("", 0, f"{words}: {meaning}")
         if self.scene.timers:
             yield LegendEntry.of(svg.rect(0, -8, 24, 8, TIMER_BAR, rx=3), 24, "a timer runs")
         is_counterexample = self.scene.axis_caption == "step"
@@ -340,11 +356,9 @@ class MessageDiagram(ScenePicture):
     # -- Text --
 
     def _labels(self) -> Iterator[Layer]:
-        groups = _sharing_a_label(_needing_a_label(self._labelled))
-        # Short arrows have the fewest places for a label, so they choose first.
-        for arrows in sorted(
-            groups, key=lambda group: sum(abs(each.source - each.destination) for each in group)
-        ):
+        groups = list(_sharing_a_label(_needing_a_label(self._labelled)))
+        groups.sort(key=lambda group: sum(abs(each.source - each.destination) for each in group))
+        for arrows in groups:  # short arrows have the fewest places for a label, so they choose first
             if text := arrows[0].label:
                 shafts = [self.geometry.arrow_ends(arrow) for arrow in arrows]
                 column = min(arrow.received for arrow in arrows)
@@ -355,7 +369,7 @@ class MessageDiagram(ScenePicture):
         """Count the messages that end in the same cross, unless the label of its only arrow does."""
         crosses = defaultdict(list)
         for arrow in self._labelled:
-            if arrow.fate == "lost":
+            if arrow.fate == "lost" and self.frame.has_legend:
                 crosses[self.geometry.arrow_ends(arrow)[2:]].append(arrow)
         with_label = set(_needing_a_label(self._labelled))
         for (x, y), arrows in crosses.items():
@@ -371,24 +385,22 @@ class MessageDiagram(ScenePicture):
         for event in sorted(self._events, key=lambda event: MarkerCode.VIOLATION not in event.marks):
             if event.note:
                 text = f"{event.note}\n({event.gap})" if event.gap else event.note
-                box = self._beside(
-                    event, Box.around(text, padding=3, lines_max=5 + 2 * bool(event.gap), line_max=34)
-                )
+                lines_max = 8 if event.gap else 5
+                box = self._beside(event, Box.around(text, padding=3, lines_max=lines_max, line_max=34))
                 is_violation = MarkerCode.VIOLATION in event.marks
                 yield event.at, box.draw(PAPER, VIOLATION) if is_violation else box.draw(HIGHLIGHT, FAINT)
 
     def _captions(self) -> Iterator[Layer]:
         for event in self._events:
             if event.caption and not event.note:
-                yield (
-                    event.at,
-                    self._beside(event, Box.around(event.caption)).draw(PAPER, font_style="italic"),
-                )
+                box = self._beside(event, Box.around(event.caption))
+                yield event.at, box.draw(PAPER, font_style="italic")
 
     def _gaps(self) -> Iterator[Layer]:
         for event in self._events:
             if event.gap and not event.note:
-                box = Box.around(event.gap.replace(": ", ":\n"), padding=1)
+                text = event.gap if "\n" in event.gap else event.gap.replace(": ", ":\n")
+                box = Box.around(text, padding=1, lines_max=4)
                 yield event.at, self._beside(event, box).draw(PAPER, FAINT)
 
     def _heal_labels(self) -> Iterator[Layer]:
@@ -398,9 +410,8 @@ class MessageDiagram(ScenePicture):
 
     def _beside(self, event: SceneEvent, box: Box) -> Box:
         outward = outward_direction(self.scene, event.node)
-        return self._place(
-            event.at, near_point(box, *self.geometry.centre(event), outward, gaps=(11, 19, 26, 32, 44))
-        )
+        places = near_point(box, *self.geometry.centre(event), outward, gaps=(11, 19, 26, 32, 44))
+        return self._place(event.at, places)
 
     def _span_labels(self) -> Iterator[Layer]:
         for span in self.scene.timers:
@@ -409,18 +420,31 @@ class MessageDiagram(ScenePicture):
             candidates = near_point(Box.around(span.text), *middle, outward, gaps=(7, 20))
             yield span.end, self._place(span.end, candidates).draw(PAPER)
         for span, lanes in self.geometry.bands:
-            separates_all = lanes and sum(map(len, sides_of(span, self.scene.nodes))) == len(self.scene.nodes)
-            box = Box.around("partition" if separates_all else _fault_text(span), lines_max=2, line_max=40)
-            y = self.geometry.band_y(lanes[0]) if lanes else self.frame.top - 22 - box.half_height
-            x1, x2 = self._x(span.start), self._x(span.end)
-            x2 = max(x2, self.geometry.left + 2 * box.half_width + 8)  # the label stays within the frame
-            inset = min(box.half_width + 4, (x2 - x1) / 2)
-            points = [along(ArrowEnds(x2 - inset, y, x1 + inset, y), step / 20) for step in range(21)]
-            candidates = [Candidate(step / 10, box.at(*point), point) for step, point in enumerate(points)]
-            candidates += [
-                each._replace(cost=each.cost + 8) for each in near_point(box, *points[10], -1, (11,))
-            ]
-            yield span.start, self._place(span.start, candidates).draw(BAND if lanes else WASH)
+            yield span.start, self._cut_label(span, lanes)
+
+    def _cut_label(self, span: Span, lanes: list[int]) -> str:
+        """Write within the cut. A label that is too wide would seem to prolong it, so it is a callout."""
+        separates_all = lanes and sum(map(len, sides_of(span, self.scene.nodes))) == len(self.scene.nodes)
+        box = Box.around("partition" if separates_all else _fault_text(span), lines_max=2, line_max=40)
+        x1, x2 = self._x(span.start), self._x(span.end)
+        rows = [self.geometry.band_y(lanes[0]) if lanes else self.frame.top - 22 - box.half_height]
+        if not lanes and 2 * box.half_width > x2 - x1:
+            box = box.narrowed(x2 - x1)
+            rows += map(self.geometry.band_y, range(1, len(self.scene.nodes)))
+        if 2 * box.half_width > x2 - x1:
+            y = rows[0] if lanes else self.frame.top - 12
+            places = near_point(box, (x1 + x2) / 2, y, -1, gaps=(14, 26))
+            return self._place(span.start, places).draw(PAPER, FAINT)
+
+        inset = min(box.half_width + 4, (x2 - x1) / 2)
+        places = []
+        for y, step in product(rows, range(21)):
+            point = along(ArrowEnds(x2 - inset, y, x1 + inset, y), step / 20)
+            places.append(Candidate(step / 10, box.at(*point), point))
+            places.append(Candidate(9 + step / 10, box.at(point[0], y - box.half_height - 11), point))
+        placed = self._place(span.start, places)
+        is_within = x1 <= placed.x - box.half_width and placed.x + box.half_width <= x2
+        return placed.draw(BAND if lanes else WASH) if is_within else placed.draw(PAPER, FAINT)
 
     def _place(self, column: float, candidates: list[Candidate], own: Iterable[ArrowEnds] = ()) -> Box:
         """Reserve a box. If it is not next to its subject, connect them with a dotted line."""
@@ -434,6 +458,11 @@ class MessageDiagram(ScenePicture):
 def _in_flight(ends: ArrowEnds, colour: str) -> str:
     head = svg.path(svg.arrow_head(*ends), 1.2, fill=PAPER, stroke=colour)
     return svg.line(*ends, colour, 1.3, stroke_dasharray="4 4") + head
+
+
+def _undelivered(ends: ArrowEnds, colour: str) -> str:
+    disc = svg.circle(ends.x2, ends.y2, 6.5, PAPER, stroke=INK)
+    return svg.line(*ends, colour, 1.3) + disc + svg.text_at(ends.x2, ends.y2 + 4, "?", "middle")
 
 
 def _fault_text(span: Span) -> str:
@@ -476,9 +505,8 @@ def _sharing_a_label(arrows: Iterable[Arrow]) -> Iterator[list[Arrow]]:
         latest[is_downwards].append(arrow)
 
     for wave in waves:
-        for _, neighbours in groupby(
-            sorted(wave, key=lambda arrow: (arrow.source, arrow.destination)), lambda arrow: arrow.label
-        ):
+        wave.sort(key=lambda arrow: (arrow.source, arrow.destination))
+        for _, neighbours in groupby(wave, lambda arrow: arrow.label):
             equal = list(neighbours)
             converge = len({arrow.destination for arrow in equal}) < len(equal) == len(wave)
             all_arrive = all(arrow.fate in ARRIVED for arrow in equal)

@@ -14,7 +14,7 @@ from bisect import bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Collection, Hashable
 
-from labkit.figures.diagrams.causes import ends_of, origins_of
+from labkit.figures.diagrams.causes import ends_of
 from labkit.figures.diagrams.scene import Arrow, MarkerCode, Scene
 
 
@@ -46,7 +46,9 @@ class _Folder:
                 self._sent_by[arrow.start].append(index)
         firsts = {_content(arrow): arrow for arrow in reversed(scene.arrows) if arrow.is_selected}
         self._introductions = ends_of(firsts.values())
-        self._origins = origins_of(scene.arrows)
+        self._origins: dict[int, int] = {}  # for each delivery, the moment that began its chain of messages
+        for arrow in sorted(scene.arrows):
+            self._origins[arrow.end] = self._origins.get(arrow.start, arrow.start)
         self._copies = Counter((arrow.start, _content(arrow)) for arrow in scene.arrows)
         self._classes = self._equivalence_classes(landmarks, faults)
 

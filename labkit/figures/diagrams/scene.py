@@ -46,6 +46,7 @@ class MarkerCode:
     FACT = "f"  # the node recorded a fact for the invariants to check
     PRINT = "p"
     NOTE = "n"
+    CONFLICT = "k"  # only in a tour: one of several events that cannot all be right
     GAP = "g"  # only in a message diagram: see gaps.py
 
 
@@ -74,6 +75,7 @@ class Arrow(NamedTuple):
     ``source`` and ``destination`` are indexes into ``Scene.nodes``. ``sent`` and ``received`` are times.
 
     ``fate`` is "arrived", "again" (a duplicate arrived), "lost" or "open" (still in flight).
+    ``in_columns`` changes "open" to "unknown" if the sender or the receiver has crashed since.
     """
 
     start: int

@@ -27,6 +27,7 @@ def _letter(letter: str) -> DrawSign:
 
 SIGN_NAMES = {
     MarkerCode.VIOLATION: "violation",
+    MarkerCode.CONFLICT: "part of a conflict",
     MarkerCode.CRASH: "crash",
     MarkerCode.RESTART: "restart",
     MarkerCode.STATE_CHANGE: "state change",
@@ -44,6 +45,7 @@ SIGN_NAMES = {
 
 SIGNS: dict[str, DrawSign] = {
     MarkerCode.VIOLATION: lambda x, y: circle(x, y, 9, "none", stroke=VIOLATION, stroke_width=3),
+    MarkerCode.CONFLICT: _shape("m0 -9l9 9l-9 9l-9 -9z", width=2),  # a large hollow diamond
     MarkerCode.CRASH: _shape("m-5 -5l10 10m0 -10l-10 10", width=2.8),  # a large cross
     MarkerCode.RESTART: _shape("m-4 5l9 -5l-9 -5z"),  # a triangle that points right
     MarkerCode.STATE_CHANGE: _shape("m0 -4.5l4.5 4.5l-4.5 4.5l-4.5 -4.5z"),  # a diamond
@@ -61,6 +63,7 @@ SIGNS: dict[str, DrawSign] = {
 
 ON_LANE = (
     MarkerCode.VIOLATION,
+    MarkerCode.CONFLICT,
     MarkerCode.CRASH,
     MarkerCode.RESTART,
     MarkerCode.STATE_CHANGE,

@@ -36,6 +36,15 @@ class Box(NamedTuple):
         half_width = max(map(width_of, lines)) / 2 + 1.5 * padding
         return cls(0, 0, lines, half_width, LINE_HEIGHT * len(lines) / 2 + padding)
 
+    def narrowed(self, width: float) -> Box:
+        """Wrap the text to `width` pixels, if that takes at most six lines and breaks no word."""
+        text = " ".join(self.lines)
+        for line_max in range(len(text), 0, -1):
+            box = Box.around(text, lines_max=6, line_max=line_max)
+            if 2 * box.half_width <= width and " ".join(box.lines) == text:
+                return box
+        return self
+
     def at(self, x: float, y: float) -> Box:
         return Box(x, y, self.lines, self.half_width, self.half_height)
 

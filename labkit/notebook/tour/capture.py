@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from copy import copy
 from dataclasses import dataclass
 from operator import itemgetter
@@ -56,6 +56,7 @@ class StepRecord:
     has_failed: bool
     marks: Sequence[Mark]  # of its failure
     culprits: Mapping[EventKey, str]  # the events that a violation or the marks name, with their callouts
+    is_conflict: bool  # they name several events, some perhaps before the step, and any one may be correct
 
 
 def record_step(
@@ -69,7 +70,8 @@ def record_step(
     first = index_at(trace, began_us)
 
     marks = tuple(panel.latest_marks) if has_failed else ()
-    rows = {row: text for row, text in _culprit_rows(panel, marks) if first <= row < len(trace)}
+    claims = _claims(panel, marks)
+    rows = {row: text for row, text in claims.items() if first <= row < len(trace)}
     culprits = {event_key(trace[row]): text for row, text in rows.items()}
     last = max(rows, default=len(trace))
     if has_failed and last >= EVENTS_MAX:
@@ -95,15 +97,17 @@ def record_step(
         has_failed=has_failed,
         marks=marks,
         culprits=culprits,
+        is_conflict=len(claims) > 1,
     )
 
 
-def _culprit_rows(panel: TourPanel, marks: Sequence[Mark]) -> Iterator[tuple[int, str]]:
-    if blamed := [(mark.row, mark.claim) for mark in marks if mark.row and mark.claim]:
-        yield from blamed
-    elif violation := panel.known_violation:
-        yield from ((mark.row, mark.claim) for mark in violation.marks if mark.row is not None)
-        yield violation.at, "raises an exception" if violation.rule == RAISED else "violation"
+def _claims(panel: TourPanel, marks: Sequence[Mark]) -> dict[int, str]:
+    """Return the callouts of the events that the marks name, or else the violation, by their rows."""
+    claims = {mark.row: mark.claim for mark in marks if mark.row and mark.claim}
+    if not claims and (violation := panel.known_violation):
+        claims = {mark.row: mark.claim for mark in violation.marks if mark.row and mark.claim}
+        claims.setdefault(violation.at, "raises an exception" if violation.rule == RAISED else "violation")
+    return claims
 
 
 def _requests_since(history: History, time_us: float) -> dict[NodeId, list[Operation]]:

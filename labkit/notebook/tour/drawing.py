@@ -17,6 +17,7 @@ from labkit.nodes.trace import Event
 from labkit.notebook.tour.capture import StepRecord
 from labkit.notebook.tour.cards import add_request
 from labkit.notebook.tour.cuts import add_heals, drawn_faults
+from labkit.notebook.tour.failure import is_one_side
 from labkit.notebook.tour.picture import StepPicture
 from labkit.notebook.tour.run import event_key
 from labkit.notebook.tour.selection import Message, ranked, with_requests, without_repeats, without_routine
@@ -95,12 +96,12 @@ def _annotated_scene(step: StepRecord, messages: Sequence[Message], is_public: b
         timers=lambda timer: None if is_public else step.drawing.timers.get(event_key(timer)),
         labels=step.drawing.labels,
     )
-    accusation = notes[max(step.culprits)] if step.culprits else None  # the earlier ones may be correct
+    claims = {notes[key] for key in step.culprits} - {""}
     for moment in scene.moments:
         if moment.at * 1000 < step.began_us:  # an earlier fault
             moment.marks = ""
-        if accusation and moment.note == accusation:
-            moment.marks += MarkerCode.VIOLATION
+        if moment.note in claims:
+            moment.marks += MarkerCode.CONFLICT if step.is_conflict else MarkerCode.VIOLATION
     return scene
 
 
@@ -167,6 +168,10 @@ def _cards(step: StepRecord, member: NodeId, messages: Sequence[Message]) -> tup
     if marks and after.tone != "wrong":  # they name a client's result, or a field that the member lacks
         after.tone = "wrong"
         after.lines += [Value(f"✗ {mark.field}", is_wrong=True) for mark in marks[:1] if mark.field]
+    sides = [mark.node for mark in step.marks if is_one_side(mark)]
+    if member in sides:
+        rivals = [node for node in sides if node != member]
+        after.lines.append(Value(f"conflicts with {', '.join(rivals) or 'itself'}"))
     if flaw := step.drawing.flaws.get(member):
         after.tone = "wrong"
         after.lines.append(Value(f"✗ {flaw}", is_wrong=True))

@@ -34,6 +34,11 @@ class ClusterStopped(StepFailed):
     """The cluster was closed or did not respond, so the step could not judge the learner's program."""
 
 
+def is_one_side(mark: Mark) -> bool:
+    """Whether a mark is one of two contradicting assertions of a fact. Either may be the correct one."""
+    return bool(mark.fact and mark.claim)
+
+
 def raised(error: str) -> StepFailed:
     """Return the failure for an exception in a handler."""
     return StepFailed(f"A handler raised an exception. {cut_message(error, ERROR_LENGTH_MAX)}")

@@ -77,14 +77,8 @@ class StepPicture(NamedTuple):
         tallest = max(card.height for pair in self.cards for card in pair)
         width = max(WIDTH, before.width + LANES_WIDTH_MIN + after.width)
         spacing = max(tallest + 14, min(104, LANES_HEIGHT // max(1, len(self.cards) - 1)))
-        frame = Frame(
-            width,
-            MARGIN + before.width,
-            MARGIN + after.width,
-            30 + tallest / 2,
-            spacing,
-            has_solid_bands=True,
-        )
+        margins = MARGIN + before.width, MARGIN + after.width
+        frame = Frame(width, *margins, 30 + tallest / 2, spacing, has_solid_bands=True, has_legend=True)
         last = self.scene.ends[1]
         faults = [span._replace(end=math.inf) if span.end >= last + 1 else span for span in self.scene.spans]
         diagram = MessageDiagram(replace(self.scene, spans=faults), frame)

@@ -260,7 +260,7 @@ class Run:
             self._tour.drawing.timers[event_key(event)] = text
 
     def blame(self, event: Event, claim: str) -> Mark:
-        """Return a mark for ``expect``. The failed step then draws the event's causes, and `claim` in red."""
+        """Return a mark for ``expect``. The failed step then draws the event's causes, and `claim`."""
         keys = [event_key(each) for each in self.cluster.trace]
         return Mark(event.node, row=keys.index(event_key(event)), claim=claim)
 

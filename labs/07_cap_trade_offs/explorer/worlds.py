@@ -84,13 +84,7 @@ def _scene(world: World) -> Scene:
     scene = scene_of(
         world.trace, world.title, notes=_callout, show=lambda send: getattr(send.data, "round", 0) > 0
     )
-    columns = in_columns(scene, LANES)
-    for moment in columns.moments:  # callouts name the clients' requests, so these need no hollow dot
-        moment.marks = moment.marks.replace("g", "")
-    # The footer counts the losses. A count beside a cross would make Asia look different in one world.
-    lost = {arrow.start: arrow for arrow in columns.arrows if arrow.fate == "lost"}
-    columns.arrows = [arrow for arrow in columns.arrows if arrow.fate != "lost" or arrow is lost[arrow.start]]
-    return columns
+    return in_columns(scene, LANES)
 
 
 def _callout(event: Event) -> str | None:

@@ -31,8 +31,8 @@ def explain(run: Run, violation: Violation) -> StepFailed | None:
         f"{second.node} applied {rival!r} at index {first.key}, where {earlier} had applied "
         f"{committed!r} before. A committed entry must never change or be lost.",
         marks=[
-            Mark(first.node, row=first.row, claim=f"applies {committed} at index {first.key}"),
-            Mark(second.node, row=second.row, claim=f"applies {rival} at index {second.key}"),
+            first._replace(claim=f"applies {committed} at index {first.key}"),
+            second._replace(claim=f"applies {rival} at index {second.key}"),
         ],
     )
 

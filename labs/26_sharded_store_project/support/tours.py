@@ -33,7 +33,8 @@ def explain(_run: Run, violation: Violation) -> StepFailed | None:
     first, second = violation.marks
     return StepFailed(
         f"When {second.node} applied log entry {first.key}, its store changed differently than that of "
-        f"{first.node} had. The effect of an entry may depend only on replicated state."
+        f"{first.node} had. The effect of an entry may depend only on replicated state.",
+        marks=[mark._replace(claim=f"applies entry {mark.key}") for mark in violation.marks],
     )
 
 

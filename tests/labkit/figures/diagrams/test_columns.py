@@ -170,6 +170,7 @@ def test_a_column_has_one_instant_or_the_deliveries_of_one_hop(seed):
     for index, (one, other) in enumerate(pairwise(columns.moments)):
         if one.at == other.at and scene.moments[int(one.text)].at != scene.moments[int(other.text)].at:
             assert abs(departures[index] - departures[index + 1]) < 1
+            assert other.at - departures[index + 1] < 2
 
 
 def test_a_message_in_flight_outlasts_every_event():

@@ -9,7 +9,7 @@ import pytest
 from labkit import Node, message, show_source, simulate, spacetime
 from labkit.figures.diagrams.causes import caused_by
 from labkit.figures.diagrams.columns import in_columns
-from labkit.figures.diagrams.message_diagram import MessageDiagram
+from labkit.figures.diagrams.message_diagram import Frame, MessageDiagram
 from labkit.figures.diagrams.reading import scene_of
 from labkit.nodes.message import encode
 from labkit.nodes.trace import Trace
@@ -233,9 +233,16 @@ def test_a_change_to_the_scene_is_drawn_even_after_a_first_display():
     assert "Annotated" in figure.alt()
 
 
-@pytest.mark.parametrize("is_timed", [False, True])
 @pytest.mark.parametrize(
-    ("lanes", "gap"), [(4, ""), (3, "via n3: 2 messages"), (2, "via n2, n3: 4 messages")]
+    ("is_timed", "lanes", "gap"),
+    [
+        (False, 4, ""),
+        (False, 3, "heard from n3"),
+        (False, 2, "via n2: 2 messages\nheard from n3"),
+        (True, 4, ""),
+        (True, 3, "heard from n3"),
+        (True, 2, "heard from n2, n3"),
+    ],
 )
 def test_an_omitted_round_trip_is_marked_where_the_reply_starts(is_timed, lanes, gap):
     steps = ["invoke c1 -", "send c1 n1", "deliver n1 c1", "send n1 n2", "send n1 n3"]
@@ -252,3 +259,26 @@ def test_an_omitted_round_trip_is_marked_where_the_reply_starts(is_timed, lanes,
     columns = in_columns(scene_of(Trace(names, rows)), names[:lanes])
     assert columns.moments[columns.arrows[-1].start].gap == gap
     assert sum("g" in moment.marks for moment in columns.moments) == bool(gap)
+
+
+@pytest.mark.parametrize(("killed", "is_in_flight"), [("n1", False), ("n2", False), ("n3", True)])
+def test_a_message_from_or_to_a_killed_process_is_not_called_in_flight(killed, is_in_flight):
+    figure = spacetime(trace_of(sent(1, "n1", "n2", "hi"), [(5000, "crash", killed, None, None, 0)]))
+    for form in figure.svg(), figure.alt(), figure.text():
+        assert ("in flight" in form) == is_in_flight
+        assert ("not delivered" in form) != is_in_flight
+
+
+def test_a_send_starts_at_its_handler_even_if_a_fault_is_logged_between_them():
+    timer, *rest = sent(1, "n1", "n2", "hi", "deliver")
+    scene = scene_of(trace_of([timer, (1000, "pause", "n1", None, None, 0), *rest]))
+    assert scene.moments[scene.arrows[0].start].kind == "timer"
+
+
+def test_a_callers_own_frame_prints_no_node_ids():
+    timer, *to_n2 = sent(1, "n1", "n2", "hi", "drop")
+    to_n3 = [(2000, "drop", "n3", "n1", Say("hi"), 2)]
+    sends = [timer, (1000, "send", "n1", "n3", Say("hi"), 2)]
+    columns = in_columns(scene_of(trace_of(net(0, "n1 | n2 n3"), sends, to_n2, to_n3)))
+    assert "to n3, n2" in "".join(MessageDiagram(columns).parts())
+    assert "n2" not in "".join(MessageDiagram(columns, Frame(410, 84, 10, 52, 62)).parts())

@@ -4,10 +4,11 @@ The expected values are read from the trace alone.
 """
 
 import json
+import math
 import random
 from collections import Counter, defaultdict
 from functools import cache
-from itertools import combinations
+from itertools import combinations, takewhile
 from types import SimpleNamespace
 from unittest.mock import patch
 from xml.etree import ElementTree
@@ -15,10 +16,13 @@ from xml.etree import ElementTree
 import pytest
 
 from labkit import Tour
+from labkit.figures.diagrams.gaps import GAP_LEGEND
 from labkit.figures.diagrams.message_diagram import MessageDiagram
 from labkit.figures.diagrams.reading import _EventTexts
 from labkit.figures.diagrams.scene import NETWORK, MarkerCode, Scene, SceneEvent, Span
 from labkit.figures.diagrams.signs import SIGN_NAMES
+from labkit.figures.diagrams.text_boxes import along
+from labkit.figures.theme import BAND, WASH
 from labkit.nodes.trace import HANDLERS
 from labkit.notebook.tour.capture import StepStart, record_step
 from labkit.notebook.tour.cuts import add_heals
@@ -58,6 +62,8 @@ def simulated(choose, seed):
         run.at(choose.randrange(200, 1100), change, *fault)
     crash_ms = choose.randrange(200, 1500)
     run.at(crash_ms, run.crash, "n2").at(crash_ms + 120, run.restart, "n2")
+    if seed % 4 == 1:  # some of its messages neither arrive nor are dropped, as on real processes
+        run.at(END_MS - 5, run.crash, "n1")
     return run.run(END_MS), cuts
 
 
@@ -277,5 +283,69 @@ def test_the_legend_has_exactly_the_marks_in_use():
         marks = "".join(moment.marks for moment in step.scene.moments)
         for mark in MarkerCode.GAP, MarkerCode.TIMER, MarkerCode.CRASH, MarkerCode.VIOLATION:
             assert (SIGN_NAMES[mark] in texts) == (mark in marks)
+        for words, meaning in GAP_LEGEND.items():
+            assert (f"{words}: {meaning}" in texts) == any(words in one.gap for one in step.scene.moments)
         assert ("lost" in texts) == any(arrow.fate == "lost" for arrow in step.scene.arrows)
         assert ("succeeded" in texts) == any(after.tone == "ok" for _, after in step.picture.cards)
+
+
+def test_via_names_only_triggers_and_heard_from_only_earlier_deliveries():
+    seen = Counter()
+    for step in steps():
+        if any(arrow.repeats > 1 for arrow in step.scene.arrows):  # a fold has only its first arrival
+            continue
+        for row, moment in step.drawn.items():
+            node = step.events[row].node
+            via, _, heard = moment.gap.partition("heard from ")
+            omitted = set(range(row + 1)) - step.arrivals
+            if via:
+                chain = [step.events[one].peer for one in takewhile(omitted.__contains__, step.causes(row))]
+                names, count = via.removeprefix("via ").split(": ")
+                assert ({*names.split(", ")}, int(count.split()[0])) == ({*chain} - {node}, len(chain))
+            if heard:
+                events = [step.events[one] for one in omitted - {row}]
+                senders = {one.peer for one in events if (one.kind, one.node) == ("deliver", node)}
+                assert {*heard.split(", ")} <= senders
+            seen.update(via=bool(via), heard=bool(heard))
+    assert seen["via"] > 10
+    assert seen["heard"]
+
+
+def test_a_message_is_in_flight_only_if_neither_end_has_crashed_since():
+    fates = Counter()
+    for step, arrow in arrows():
+        if arrow.fate in ("open", "unknown"):
+            crashed = {one.node for one in step.events[step.rows[arrow.start] :] if one.kind == "crash"}
+            assert (arrow.fate == "open") == crashed.isdisjoint(step.link(arrow))
+            fates[arrow.fate] += 1
+    assert min(fates["open"], fates["unknown"]) > 3
+
+
+@cache
+def diagrams():
+    return [MessageDiagram(step.scene) for step in steps()]
+
+
+def test_no_cross_touches_a_message_that_was_not_lost():
+    crosses = 0
+    for diagram in diagrams():
+        shafts = [(arrow.fate, diagram.geometry.arrow_ends(arrow)) for arrow in diagram.scene.arrows]
+        kept = [ends for fate, ends in shafts if fate not in ("lost", "unknown")]
+        points = [along(ends, part / 200) for ends in kept for part in range(201)]
+        for cross in {ends[2:] for fate, ends in shafts if fate in ("lost", "unknown")}:
+            assert all(math.dist(cross, point) > 7 for point in points)
+            crosses += 1
+    assert crosses > 200
+
+
+def test_a_label_in_a_cuts_colour_stays_within_the_cut():
+    labels = 0
+    for diagram in diagrams():
+        x = diagram.geometry.x
+        for column, markup in diagram.layers():
+            for box in ElementTree.fromstring(f"<g>{markup}</g>").iterfind("rect[@rx]"):
+                if box.get("fill") in (BAND, WASH):
+                    end = max(span.end for span in diagram.scene.spans if span.start == column)
+                    assert x(column) - 1 < float(box.get("x")) < x(end) - float(box.get("width")) + 1
+                    labels += 1
+    assert labels > 100

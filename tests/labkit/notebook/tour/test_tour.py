@@ -21,6 +21,7 @@ from labkit import System, Tour
 from labkit.cluster.processes import idle
 from labkit.cluster.recording import load_recording
 from labkit.figures.html_tree import markup
+from labkit.figures.theme import VIOLATION
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.notebook.course.errors import CourseError
@@ -334,7 +335,8 @@ def test_a_script_explains_a_violation_in_its_own_words() -> None:
 
     live = played(script(crown_both, explain=explain, display=show_value, needs=["1.1"]))
     assert live.steps[0].text == 'There are two kings.\nTo look for the bug, run check("1.1").'
-    assert tables(live).count("✗ crown") == 2
+    assert "crown" in tables(live)
+    assert "✗" not in tables(live)  # either king may be the rightful one
     assert not live.look()["violation"]
     assert not live.snapshots[-1]["panel"]["violation"]
 
@@ -676,17 +678,30 @@ def test_a_card_keeps_the_end_of_a_wrong_value_and_reddens_no_correct_entry():
     assert "x is 1" in str(after)
 
 
-def test_only_the_last_blamed_event_is_red():
+@pytest.mark.parametrize(("claims", "mark"), [(["asks"], "V"), (["asks", "answers"], "k")])
+def test_a_blamed_event_is_red_only_if_it_is_the_only_one(claims, mark):
     async def fail(run: Run) -> str:
         await write(run)
-        raise StepFailed("Wrong.", marks=map(run.blame, run.sent(), ("asks", "answers")))
+        raise StepFailed("Wrong.", marks=map(run.blame, run.sent(), claims))
 
     drawn = picture(played(script(fail)))
-    assert {one.note: "V" in one.marks for one in drawn.scene.moments if one.note} == {
-        "asks": False,
-        "answers": True,
-    }
+    rings = {one.note: {*one.marks} & {"V", "k"} for one in drawn.scene.moments if one.note}
+    assert rings == {claim: {mark} for claim in claims}
     assert not any(after.tone for _, after in drawn.cards)
+
+
+@pytest.mark.parametrize("earlier_steps", [0, 1])
+def test_neither_side_of_a_conflict_is_red(earlier_steps):
+    async def crown_one(run: Run) -> str:
+        await run.call("c1", "put", "n1", "crown")
+        return "One is crowned."
+
+    drawn = picture(played(script(*[crown_one] * earlier_steps, crown_both, display=show_value)))
+    cards = {after.name: str(after) for _, after in drawn.cards}
+    assert "conflicts with n2" in cards["n1"]
+    assert "conflicts with n1" in cards["n2"]
+    assert "part of a conflict" in drawn.svg()
+    assert VIOLATION not in drawn.svg()
 
 
 @pytest.mark.parametrize(("texts", "tone"), [(("put", "done"), "ok"), (("put", "refused", True), "")])
