@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator
 
-from labkit.figures.diagrams.scene import Arrow, Scene
+from labkit.figures.diagrams.scene import Arrow, Scene, Span
 from labkit.nodes.trace import ENDS, HANDLERS, Event
 
 
@@ -25,11 +25,12 @@ def ends_of(arrows: Iterable[Arrow]) -> set[int]:
     return {end for arrow in arrows for end in (arrow.start, arrow.end)}
 
 
-def crash_after(scene: Scene, arrow: Arrow) -> int | None:
-    """Return the first crash of a message's sender or receiver. A killed process logs no drop for it."""
-    for index, moment in enumerate(scene.moments[arrow.start :], arrow.start):
-        if moment.kind == "crash" and moment.node in (arrow.source, arrow.destination):
-            return index
+def outage_of(scene: Scene, arrow: Arrow) -> Span | None:
+    """Return an outage of a message's sender or receiver since its send. It may lose the message unlogged."""
+    for span in scene.spans:
+        outlasts_send = span.extent[1] > arrow.start if span.extent else span.end > arrow.sent
+        if span.kind == "down" and span.node in (arrow.source, arrow.destination) and outlasts_send:
+            return span
     return None
 
 

@@ -19,7 +19,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from labkit.figures.diagrams.axis import number, round_ticks
-from labkit.figures.diagrams.causes import crash_after, ends_of
+from labkit.figures.diagrams.causes import ends_of, outage_of
 from labkit.figures.diagrams.gaps import find_gaps
 from labkit.figures.diagrams.partitions import grouped_by_side
 from labkit.figures.diagrams.repeats import find_repeats
@@ -306,8 +306,8 @@ class _Layout:
         if arrow.fate == "lost":
             dropped = self._column(bisect_left(self._times, arrow.received) - 0.5, arrow.received)
             return arrow._replace(sent=sent, received=max(sent + LOST_HOP, dropped + NEXT_REPLY))
-        if arrow.fate == "open" and (crash := crash_after(self._scene, arrow)) is not None:
-            crashed = self._column(crash, self._times[crash])
+        if arrow.fate == "open" and (outage := outage_of(self._scene, arrow)):
+            crashed = self._column(self._extents[outage][0], outage.start)
             return arrow._replace(sent=sent, received=max(sent + LOST_HOP, crashed), fate="unknown")
         last = max((self._column(index, moment.at) for index, moment in self._drawn.items()), default=sent)
         return arrow._replace(sent=sent, received=max(sent, last) + LOST_HOP, fate="open")

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 
-from labkit.figures.diagrams.causes import crash_after
+from labkit.figures.diagrams.causes import outage_of
 from labkit.figures.diagrams.scene import NETWORK, Arrow, MarkerCode, Scene, SceneEvent
 from labkit.figures.theme import clip
 from labkit.reports.formatting import as_words
@@ -85,7 +85,7 @@ def _ending(scene: Scene, arrow: Arrow) -> str:
     if arrow.fate == "lost":
         return "  lost"
     if arrow.fate == "open":
-        return "  in flight" if crash_after(scene, arrow) is None else "  not delivered"
+        return "  not delivered" if outage_of(scene, arrow) else "  in flight"
     arrival = _when(scene, arrow.received).strip()
     if arrow.fate == "again":
         return f"  duplicate arrives at {arrival}"

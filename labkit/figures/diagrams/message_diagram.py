@@ -100,11 +100,14 @@ class _Geometry(DiagramGeometry):
 
         self._shafts = [self._direct_ends(each) for each in scene.arrows if each.fate not in _CUT_SHORT]
         self._crosses: dict[Point, Point] = {}  # the final place of each, by its first
-        for arrow in scene.arrows:
-            ends = self._direct_ends(arrow)
-            if arrow.fate in _CUT_SHORT and ends[2:] not in self._crosses:
-                places = self._places_for_cross(ends) if any(self._collisions(ends[2:])) else [ends[2:]]
-                self._crosses[ends[2:]] = min(places, key=self._collisions)
+        self._stubs: list[ArrowEnds] = []  # the arrows that end in them
+        stubs = [self._direct_ends(each) for each in scene.arrows if each.fate in _CUT_SHORT]
+        for ends in sorted(stubs, key=lambda ends: -abs(ends.y2 - ends.y1)):  # long ones pass short ones
+            tip = ends.x2, ends.y2
+            if tip not in self._crosses:
+                places = self._places_for_cross(ends) if any(self._collisions(tip)) else [tip]
+                self._crosses[tip] = min(places, key=self._collisions)
+            self._stubs.append(ArrowEnds(ends.x1, ends.y1, *self._crosses[tip]))
 
     def _places_for_cross(self, ends: ArrowEnds) -> list[Point]:
         """Return places in the same faults and between the same lanes, nearest first."""
@@ -118,10 +121,10 @@ class _Geometry(DiagramGeometry):
         ys = [y + math.copysign(retreat, y1 - y) for retreat in retreats]
         return sorted(product([x, *xs], ys), key=lambda place: round(math.dist(place, (x, y)), 3))
 
-    def _collisions(self, place: Point) -> tuple[int, int]:
+    def _collisions(self, place: Point) -> tuple[int, int, int]:
         room = CROSS_ROOM.at(*place)
         crosses = sum(room.covers(*other, margin=6) for other in self._crosses.values())
-        return sum(map(room.is_crossed_by, self._shafts)), crosses
+        return sum(map(room.is_crossed_by, self._shafts)), crosses, sum(map(room.is_crossed_by, self._stubs))
 
     def _band_lanes(self, span: Span) -> list[int]:
         names = self.scene.nodes
@@ -428,9 +431,9 @@ class MessageDiagram(ScenePicture):
         box = Box.around("partition" if separates_all else _fault_text(span), lines_max=2, line_max=40)
         x1, x2 = self._x(span.start), self._x(span.end)
         rows = [self.geometry.band_y(lanes[0]) if lanes else self.frame.top - 22 - box.half_height]
-        if not lanes and 2 * box.half_width > x2 - x1:
+        if 2 * box.half_width > x2 - x1:
             box = box.narrowed(x2 - x1)
-            rows += map(self.geometry.band_y, range(1, len(self.scene.nodes)))
+            rows += [] if lanes else map(self.geometry.band_y, range(1, len(self.scene.nodes)))
         if 2 * box.half_width > x2 - x1:
             y = rows[0] if lanes else self.frame.top - 12
             places = near_point(box, (x1 + x2) / 2, y, -1, gaps=(14, 26))

@@ -75,7 +75,7 @@ class Arrow(NamedTuple):
     ``source`` and ``destination`` are indexes into ``Scene.nodes``. ``sent`` and ``received`` are times.
 
     ``fate`` is "arrived", "again" (a duplicate arrived), "lost" or "open" (still in flight).
-    ``in_columns`` changes "open" to "unknown" if the sender or the receiver has crashed since.
+    ``in_columns`` changes "open" to "unknown" if the sender or the receiver has been down since the send.
     """
 
     start: int

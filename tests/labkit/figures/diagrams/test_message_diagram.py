@@ -1,5 +1,6 @@
 """A short run's diagram: labels, selections, bands, bars and untidy input."""
 
+import math
 import os
 import subprocess
 import sys
@@ -11,6 +12,7 @@ from labkit.figures.diagrams.causes import caused_by
 from labkit.figures.diagrams.columns import in_columns
 from labkit.figures.diagrams.message_diagram import Frame, MessageDiagram
 from labkit.figures.diagrams.reading import scene_of
+from labkit.figures.diagrams.text_boxes import along
 from labkit.nodes.message import encode
 from labkit.nodes.trace import Trace
 from labkit.notebook.scripted_runs import scripted
@@ -261,12 +263,24 @@ def test_an_omitted_round_trip_is_marked_where_the_reply_starts(is_timed, lanes,
     assert sum("g" in moment.marks for moment in columns.moments) == bool(gap)
 
 
-@pytest.mark.parametrize(("killed", "is_in_flight"), [("n1", False), ("n2", False), ("n3", True)])
-def test_a_message_from_or_to_a_killed_process_is_not_called_in_flight(killed, is_in_flight):
-    figure = spacetime(trace_of(sent(1, "n1", "n2", "hi"), [(5000, "crash", killed, None, None, 0)]))
+@pytest.mark.parametrize(
+    ("killed", "time_us", "is_in_flight"),
+    [("n1", 5000, False), ("n2", 5000, False), ("n2", 0, False), ("n3", 5000, True)],
+)
+def test_a_message_from_or_to_a_killed_process_is_not_called_in_flight(killed, time_us, is_in_flight):
+    crash = [(time_us, "crash", killed, None, None, 0)]
+    figure = spacetime(trace_of(*sorted([sent(1, "n1", "n2", "hi"), crash])))
     for form in figure.svg(), figure.alt(), figure.text():
         assert ("in flight" in form) == is_in_flight
         assert ("not delivered" in form) != is_in_flight
+
+
+def test_a_cross_moves_off_a_longer_lost_arrow():
+    columns = in_columns(scene_of(trace_of(sent(1, "n1", "n2", "hi", "drop"))))
+    (short,) = columns.arrows
+    columns.arrows.append(short._replace(destination=2, received=2.17 * short.received))  # in line
+    near, far = map(MessageDiagram(columns).geometry.arrow_ends, columns.arrows)
+    assert min(math.dist(near[2:], along(far, part / 200)) for part in range(201)) > 7
 
 
 def test_a_send_starts_at_its_handler_even_if_a_fault_is_logged_between_them():

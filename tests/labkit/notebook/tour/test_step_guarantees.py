@@ -311,11 +311,14 @@ def test_via_names_only_triggers_and_heard_from_only_earlier_deliveries():
     assert seen["heard"]
 
 
-def test_a_message_is_in_flight_only_if_neither_end_has_crashed_since():
+def test_a_message_is_in_flight_only_if_neither_end_has_been_down_since():
     fates = Counter()
     for step, arrow in arrows():
         if arrow.fate in ("open", "unknown"):
-            crashed = {one.node for one in step.events[step.rows[arrow.start] :] if one.kind == "crash"}
+            changes = [(row, one) for row, one in enumerate(step.events) if one.kind in ("crash", "start")]
+            latest = {one.node: one.kind for _, one in changes}
+            crashed = {node for node, kind in latest.items() if kind == "crash"}
+            crashed |= {one.node for row, one in changes if row > step.rows[arrow.start]}
             assert (arrow.fate == "open") == crashed.isdisjoint(step.link(arrow))
             fates[arrow.fate] += 1
     assert min(fates["open"], fates["unknown"]) > 3
