@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator
 
+from labkit.figures.diagrams.scene import Arrow, Scene, Span
 from labkit.nodes.trace import ENDS, HANDLERS, Event
 
 
@@ -17,6 +18,20 @@ def with_handlers(trace: Iterable[Event]) -> Iterator[tuple[Event, Event | None]
         if event.kind in HANDLERS:
             handlers[event.node] = event
         yield event, handlers.get(event.node)
+
+
+def ends_of(arrows: Iterable[Arrow]) -> set[int]:
+    """Return the moments that send or receive these messages."""
+    return {end for arrow in arrows for end in (arrow.start, arrow.end)}
+
+
+def outage_of(scene: Scene, arrow: Arrow) -> Span | None:
+    """Return an outage of a message's sender or receiver since its send. It may lose the message unlogged."""
+    for span in scene.spans:
+        outlasts_send = span.extent[1] > arrow.start if span.extent else span.end > arrow.sent
+        if span.kind == "down" and span.node in (arrow.source, arrow.destination) and outlasts_send:
+            return span
+    return None
 
 
 def caused_by(trace: Iterable[Event], requests: Collection[Event]) -> Callable[[Event], bool]:
