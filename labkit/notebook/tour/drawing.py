@@ -17,7 +17,7 @@ from labkit.nodes.trace import Event
 from labkit.notebook.tour.capture import StepRecord
 from labkit.notebook.tour.cards import add_request
 from labkit.notebook.tour.cuts import add_heals, drawn_faults
-from labkit.notebook.tour.failure import is_one_side
+from labkit.notebook.tour.failure import conflict_sides
 from labkit.notebook.tour.picture import StepPicture
 from labkit.notebook.tour.run import event_key
 from labkit.notebook.tour.selection import Message, ranked, with_requests, without_repeats, without_routine
@@ -168,7 +168,7 @@ def _cards(step: StepRecord, member: NodeId, messages: Sequence[Message]) -> tup
     if marks and after.tone != "wrong":  # they name a client's result, or a field that the member lacks
         after.tone = "wrong"
         after.lines += [Value(f"✗ {mark.field}", is_wrong=True) for mark in marks[:1] if mark.field]
-    sides = [mark.node for mark in step.marks if is_one_side(mark)]
+    sides = [mark.node for mark in conflict_sides(step.marks)]
     if member in sides:
         rivals = [node for node in sides if node != member]
         after.lines.append(Value(f"conflicts with {', '.join(rivals) or 'itself'}"))

@@ -34,9 +34,10 @@ class ClusterStopped(StepFailed):
     """The cluster was closed or did not respond, so the step could not judge the learner's program."""
 
 
-def is_one_side(mark: Mark) -> bool:
-    """Whether a mark is one of two contradicting assertions of a fact. Either may be the correct one."""
-    return bool(mark.fact and mark.claim)
+def conflict_sides(marks: Iterable[Mark]) -> list[Mark]:
+    """Return the marks that are contradicting assertions of a fact. Either may be the correct one."""
+    assertions = [mark for mark in marks if mark.fact and mark.claim]
+    return assertions if len(assertions) > 1 else []
 
 
 def raised(error: str) -> StepFailed:

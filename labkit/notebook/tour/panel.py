@@ -24,7 +24,7 @@ from labkit.figures.cluster_panel.panel_nodes import state_tables
 from labkit.figures.html_tree import Element
 from labkit.nodes import stops
 from labkit.nodes.message import NodeId
-from labkit.notebook.tour.failure import is_one_side
+from labkit.notebook.tour.failure import conflict_sides
 from labkit.notebook.tour.run import State
 from labkit.notebook.tour.script import STATE_ERRORS, Script
 from labkit.state.conflicts import Conflict, Mark, Moment, evidence_for
@@ -51,7 +51,8 @@ class TourPanel(Panel):
         """Note that a step has failed, and highlight the wrong values, which `marks` name."""
         self._has_failed_step = True
         self.latest_marks = list(marks)
-        wrong = [mark for mark in self.latest_marks if not is_one_side(mark)]
+        sides = conflict_sides(self.latest_marks)
+        wrong = [mark for mark in self.latest_marks if mark not in sides]
         self.marked_cells += marked_cells(wrong, self._replicas())
 
     def states(self, ids: Iterable[NodeId] = ()) -> dict[NodeId, State]:

@@ -704,6 +704,15 @@ def test_neither_side_of_a_conflict_is_red(earlier_steps):
     assert VIOLATION not in drawn.svg()
 
 
+def test_a_single_marked_assertion_is_wrong_and_has_no_rival():
+    def explain(_run: Run, violation: Any) -> StepFailed:
+        return StepFailed("The second king is wrong.", marks=violation.marks[1:])
+
+    live = played(script(crown_both, explain=explain, display=show_value))
+    assert "conflicts with" not in picture(live).svg()
+    assert tables(live).count("✗ crown") == 1
+
+
 @pytest.mark.parametrize(("texts", "tone"), [(("put", "done"), "ok"), (("put", "refused", True), "")])
 def test_a_rejection_is_not_green(texts, tone):
     assert picture(played(script(write, request=lambda _: texts))).cards[0][1].tone == tone
