@@ -99,26 +99,28 @@ class _Geometry(DiagramGeometry):
         self._hop_width = min(HOP_WIDTH_MAX, room / max(self._last - self._first, 1))
 
         self._shafts = [self._direct_ends(each) for each in scene.arrows if each.fate not in _CUT_SHORT]
-        self._crosses: dict[Point, Point] = {}  # the final place of each, by its first
+        self._crosses: dict[tuple[str, Point], Point] = {}  # the final place of each, by fate and first place
         self._stubs: list[ArrowEnds] = []  # the arrows that end in them
-        stubs = [self._direct_ends(each) for each in scene.arrows if each.fate in _CUT_SHORT]
-        for ends in sorted(stubs, key=lambda ends: -abs(ends.y2 - ends.y1)):  # long ones pass short ones
+        stubs = {each: self._direct_ends(each) for each in scene.arrows if each.fate in _CUT_SHORT}
+        longest_first = sorted(stubs, key=lambda arrow: -abs(stubs[arrow].y2 - stubs[arrow].y1))
+        for arrow in longest_first:  # long ones pass short ones
+            ends = stubs[arrow]
             tip = ends.x2, ends.y2
-            if tip not in self._crosses:
-                places = self._places_for_cross(ends) if any(self._collisions(tip)) else [tip]
-                self._crosses[tip] = min(places, key=self._collisions)
-            self._stubs.append(ArrowEnds(ends.x1, ends.y1, *self._crosses[tip]))
+            if (arrow.fate, tip) not in self._crosses:
+                places = self._places_for_cross(arrow) if any(self._collisions(tip)) else [tip]
+                self._crosses[arrow.fate, tip] = min(places, key=self._collisions)
+            self._stubs.append(ArrowEnds(ends.x1, ends.y1, *self._crosses[arrow.fate, tip]))
 
-    def _places_for_cross(self, ends: ArrowEnds) -> list[Point]:
+    def _places_for_cross(self, arrow: Arrow) -> list[Point]:
         """Return places in the same faults and between the same lanes, nearest first."""
-        x1, y1, x, y = ends
+        x1, _, x, y = self._direct_ends(arrow)
         edges = [self.x(time) for span in self.scene.spans for time in (span.start, span.end)]
         left = max([x1, *(edge for edge in edges if edge <= x)])
         right = min([self.right, *(edge for edge in edges if edge >= x)])
         is_in_band = y in map(self.band_y, self._lanes_below_bands)
         retreats = [0] if is_in_band else range(0, int(self._frame.lane_spacing / 3), 4)
         xs = [x + shift for shift in range(60, -61, -4) if left + 4 < x + shift < right - 4]
-        ys = [y + math.copysign(retreat, y1 - y) for retreat in retreats]
+        ys = [y + math.copysign(retreat, y - self.y(arrow.destination)) for retreat in retreats]
         return sorted(product([x, *xs], ys), key=lambda place: round(math.dist(place, (x, y)), 3))
 
     def _collisions(self, place: Point) -> tuple[int, int, int]:
@@ -158,7 +160,9 @@ class _Geometry(DiagramGeometry):
 
     def arrow_ends(self, arrow: Arrow) -> ArrowEnds:
         ends = self._direct_ends(arrow)
-        return ArrowEnds(*ends[:2], *self._crosses[ends[2:]]) if arrow.fate in _CUT_SHORT else ends
+        if arrow.fate in _CUT_SHORT:
+            return ArrowEnds(*ends[:2], *self._crosses[arrow.fate, ends[2:]])
+        return ends
 
     def _direct_ends(self, arrow: Arrow) -> ArrowEnds:
         """A lost message ends in the band that stops it, or else just before its destination."""

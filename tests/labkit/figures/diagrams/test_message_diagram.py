@@ -296,3 +296,22 @@ def test_a_callers_own_frame_prints_no_node_ids():
     columns = in_columns(scene_of(trace_of(net(0, "n1 | n2 n3"), sends, to_n2, to_n3)))
     assert "to n3, n2" in "".join(MessageDiagram(columns).parts())
     assert "n2" not in "".join(MessageDiagram(columns, Frame(410, 84, 10, 52, 62)).parts())
+
+
+def test_an_undelivered_message_does_not_hide_the_cross_of_a_lost_one():
+    timer, send, drop = sent(1, "n1", "n2", "a", "drop")
+    second_send = 1000, "send", "n1", "n2", Say("b"), 2
+    crash = 0, "crash", "n2", None, None, 0
+    columns = in_columns(scene_of(trace_of([crash, timer, send, second_send, drop])))
+    assert [arrow.fate for arrow in columns.arrows] == ["lost", "unknown"]
+    lost, undelivered = map(MessageDiagram(columns).geometry.arrow_ends, columns.arrows)
+    assert math.dist(lost[2:], undelivered[2:]) > 13
+
+
+@pytest.mark.parametrize("node", NODES)
+def test_the_cross_of_a_message_to_oneself_does_not_move_onto_the_lane(node):
+    columns = in_columns(scene_of(trace_of(sent(1, node, node, "hi", "drop", "deliver"))))
+    geometry = MessageDiagram(columns).geometry
+    lost, delivered = map(geometry.arrow_ends, columns.arrows)
+    lane = geometry.y(NODES.index(node))
+    assert abs(lost.y2 - lane) > abs(delivered.y2 - lane)
