@@ -101,7 +101,7 @@ const pointing = {
   arrowTip(arrow) {
     const [source, destination] = [this.scene.nodes[arrow.source], this.scene.nodes[arrow.destination]];
     const took = `took ${milliseconds(arrow.received - arrow.sent)} ms`;
-    const fate = { lost: "lost", open: "in flight", again: `duplicate, ${took}`, arrived: took }[arrow.fate];
+    const fate = { lost: "lost", open: "not delivered in this trace", again: `duplicate, ${took}`, arrived: took }[arrow.fate];
     const when = this.scene.isSteps ? "" : `\nsent at ${this.scene.when(arrow.sent)}, ${fate}`;
     return `${source} → ${destination}  ${arrow.text}${when}`;
   },

@@ -92,7 +92,7 @@ class Detail {
   }
 
   sent(arrow) {
-    const fate = { lost: "lost", open: "in flight" }[arrow.fate]
+    const fate = { lost: "lost", open: "not delivered in this trace" }[arrow.fate]
       || `arrives at ${this.scene.when(arrow.received)}${arrow.fate === "again" ? " (duplicate)" : ""}`;
     return `sends ${this.scene.nodes[arrow.destination]} ${arrow.text}: ${fate}`;
   }
