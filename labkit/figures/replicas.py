@@ -139,7 +139,8 @@ def _most_rows(tables: Sequence[Table]) -> int:
 
 
 def _tables(tables: Sequence[Table]) -> list[Element]:
-    return [element("div", *map(_table, tables), kind="lk-tables"), _legend(tables)]
+    colours = _colours({cell.tag for table in tables for cell in table.cells if cell.tag})
+    return [element("div", *(_table(table, colours) for table in tables), kind="lk-tables"), _legend(tables)]
 
 
 def _legend(tables: Sequence[Table]) -> Element:
@@ -159,7 +160,7 @@ def _legend(tables: Sequence[Table]) -> Element:
     return element("div", " · ".join(sign for sign, is_used in signs.items() if is_used), kind="lk-legend")
 
 
-def _table(table: Table) -> Element:
+def _table(table: Table, colours: Mapping[str, str]) -> Element:
     # ``table.differing`` does not count the first column, which holds the rows' labels.
     head = (
         element("th", name, scope="col", kind="lk-differs" if column in table.differing else "")
@@ -168,7 +169,8 @@ def _table(table: Table) -> Element:
     rows = [element("tr", *head)]
     for label, cells in table.rows:
         locations = (f"{label}, {table.title} {name}" for name in table.columns[1:])
-        rows.append(element("tr", element("th", label, scope="row"), *map(_cell, cells, locations)))
+        fills = (colours.get(cell.tag, "") for cell in cells)
+        rows.append(element("tr", element("th", label, scope="row"), *map(_cell, cells, locations, fills)))
 
     caption = element("div", element("b", table.title), " ", table.note, kind="lk-table-title")
     body = element("table", element("tbody", *rows))
@@ -176,7 +178,7 @@ def _table(table: Table) -> Element:
     return element("div", caption, body, kind="lk-strip" if table.title else "lk-values", tabindex="0")
 
 
-def _cell(cell: Cell, location: str) -> Element:
+def _cell(cell: Cell, location: str, colour: str) -> Element:
     """Draw a value after its tag. `location` names the cell in its tooltip."""
     if not cell.text:
         return element("td")
@@ -186,7 +188,7 @@ def _cell(cell: Cell, location: str) -> Element:
         element("b", f"{cell.short_tag} ") if cell.short_tag else "",
         f"{cell.text}*" if cell.is_changed else cell.text,
         kind=_cell_classes(cell),
-        style=f"background: {_colour(cell.tag)}{TAG_ALPHA}" if cell.tag and not cell.is_conflict else "",
+        style=f"background: {colour}{TAG_ALPHA}" if cell.tag and not cell.is_conflict else "",
         tabindex="0" if cell.is_conflict else "-1",
         title=f"{location}: {cell.detail or cell.text}",
     )
@@ -203,12 +205,19 @@ def _cell_classes(cell: Cell) -> str:
     return " ".join(classes)
 
 
-def _colour(tag: str) -> str:
-    """Choose a colour from the numbers in a tag, so that a term keeps its colour from step to step.
+def _colours(tags: set[str]) -> dict[str, str]:
+    """Give each term its usual colour or, if a lower term has that, an unused one while they last."""
+    usual = {number: COLOURS[(number - 1) % len(COLOURS)] for number in sorted(map(_number, tags))}
+    unused = (colour for colour in COLOURS if colour not in usual.values())
+    chosen: dict[int, str] = {}
+    for number, colour in usual.items():
+        chosen[number] = next(unused, colour) if colour in chosen.values() else colour
+    return {tag: chosen[_number(tag)] for tag in tags}
 
-    A tag has one number, as in "term 3", or several, as in "ballot 2.n1". Term 1 gets the first colour.
-    """
+
+def _number(tag: str) -> int:
+    """Combine the numbers in a tag: one, as in "term 3", or several, as in "ballot 2.n1"."""
     number = 0
     for digits in re.findall(r"\d{1,9}", tag):
         number = 3 * number + int(digits)
-    return COLOURS[(number - 1) % len(COLOURS)]
+    return number

@@ -14,6 +14,7 @@ from itertools import groupby, product
 from typing import NamedTuple
 
 from labkit.figures import svg
+from labkit.figures.diagrams.detours import detour
 from labkit.figures.diagrams.gaps import GAP_LEGEND
 from labkit.figures.diagrams.labels import outward_direction, width_of
 from labkit.figures.diagrams.partitions import band_lanes, sides_of
@@ -220,7 +221,7 @@ class MessageDiagram(ScenePicture):
         lane_ys = [geometry.y(node) for node in range(len(scene.nodes))]
         self.layout = BoxLayout(corners, shafts, symbols, lane_ys)
         self._pointers: list[Layer] = []
-        self._texts = [*self._callouts(), *self._loss_counts(), *self._labels(), *self._gaps()]
+        self._texts = [*self._callouts(), *self._gaps(), *self._loss_counts(), *self._labels()]
         self._texts += [*self._heal_labels(), *self._span_labels(), *self._captions()]
         below_symbols = [y + 8 for _, y in symbols]
         below_texts = [box.y + box.half_height + 4 for box in self.layout.boxes]
@@ -229,8 +230,9 @@ class MessageDiagram(ScenePicture):
     def layers(self) -> list[Layer]:
         """Return the drawing from back to front."""
         scene = self.scene
+        shadings_first = sorted(self.geometry.bands, key=lambda band: bool(band[1]))
         return [
-            *((span.start, self._band(span, lanes)) for span, lanes in self.geometry.bands),
+            *((span.start, self._band(span, lanes)) for span, lanes in shadings_first),
             *((heal.at, self._heal_line(heal)) for heal in self._heals),
             *((span.start, self._leadership(span)) for span in scene.leaders),
             *((0, self._lane(node)) for node in range(len(scene.nodes))),
@@ -324,7 +326,11 @@ class MessageDiagram(ScenePicture):
 
     def _arrow(self, arrow: Arrow) -> str:
         ends, colour = self.geometry.arrow_ends(arrow), self.colours[arrow.source]
-        loop = ""
+        passed = [event for event in self._events if event.node not in (arrow.source, arrow.destination)]
+        curve, ends = detour(ends, map(self.geometry.centre, passed))
+        width = self.arrow_width if arrow.fate in ARRIVED else 1.3
+        dashes = "4 4" if arrow.fate == "open" else ""
+        loop = svg.path(curve, width, stroke=colour, stroke_dasharray=dashes) if curve else ""
         if arrow.source == arrow.destination:
             y = self.geometry.y(arrow.source)
             loop = svg.line(self._x(arrow.sent), y, ends.x1, ends.y1, colour, self.arrow_width)

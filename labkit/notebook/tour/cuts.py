@@ -1,4 +1,4 @@
-"""Choose the cut links that a step's picture shows. Each is drawn for as long as it is cut."""
+"""Show every cut link between the lanes of a step's picture, for as long as it is cut."""
 
 from __future__ import annotations
 
@@ -9,16 +9,14 @@ from labkit.figures.diagrams.partitions import band_lanes
 from labkit.figures.diagrams.scene import NETWORK, Scene, SceneEvent, Span
 from labkit.nodes.message import NodeId
 from labkit.nodes.network_change import LinkEnds
-from labkit.notebook.tour.selection import Message
 
 
-def drawn_faults(faults: Sequence[Span], messages: Sequence[Message], lanes: Sequence[NodeId]) -> list[Span]:
-    """Reduce the cuts among `faults` to the links that matter to `messages`."""
+def drawn_faults(faults: Sequence[Span], lanes: Sequence[NodeId]) -> list[Span]:
+    """Reduce the cuts among `faults` to the links between `lanes`."""
     cuts = [_with_links(cut, (link for link in cut.links if {*link} <= {*lanes})) for cut in faults]
-    relevant = {link for cut in cuts for link in _relevant_links(cut, messages, lanes)}
     drawn: list[Span] = []
     for cut in cuts:
-        for part in _parts(_with_links(cut, relevant.intersection(cut.links)), lanes):
+        for part in _parts(cut, lanes):
             previous = next((one for one in drawn if (one.links, one.end) == (part.links, part.start)), None)
             if previous and previous.extent and part.extent:
                 extent = previous.extent[0], part.extent[1]
@@ -28,35 +26,17 @@ def drawn_faults(faults: Sequence[Span], messages: Sequence[Message], lanes: Seq
     return [fault for fault in faults if not fault.links] + drawn
 
 
-def add_heals(columns: Scene, faults: Sequence[Span]) -> None:
-    """Add an event for each column at which drawn links heal. `faults` also has the omitted cuts."""
+def add_heals(columns: Scene) -> None:
+    """Add an event for each column at which drawn links heal."""
     cuts = [span for span in columns.spans if span.links]
-    omitted = {link for fault in faults for link in fault.links if {*link} <= {*columns.nodes}}
-    omitted -= {link for cut in cuts for link in cut.links}
     for column in sorted({cut.end for cut in cuts if cut.end < columns.ends[1] + 1}):
         ending = {link for cut in cuts if cut.end == column for link in cut.links}
         remaining = {link for cut in cuts if cut.start <= column < cut.end for link in cut.links}
         if healed := ending - remaining:
-            caption = f"healed: {_links_text(healed)}" if remaining or omitted else "healed"
+            caption = f"healed: {_links_text(healed)}" if remaining else "healed"
             columns.moments.append(SceneEvent(column, NETWORK, "net", "", caption=caption))
         elif column <= 0:  # a cut that grows at once is drawn only as the larger one
             columns.spans = [span for span in columns.spans if span.end > 0 or not span.links]
-
-
-def _relevant_links(cut: Span, messages: Sequence[Message], lanes: Sequence[NodeId]) -> set[LinkEnds]:
-    """Return the links that an earlier step has cut, or that a message tries during the cut or after it.
-
-    A whole partition is relevant if it stops a message, or if the messages stay on their sides of its band.
-    """
-    if cut.extent and cut.extent[0] < 0:
-        return set(cut.links)
-    tried = {message.link for message in messages if message.last_ms >= cut.start}.intersection(cut.links)
-    during = {message.link for message in messages if cut.start <= message.last_ms <= cut.end}
-    partition = _two_way(cut)
-    bands = band_lanes(partition, lanes)
-    is_crossed = any((a in lanes[:band]) != (b in lanes[:band]) for a, b in during for band in bands)
-    separates = bands and not is_crossed and (during or not messages)
-    return tried.union(partition.links) if separates or during.intersection(partition.links) else tried
 
 
 def _parts(cut: Span, lanes: Sequence[NodeId]) -> list[Span]:

@@ -59,24 +59,24 @@ def _candidates(step: StepRecord, messages: Sequence[Message]) -> list[Message]:
 
 
 def _selections(step: StepRecord, candidates: list[Message], arrows_max: int) -> Iterator[list[Message]]:
-    """Yield ever smaller selections of the candidates."""
+    """Yield ever smaller selections of the candidates. A client's request keeps its replies."""
     yield candidates
+    replies = [one for one in candidates if one.answers and one.send.peer in step.script.system.client_ids]
     suspects = {mark.node for mark in step.marks}
     groups = ranked(without_repeats(candidates), suspects, has_failed=step.has_failed)
     for count in range(min(len(groups), arrows_max), 0, -1):
         selection = [message for group in groups[:count] for message in group]
         if len(selection) <= arrows_max or count == 1:
-            yield selection
+            yield selection + [reply for reply in replies if reply.answers[-1] in selection]
 
 
 def _scene(step: StepRecord, messages: Sequence[Message], is_public: bool) -> Scene:
     scene = _annotated_scene(step, messages, is_public)
     lanes = step.drawing.lanes or _lanes(step, messages)
-    faults = list(_faults(step, scene))
-    scene.spans = drawn_faults(faults, messages, lanes)
+    scene.spans = drawn_faults(list(_faults(step, scene)), lanes)
     columns = in_columns(scene, lanes)
     _leave_to_cards(step, columns, messages)
-    add_heals(columns, faults)
+    add_heals(columns)
     return columns
 
 

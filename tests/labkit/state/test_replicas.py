@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import json
+import re
 from dataclasses import dataclass
 
 import pytest
 
 from labkit import compare_replicas, message
-from labkit.figures.replicas import html
+from labkit.figures.replicas import COLOURS, html
 from labkit.state.declaration import Show
 from labkit.state.node_table import GAP, TEXT_COLUMNS, Table
 from labkit.state.replica_rows import Replica
@@ -211,3 +212,9 @@ def test_a_cells_detail_ignores_the_short_form():
 
     (cell,) = table("log", {"log": (Put("k"),)}).cells
     assert (cell.text, cell.detail) == ("put", "Put(key='k')")
+
+
+def test_a_term_gets_another_colour_only_if_its_own_is_taken():
+    state = {"log": log(1, 2, 8, 10)}
+    page = html(Comparison("", [table("log", state, state)]))
+    assert re.findall(r"background: (#\w{6})", page) == [COLOURS[index] for index in (0, 1, 3, 2)] * 2

@@ -6,9 +6,11 @@ The expected values are read from the trace alone.
 import json
 import math
 import random
+import re
 from collections import Counter, defaultdict
+from dataclasses import replace
 from functools import cache
-from itertools import combinations, takewhile
+from itertools import combinations, permutations, takewhile
 from types import SimpleNamespace
 from unittest.mock import patch
 from xml.etree import ElementTree
@@ -25,7 +27,7 @@ from labkit.figures.diagrams.text_boxes import along
 from labkit.figures.theme import BAND, WASH
 from labkit.nodes.trace import HANDLERS
 from labkit.notebook.tour.capture import StepStart, record_step
-from labkit.notebook.tour.cuts import add_heals
+from labkit.notebook.tour.cuts import add_heals, drawn_faults
 from labkit.notebook.tour.drawing import draw_step
 from labkit.notebook.tour.picture import StepPicture
 from labkit.notebook.tour.run import Drawing, event_key, one_per_link
@@ -90,6 +92,7 @@ class Step:
         )
         start = StepStart({}, (), START_MS * 1000)
         record = record_step(Tour("", "", "", run.system), panel, start, drawing, has_failed=seed % 10 == 0)
+        self.record = record
         self.given = ("Put", "Done") if seed % 7 == 0 else None
         rows = {repr(event): str(row) for row, event in enumerate(self.events)}
         with patch.object(_EventTexts, "sentence", lambda _, event: rows.get(repr(event), "")):
@@ -199,10 +202,10 @@ def test_a_result_has_its_request_and_names_the_omitted_round_trip():
     assert gaps > 10
 
 
-def test_a_drawn_link_is_cut_exactly_while_it_was():
+def test_every_link_between_the_lanes_is_cut_exactly_while_it_was():
     inside = 0
     for step in steps():
-        links = {link for span in step.scene.spans for link in span.links}
+        links = set(permutations(step.scene.nodes, 2))
         for row, moment in step.drawn.items():
             spans = [span for span in step.scene.spans if span.start < moment.at < span.end]
             assert {link for span in spans for link in span.links} == step.cut_at(row) & links
@@ -224,11 +227,12 @@ def test_a_heal_is_shown_before_a_message_that_needed_it():
 
 
 @pytest.mark.parametrize(("peer", "caption"), [("n3", "healed: n1 → n2"), ("n4", "healed")])
-def test_a_heal_names_its_links_if_an_omitted_cut_remains_between_the_lanes(peer, caption):
-    drawn = Span("cut", NETWORK, -1, 1, "", links=(("n1", "n2"),))
-    omitted = Span("cut", NETWORK, 0, 9, "", links=(("n2", peer),))
-    columns = Scene("", "hop", ("n1", "n2", "n3"), [SceneEvent(2, 0, "timer", "", "")], spans=[drawn])
-    add_heals(columns, [drawn, omitted])
+def test_a_heal_names_its_links_if_another_cut_remains_between_the_lanes(peer, caption):
+    healed = Span("cut", NETWORK, -1, 1, "", links=(("n1", "n2"),))
+    lasting = Span("cut", NETWORK, 0, 9, "", links=(("n2", peer),))
+    columns = Scene("", "hop", ("n1", "n2", "n3"), [SceneEvent(2, 0, "timer", "", "")])
+    columns.spans = drawn_faults([healed, lasting], columns.nodes)
+    add_heals(columns)
     assert [heal.caption for heal in columns.moments[1:]] == [caption]
 
 
@@ -352,3 +356,72 @@ def test_a_label_in_a_cuts_colour_stays_within_the_cut():
                     assert x(column) - 1 < float(box.get("x")) < x(end) - float(box.get("width")) + 1
                     labels += 1
     assert labels > 100
+
+
+def points_on(markup):
+    """Yield points on the lines and bends of an arrow's SVG."""
+    parts = [part / 100 for part in range(101)]
+    for line in ElementTree.fromstring(f"<g>{markup}</g>").iter("line"):
+        start, end = (complex(float(line.get(f"x{n}")), float(line.get(f"y{n}"))) for n in (1, 2))
+        yield from (start + (end - start) * t for t in parts)
+    for command, numbers in re.findall(
+        r"([MLQ])([\d. ]+)", "".join(re.findall(r'd="([^"]*Q[^"]*)"', markup))
+    ):
+        points = [complex(float(x), float(y)) for x, y in re.findall(r"(\S+) (\S+)", numbers)]
+        control, end = points[0], points[-1]
+        if command != "M":
+            yield from ((1 - t) ** 2 * start + 2 * t * (1 - t) * control + t**2 * end for t in parts)
+        start = end
+
+
+def test_no_arrow_passes_through_an_event_of_a_third_node():
+    bends = 0
+    for diagram in diagrams():
+        for arrow in diagram.scene.arrows:
+            markup = diagram._arrow(arrow)
+            points = list(points_on(markup))
+            for event in diagram.scene.moments:
+                if event.node not in (arrow.source, arrow.destination, NETWORK):
+                    centre = complex(*diagram.geometry.centre(event))
+                    assert min(abs(point - centre) for point in points) > 5
+            bends += "Q" in markup
+    assert bends > 20
+
+
+def test_a_gaps_box_does_not_touch_another_nodes_line():
+    gaps = 0
+    for diagram in diagrams():
+        events = [event for event in diagram.scene.moments if event.gap and not event.note]
+        boxes = [box for box in diagram.layout.boxes if box.lines[0].startswith(tuple(GAP_LEGEND))]
+        for event, box in zip(events, boxes, strict=True):
+            others = set(range(len(diagram.scene.nodes))) - {event.node}
+            assert not any(box.covers(box.x, diagram.geometry.y(lane), margin=3) for lane in others)
+            gaps += 1
+    assert gaps > 10
+
+
+def test_a_reduced_picture_keeps_the_reply_to_a_clients_request():
+    replies = 0
+    for step in steps()[:60]:
+        answered = [one for one in step.record.messages if one.send.peer == "c1" and one.answers]
+        for reply in [one for one in answered if one.answers[-1] in step.record.messages][:1]:
+            request = reply.answers[-1]
+            drawing = Drawing({event_key(one.send) for one in step.record.messages})
+            with patch("labkit.notebook.tour.drawing.ranked", return_value=[[request]]):
+                scene = draw_step(replace(step.record, drawing=drawing)).scene
+            assert reply.link in {
+                (scene.nodes[one.source], scene.nodes[one.destination]) for one in scene.arrows
+            }
+            replies += 1
+    assert replies > 10
+
+
+def test_a_shading_never_covers_a_partitions_band():
+    both = 0
+    for diagram in diagrams():
+        rectangles = ElementTree.fromstring(f"<g>{''.join(diagram.parts())}</g>").iter("rect")
+        fills = [one.get("fill") for one in rectangles if not one.get("rx")]
+        if BAND in fills and WASH in fills:
+            assert WASH not in fills[fills.index(BAND) :]
+            both += 1
+    assert both > 10

@@ -21,7 +21,7 @@ from labkit import System, Tour
 from labkit.cluster.processes import idle
 from labkit.cluster.recording import load_recording
 from labkit.figures.html_tree import markup
-from labkit.figures.theme import VIOLATION
+from labkit.figures.theme import BAND, VIOLATION
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.notebook.course.errors import CourseError
@@ -469,7 +469,9 @@ def test_a_cut_that_stops_nothing_gets_no_band_across_delivered_messages(lanes: 
         run.draw(lanes=lanes)
         return await write(run)
 
-    assert len(picture(played(script(bypass))).scene.spans) == bands
+    drawn = picture(played(script(bypass))).svg()
+    assert "cut: n1 ↔ n2" in drawn
+    assert drawn.count(f'height="22" fill="{BAND}"') == bands
 
 
 def test_a_long_step_keeps_the_messages_that_caused_the_violation() -> None:
@@ -569,7 +571,7 @@ def test_the_introduction_is_shown_while_the_processes_start(monkeypatch: pytest
 
 
 @pytest.mark.parametrize(("lanes", "has_band"), [(("c1", "n1", "n2"), True), (("n1", "n2", "c1"), False)])
-def test_cuts_that_stop_no_message_are_drawn_only_as_a_band_that_no_arrow_crosses(lanes, has_band):
+def test_cuts_that_stop_no_message_are_all_named(lanes, has_band):
     async def write_beside_cuts(run: Run) -> str:
         run.cluster.partition(("n1",), ("n2",))
         run.cluster.cut("n2", "c1")
@@ -577,8 +579,9 @@ def test_cuts_that_stop_no_message_are_drawn_only_as_a_band_that_no_arrow_crosse
         run.draw(lanes=lanes)
         return "Written."
 
-    spans = picture(played(script(write_beside_cuts))).scene.spans
-    assert [span.links for span in spans] == ([(("n1", "n2"), ("n2", "n1"))] if has_band else [])
+    drawn = picture(played(script(write_beside_cuts))).svg()
+    assert {"cut: n1 ↔ n2", "cut: n2 → c1"} <= set(ElementTree.fromstring(drawn).itertext())
+    assert (BAND in drawn) == has_band
 
 
 def test_a_card_shows_the_operation_of_a_drawn_reply_even_if_it_began_long_before_the_step():
