@@ -27,7 +27,7 @@ def summary(state: State) -> State:
         "ballot": ballot,
         "promised": (ballot, leader),
         "votes": by_slot,
-        "slots": dict.fromkeys(range(1, applied + 1), "applied") | by_slot,
+        "slots": by_slot | dict.fromkeys(range(1, applied + 1), "applied"),
         "applied": applied,
         "sold": dict(state.get("data", ())).get("sold", "").strip(),
     }

@@ -233,6 +233,16 @@ def second_request(run: Run) -> Event | None:
     return None
 
 
+def draw_missed_heartbeat(run: Run, leader: str, request: Event) -> None:
+    """Draw the first heartbeat that had not reached a candidate when it sent this request for a vote."""
+    before = list(takewhile(lambda event: event != request, run.events("send", "deliver")))
+    arrived = {event.id for event in before if (event.kind, event.peer) == ("deliver", leader)}
+    heartbeats = [
+        send for send in run.sent("AppendEntries") if (send.node, send.peer) == (leader, request.node)
+    ]
+    run.draw([send for send in heartbeats if send in before and send.id not in arrived][:1])
+
+
 @election.step("Let candidates compete")
 async def compete(run: Run) -> str:
     old = await elected(run)
@@ -244,9 +254,13 @@ async def compete(run: Run) -> str:
     await run.sleep(SPLIT_DELAY_MS + 50)  # the refusal is still in flight
     lanes = (vote_of(run, voter, term), voter, str(request.peer))
     votes = [send for send in run.sent("RequestVote", "RequestVoteReply") if send.data.term == term]
-    run.draw((send for send in votes if voter in (send.node, send.peer)), lanes=lanes)
+    run.draw((send for send in votes if voter in (send.node, send.peer)), lanes=(*lanes, old))
     for send in one_per_link(send for send in votes if send.node in lanes and send.peer == voter):
         draw_timeout(run, send, run.events("send", "timer"))
+        draw_missed_heartbeat(run, old, send)
+        for arrival in run.events("deliver"):
+            if (arrival.peer, arrival.id) == (send.node, send.id):
+                run.note(arrival, f"arrives after {duration(run.ms_until(arrival, since=send))}")
     run.note(request, f"has already voted for {lanes[0]}")
     return (
         f"Messages from {old} are now lost, and all others take {SPLIT_DELAY_MS} ms, so several nodes become "
@@ -421,7 +435,8 @@ async def submit(run: Run) -> str:
     log = await run.until(lambda: common_log(run), "all five nodes to apply the same log")
     expect_majority_commits(run)
     draw_commit(run, done[0])
-    run.draw(lanes=("tea", leader, *others(leader)))
+    run.draw(send for send in run.sent("SubmitReply") if send.data.index)
+    run.draw(lanes=("tea", "jam", leader, *others(leader)))
     return (
         f"Both commands were acknowledged within {duration(max(map(run.latency_ms, done)))}. "
         f"All five logs hold the same {len(log)} entries, and all are committed."
@@ -523,13 +538,14 @@ async def stale_candidate(run: Run) -> str:
     draw_campaign(run, run.old, term)
     run.draw(lanes=(voters[0], run.old, *voters[1:]))
     arrivals = [event for event in run.events("deliver") if event.node == run.old]
+    while_leading = takewhile(lambda event: getattr(event.data, "term", 0) <= old_term, arrivals)
+    for retry in [event for event in while_leading if event.peer == "tea"][-1:]:
+        run.note(retry, f"gets a retry\nof {retry.data.command}")
     for arrival in [event for event in arrivals if getattr(event.data, "term", 0) > old_term][:1]:
         run.note(arrival, f"hears of term {arrival.data.term}:\nsteps down")
     for reply in run.sent("RequestVoteReply"):
         if (reply.node, reply.peer, reply.data.term) == (refusers[0], run.old, term):
             run.note(reply, f"its log is newer than {run.old}'s")
-        elif (reply.node, reply.peer, reply.data.term) == (refusers[-1], run.old, term):
-            run.note(reply, f"the voters are cut off from\nall nodes except {run.old}")
     return (
         f"Now the only working links between nodes join {run.old} to {listed(voters)}, so only {run.old} can reach a "
         f"majority. It stepped down and asked for votes in term {term}, but {listed(refusers)} refused, because "

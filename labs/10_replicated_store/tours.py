@@ -138,11 +138,16 @@ async def retried(run: Run, batch: Batch, is_committed: Callable[[], bool]) -> N
 
 
 def blame_retry(run: Run, item: str) -> list[Mark]:
-    """Point at the first and the last reply that confirmed this step's order."""
+    """Point at the replies that confirmed this step's order: the first three, and the last."""
     replies = [sent for sent in run.sent("Reply") if sent.peer == "c1" and sent.data.done]
     if len(replies) < 2:
         return []
-    return [run.blame(replies[0], f"adds {item}"), run.blame(replies[-1], f"has added {item} again")]
+    between = [run.blame(reply, "confirms a retry") for reply in replies[1:-1][:2]]
+    return [
+        run.blame(replies[0], f"adds {item}"),
+        *between,
+        run.blame(replies[-1], f"has added {item} again"),
+    ]
 
 
 def expect_executed_once(run: Run, item: str) -> None:

@@ -189,7 +189,7 @@ def draw_view_change(run: Run, old: str, new: str) -> None:
         "ViewChange": lambda change: f"view-change\nprepared {texts(change.prepared)}",
         "NewView": lambda start: f"new-view {start.view}\nkeeps {texts(start.orders)}",
     }
-    run.draw(one_per_link(sent for sent in run.sent("Request") if sent.peer != old), labels=labels)
+    run.draw(one_per_link(run.sent("Request")), labels=labels)
     draw_to(run, new, "ViewChange")
     run.draw(one_per_link(sent for sent in run.sent("NewView") if sent.peer != old), lanes=("c1", *NODES))
     results = [sent for sent in run.sent("Reply") if sent.data.line > run.position]

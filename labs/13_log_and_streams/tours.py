@@ -266,10 +266,17 @@ async def replicate_without_commit(run: Run, leader: str, value: str) -> None:
 
 def draw_divergence(run: Run, old: str, new: str, offset: int) -> None:
     """Draw how two leaders accept different records for `offset`."""
+    has_arrived = arrivals(run)
+    for append in received(run, old, "Produce")[:1]:
+        run.note(append, f"gets {append.data.value}")
+    draw_first(run, "Fetched", lambda sent: sent.node == old and sent.data.records and has_arrived(sent))
     draw_first(run, "Produce", lambda sent: sent.peer == old and sent.data.value == "parcel 5")
     for append in [event for event in received(run, old, "Produce") if event.data.value == "parcel 5"][:1]:
         run.note(append, f"offset {offset}: parcel 5,\nnot committed")
     draw_first(run, "Lead", lambda sent: sent.data.leader == new)
+    draw_first(
+        run, "Lead", lambda sent: sent.peer == new and old not in sent.data.isr, f"{old} is out of the ISR"
+    )
     requests = [sent for sent in run.sent("Produce") if (sent.node, sent.peer) == ("c2", new)]
     run.draw(requests[-1:], lanes=("c1", old, "ctrl", *reversed(others(old)), "c2"))
     draw_first(run, "Produced", lambda sent: sent.peer == "c2", f"offset {offset}: parcel 6,\ncommitted")

@@ -78,7 +78,7 @@ def draw_race(race: Race, window_ms: float) -> str:
         ]
     for hop in race.waited_for:
         events.append(
-            line(*at(hop.start_ms, hop.route[0]), *at(hop.end_ms, hop.route[1]), color("wire"), 1.2)
+            line(*at(hop.start_ms, hop.route[0]), *at(hop.end_ms, hop.route[1]), color("accent"), 1.2)
         )
     outcomes = []
     for request, offset in ((race.write, -13), (race.read, 22)):

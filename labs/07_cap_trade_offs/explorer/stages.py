@@ -154,5 +154,5 @@ def _races(session: Session) -> str:
         if each:
             drawn = tag("svg", race.draw_race(each, window_ms), viewBox=f"0 0 {race.WIDTH} {race.HEIGHT}")
         stores.append(element("div", [page.heading(side), drawn], class_="cx-store cx-race"))
-    legend = "Both are drawn to the same scale. Blue: the update to Singapore. Grey: messages that a request waited for."
+    legend = "Both are drawn to the same scale. Arrow: the update to Singapore. Thin lines: messages that a request waited for."
     return "".join(stores) + element("div", [legend, page.REPLAY], class_="cx-legend")

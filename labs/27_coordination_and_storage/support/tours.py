@@ -460,6 +460,9 @@ async def kill_primary(run: Run) -> str:
     run.draw(pictures.latest(run, "VersionRecorded"))
     for send in versions[:1]:
         run.note(send, f"a new version, without {run.primary}")
+    for send in [send for send in run.sent("SetVersion") if send.peer == run.primary][:1]:
+        run.draw([send])
+        run.note(send, f"{run.primary} never confirms\nversion {send.data.version}")
     return (
         f"{run.primary} (process {run.pid(run.primary)}) was killed with SIGKILL, and the spare, "
         f"{run.spare}, is cut off for now. The append of B took {duration(run.latency_ms(operation))}, and "
