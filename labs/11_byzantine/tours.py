@@ -194,7 +194,7 @@ def draw_view_change(run: Run, old: str, new: str) -> None:
     run.draw(one_per_link(sent for sent in run.sent("NewView") if sent.peer != old), lanes=("c1", *NODES))
     results = [sent for sent in run.sent("Reply") if sent.data.line > run.position]
     run.draw(one_per_link(results))
-    run.note(run.first("send", "ViewChange"), f"times out: {old} is silent")
+    run.note(run.first("send", "ViewChange"), f"times out:\n{old} is silent")
     run.note(run.first("send", "NewView", at=new), "the new primary takes\ny from the certificates")
 
 

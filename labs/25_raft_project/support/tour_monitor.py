@@ -14,7 +14,7 @@ from labkit import Cluster, NodeId
 from labkit.nodes.trace import Event
 
 APPLIED = "command applied at index"
-UNCONFIRMED = "last known log"
+UNCONFIRMED = "log as last known"
 KEY = "x"
 """The key that the tour uses. The log leaves it out of an append, to fit more entries."""
 

@@ -11,7 +11,7 @@ from given_c_api import GFS_MASTER, REPLICATION_GOAL
 from given_c_master import gfs_nodes
 
 from labkit import KeyValue, Link, NodeId, Operation, System, Tour, check_linearizable
-from labkit.notebook.tour import Run, counted, duration, listed
+from labkit.notebook.tour import Run, counted, duration, listed, one_per_link
 from labkit.state.conflicts import Mark
 from support import tour_monitors as monitors
 from support import tour_pictures as pictures
@@ -460,9 +460,7 @@ async def kill_primary(run: Run) -> str:
     run.draw(pictures.latest(run, "VersionRecorded"))
     for send in versions[:1]:
         run.note(send, f"a new version, without {run.primary}")
-    for send in [send for send in run.sent("SetVersion") if send.peer == run.primary][:1]:
-        run.draw([send])
-        run.note(send, f"{run.primary} never confirms\nversion {send.data.version}")
+    run.draw(one_per_link(run.sent("SetVersion", "VersionRecorded")))  # the first attempt
     return (
         f"{run.primary} (process {run.pid(run.primary)}) was killed with SIGKILL, and the spare, "
         f"{run.spare}, is cut off for now. The append of B took {duration(run.latency_ms(operation))}, and "
