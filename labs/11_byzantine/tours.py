@@ -189,12 +189,12 @@ def draw_view_change(run: Run, old: str, new: str) -> None:
         "ViewChange": lambda change: f"view-change\nprepared {texts(change.prepared)}",
         "NewView": lambda start: f"new-view {start.view}\nkeeps {texts(start.orders)}",
     }
-    run.draw(one_per_link(sent for sent in run.sent("Request") if sent.peer != old), labels=labels)
+    run.draw(one_per_link(run.sent("Request")), labels=labels)
     draw_to(run, new, "ViewChange")
     run.draw(one_per_link(sent for sent in run.sent("NewView") if sent.peer != old), lanes=("c1", *NODES))
     results = [sent for sent in run.sent("Reply") if sent.data.line > run.position]
     run.draw(one_per_link(results))
-    run.note(run.first("send", "ViewChange"), f"times out: {old} is silent")
+    run.note(run.first("send", "ViewChange"), f"times out:\n{old} is silent")
     run.note(run.first("send", "NewView", at=new), "the new primary takes\ny from the certificates")
 
 
