@@ -314,7 +314,7 @@ async def check_history(run: Run) -> str:
     run.reveal("unknown_outcomes", "many" if unknown > 4 else "few" if unknown else "none")
     verdict = check_linearizable(history, KeyValue()).verdict
     replies = [sent for sent in run.sent("Reply") if sent.peer == "c2" and sent.data.done]
-    blamed = [run.blame(reply, "answers") for reply in replies[-3:] if verdict != "ok"]
+    blamed = [run.blame(reply, "answers") for reply in replies[-1:] if verdict != "ok"]
     run.expect(
         verdict == "ok",
         f"c1 ordered tea, jam and rye once each, but c2 read {cart!r}. The history is not linearizable.",

@@ -140,7 +140,7 @@ def _find_request(reply: Message, attempts: Sequence[Message]) -> None:
 
 
 def with_requests(selection: Sequence[Message], drawable: Sequence[Message]) -> list[Message]:
-    """Add the request of each selected reply, if it is `drawable`.
+    """Add the request of each selected reply, if it is `drawable`. Another reply's request does not count.
 
     Also add a trigger that overtook a drawn copy, or its receiver would seem to act before it arrived.
     """
@@ -148,8 +148,9 @@ def with_requests(selection: Sequence[Message], drawable: Sequence[Message]) -> 
 
     def keep(messages: Sequence[Message]) -> None:
         kept.update(messages)
+        answered = {reply.answers[0] for reply in kept if len(reply.answers) == 1}
         for reply in messages:
-            if kept.isdisjoint(reply.answers):
+            if kept.isdisjoint(set(reply.answers) - answered):
                 kept.update(reply.answers[-1:])
 
     keep(selection)

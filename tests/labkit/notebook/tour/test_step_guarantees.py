@@ -31,6 +31,7 @@ from labkit.notebook.tour.cuts import add_heals, drawn_faults
 from labkit.notebook.tour.drawing import draw_step
 from labkit.notebook.tour.picture import StepPicture
 from labkit.notebook.tour.run import Drawing, event_key, one_per_link
+from labkit.notebook.tour.selection import Message, with_requests
 from labkit.state.conflicts import Mark
 from tests.browser.elections import cluster
 
@@ -414,6 +415,13 @@ def test_a_reduced_picture_keeps_the_reply_to_a_clients_request():
             }
             replies += 1
     assert replies > 10
+
+
+def test_a_timers_reply_is_not_paired_with_an_attempt_that_has_its_own_reply():
+    first, lost_reply, retry, reply = messages = [Message(None, "", None, None, 1) for _ in range(4)]
+    lost_reply.answers, reply.answers = [first], [first, retry]
+    assert with_requests([first, reply], messages) == [first, reply]
+    assert with_requests([lost_reply, reply], messages) == messages
 
 
 def test_a_shading_never_covers_a_partitions_band():
