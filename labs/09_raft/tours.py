@@ -240,7 +240,9 @@ def draw_missed_heartbeat(run: Run, leader: str, request: Event) -> None:
     heartbeats = [
         send for send in run.sent("AppendEntries") if (send.node, send.peer) == (leader, request.node)
     ]
-    run.draw([send for send in heartbeats if send in before and send.id not in arrived][:1])
+    if missed := [send for send in heartbeats if send in before and send.id not in arrived]:
+        run.draw(missed[:1])
+        run.note(missed[0], f"delayed by {SPLIT_DELAY_MS} ms,\nor lost")
 
 
 @election.step("Let candidates compete")
@@ -293,6 +295,8 @@ async def kill_majority(run: Run) -> str:
         (send for send in votes if first_term < send.data.term <= first_term + 2),
         lanes=(*survivors, *run.killed),
     )
+    for term, _, won in victories(run.events("fact"))[-1:]:
+        run.note(won, f"wins term {term}")
     for reply in run.events("deliver"):
         if getattr(reply.data, "vote_granted", False) and reply.data.term == first_term + 2:
             run.note(reply, "2 of 5 votes: no majority")
@@ -547,8 +551,8 @@ async def stale_candidate(run: Run) -> str:
         if (reply.node, reply.peer, reply.data.term) == (refusers[0], run.old, term):
             run.note(reply, f"its log is newer than {run.old}'s")
     return (
-        f"Now the only working links between nodes join {run.old} to {listed(voters)}, so only {run.old} can reach a "
-        f"majority. It stepped down and asked for votes in term {term}, but {listed(refusers)} refused, because "
+        f"{listed(voters)} were cut off from their leader, and timed out. They now have links only to {run.old}, so only "
+        f"{run.old} can reach a majority. It stepped down and asked for votes in term {term}, but {listed(refusers)} refused, because "
         "its log ends in an older term than theirs."
     )
 

@@ -121,7 +121,7 @@ async def normal_case(run: Run) -> str:
     backup = primary_of(view + 2)
     draw_request(run, primary_of(view))
     draw_to(run, backup, "Prepare", "Commit")
-    run.note(run.first("send", "Commit", at=backup), "prepared")
+    run.note(run.first("send", "Commit", at=backup), "prepared: broadcasts\nits commit")
     run.note(run.first("send", "Reply", at=backup), "a quorum of commits:\nexecutes x")
     return (
         f"{primary_of(view)} (process {run.pid(primary_of(view))}) is the primary of view {view}, and all four "
@@ -148,6 +148,7 @@ async def exclude(run: Run) -> str:
     )
     draw_request(run, primary)
     draw_to(run, primary_of(view + 2), "Commit")
+    run.note(run.first("send", "Commit", at=primary_of(view + 2)), "prepared: broadcasts\nits commit")
     run.note(run.first("send", "Reply", at=primary_of(view + 2)), f"a quorum without {victim}:\nexecutes y")
     return (
         f"The pre-prepare for y never reached {victim}, but {listed(others(victim))} are a quorum, so they "

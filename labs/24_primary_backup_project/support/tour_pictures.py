@@ -87,7 +87,7 @@ def draw_view(run: Run, view: Any, member: NodeId, note: str = "") -> None:
 
 def draw_stranded_get(run: Run, old: NodeId, new: NodeId) -> None:
     """Draw c1's first and last get at the deposed primary, and that server's exchange with its successor."""
-    run.draw(lanes=("c1", old, new, *repliers(run), "c2"))
+    run.draw(lanes=("c1", old, new, *repliers(run), "c2", VIEW_SERVICE))
     if gets := delivered(run, "c1", old):
         (first, arrival), (last, last_arrival) = gets[0], gets[-1]
         later = [send for send in run.sent() if run.ms_until(send) >= run.ms_until(arrival)]

@@ -85,9 +85,16 @@ def draw_operation(run: Run, operation: Operation, note: str = "") -> None:
 
 
 def draw_exchange(run: Run, first: NodeId, second: NodeId, fate: str, until_ms: float = float("inf")) -> None:
-    """Draw the first message of each class and direction between two servers that had this `fate`."""
+    """Draw the first message of each class and direction between two servers that had this `fate`.
+
+    Messages overtake each other, so this pairs the first request to arrive with the first reply to be sent.
+    """
     sends = [send for send in sends_with_fate(run, fate) if {send.node, send.peer} == {first, second}]
-    earliest = {(send.node, type(send.data)): send for send in reversed(sends)}
+    arrivals = {(event.peer, event.id): run.ms_until(event) for event in reversed(run.events(fate))}
+    requests = [send for send in sends if send.node == sends[0].node]
+    requests.sort(key=lambda send: arrivals[send.node, send.id])
+    replies = [send for send in sends if send.node != sends[0].node]
+    earliest = {(send.node, type(send.data)): send for send in reversed(requests + replies)}
     run.draw(send for send in earliest.values() if run.ms_until(send) <= until_ms)
 
 

@@ -461,6 +461,7 @@ async def kill_primary(run: Run) -> str:
     for send in versions[:1]:
         run.note(send, f"a new version, without {run.primary}")
     run.draw(one_per_link(run.sent("SetVersion", "VersionRecorded")))  # the first attempt
+    run.note(run.first("send", "SetVersion"), f"{run.primary}'s lease has expired")
     return (
         f"{run.primary} (process {run.pid(run.primary)}) was killed with SIGKILL, and the spare, "
         f"{run.spare}, is cut off for now. The append of B took {duration(run.latency_ms(operation))}, and "
