@@ -98,7 +98,7 @@ def _annotated_scene(step: StepRecord, messages: Sequence[Message], is_public: b
     )
     claims = {notes[key] for key in step.culprits} - {""}
     for moment in scene.moments:
-        if moment.at * 1000 < step.began_us:  # an earlier fault
+        if moment.at < step.began_us / 1000:  # an earlier fault
             moment.marks = ""
         if moment.note in claims:
             moment.marks += MarkerCode.CONFLICT if step.is_conflict else MarkerCode.VIOLATION
@@ -108,7 +108,7 @@ def _annotated_scene(step: StepRecord, messages: Sequence[Message], is_public: b
 def _faults(step: StepRecord, scene: Scene) -> Iterator[Span]:
     """Yield the faults that last into the step. Those that began earlier start at the left edge."""
     for span in scene.spans:
-        if span.start * 1000 >= step.began_us:
+        if span.start >= step.began_us / 1000:
             yield span
         elif span.extent and (span.end > span.start or span.extent[1] == len(scene.moments)):
             yield span._replace(extent=(-0.5, span.extent[1]))

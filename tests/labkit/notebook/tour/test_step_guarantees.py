@@ -433,3 +433,16 @@ def test_a_shading_never_covers_a_partitions_band():
             assert WASH not in fills[fills.index(BAND) :]
             both += 1
     assert both > 10
+
+
+def test_a_timer_at_the_very_start_of_a_step_keeps_its_mark():
+    inexact = 0
+    for step in steps():
+        for message in step.record.messages:
+            timer = message.handler
+            if timer and timer.kind == "timer" and timer.time_us / 1000 * 1000 < timer.time_us:
+                drawing = Drawing({event_key(message.send)})
+                scene = draw_step(replace(step.record, began_us=timer.time_us, drawing=drawing)).scene
+                assert MarkerCode.TIMER in scene.moments[scene.arrows[0].start].marks
+                inexact += 1
+    assert inexact
