@@ -183,6 +183,8 @@ async def kill_leader(run: Run) -> str:
     await elected(run, others(run.old))
     term, winner, won = victories(run.events("fact"))[0]
     draw_campaign(run, winner, term)
+    for request in [send for send in run.sent("RequestVote") if run.old_term < send.data.term < term][:1]:
+        run.note(request, f"term {request.data.term}: no winner")
     rest = [id for id in others(run.old) if id != winner]
     run.draw(lanes=(run.old, rest[0], winner, *rest[1:]))
     failover_ms = max(0, (won.time_us or 0) / 1000 - killed_ms)
@@ -242,7 +244,7 @@ def draw_missed_heartbeat(run: Run, leader: str, request: Event) -> None:
     ]
     if missed := [send for send in heartbeats if send in before and send.id not in arrived]:
         run.draw(missed[:1])
-        run.note(missed[0], f"delayed by {SPLIT_DELAY_MS} ms,\nor lost")
+        run.note(missed[0], "does not arrive\nbefore the timeout")
 
 
 @election.step("Let candidates compete")
@@ -265,7 +267,7 @@ async def compete(run: Run) -> str:
                 run.note(arrival, f"arrives after {duration(run.ms_until(arrival, since=send))}")
     run.note(request, f"has already voted for {lanes[0]}")
     return (
-        f"Messages from {old} are now lost, and all others take {SPLIT_DELAY_MS} ms, so several nodes become "
+        f"Messages now take {SPLIT_DELAY_MS} ms, and then those from {old} are lost, so several nodes become "
         f"candidates at once. In term {term}, {voter} voted for {vote_of(run, voter, term)} and refused "
         f"{request.peer}, because a node has one vote per term."
     )

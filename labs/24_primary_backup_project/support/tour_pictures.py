@@ -96,7 +96,7 @@ def draw_stranded_get(run: Run, old: NodeId, new: NodeId) -> None:
             [first, last, *replies, *one_per_link(one for one in later if {one.node, one.peer} == {old, new})]
         )
         if not replies:
-            run.note(last_arrival, f"{len(gets)} attempts,\nno reply to c1")
+            run.note(last_arrival, f"attempt {len(gets)}:\nno reply to c1")
         if not any((send.node, send.peer) == (new, old) for send in later):
             for forwarded in [delivery for send, delivery in delivered(run, old, new) if send in later][:1]:
                 run.note(forwarded, f"sends nothing\nback to {old}")

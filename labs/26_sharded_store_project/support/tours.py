@@ -197,8 +197,8 @@ async def migrate(run: Run) -> str:
     await run.until(lambda: holds(run, "g1", run.staying), "g1 to delete its copies", timeout_s=SETTLING_S)
     g1, g2 = leaders(run)
     pictures.draw_takeover(run, g1)
-    pictures.note_change(run, g2, "install", "begins to install")
-    pictures.note_change(run, g1, "delete", "begins to delete")
+    pictures.note_change(run, g2, "install", "first install is applied")
+    pictures.note_change(run, g1, "delete", "first deletion is applied")
     pictures.draw_migration(run, run.killed, g1, g2)
     return (
         f"{run.killed} (process {run.pid(run.killed)}) was killed with SIGKILL, and "

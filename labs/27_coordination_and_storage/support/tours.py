@@ -458,14 +458,15 @@ async def kill_primary(run: Run) -> str:
     versions = [send for send in pictures.latest(run, "SetVersion") if send.peer in holders]
     run.draw(versions, lanes=(run.primary, GFS_MASTER, "c1", *holders))
     run.draw(pictures.latest(run, "VersionRecorded"))
+    run.note(run.first("send", "SetVersion"), "lease\nexpired")
     for send in versions[:1]:
-        run.note(send, f"a new version, without {run.primary}")
+        run.note(send, f"a new version,\nwithout {run.primary}")
     run.draw(one_per_link(run.sent("SetVersion", "VersionRecorded")))  # the first attempt
-    run.note(run.first("send", "SetVersion"), f"{run.primary}'s lease has expired")
     return (
         f"{run.primary} (process {run.pid(run.primary)}) was killed with SIGKILL, and the spare, "
         f"{run.spare}, is cut off for now. The append of B took {duration(run.latency_ms(operation))}, and "
-        f"is on {listed(holders)}, which the master raised to version {version_at(run, holders[0])}."
+        f"is on {listed(holders)}, which the master raised to version {version_at(run, holders[0])} once "
+        f"{run.primary}'s lease had expired."
     )
 
 
