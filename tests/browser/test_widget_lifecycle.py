@@ -207,7 +207,7 @@ def test_an_export_has_the_narration_so_far_even_after_a_reload(run: Run, browse
     evaluate(notebook, "None")  # all earlier messages have arrived
     page = exported(notebook)
     assert "<b>Five nodes choose a leader" in page
-    assert "<p>Step 1 of 5" in page
+    assert "<b>Step 1 of 5: Watch the heartbeats</b></p><p>Each node broadcast" in page
     assert "Step 2 of 5" not in page
     notebook.page.close()
 
@@ -216,7 +216,7 @@ def test_an_export_has_the_narration_so_far_even_after_a_reload(run: Run, browse
     element = tour.element_handle()
     advance(tour)
     evaluate(notebook, "None")
-    assert "<p>Step 2 of 5: Kill n1" in exported(notebook)
+    assert "<b>Step 2 of 5: Kill n1" in exported(notebook)
     assert element.evaluate("tour => tour.contains(document.activeElement)")
 
 
