@@ -65,15 +65,26 @@ class Transcript(ClusterFigure):
         return images[-1] if images else super().svg()
 
     def still(self) -> str:
-        if not (self._guide and self._pictures):
+        if not self._pictures:
             return narration_html(self._narration) + super().still()
+        if not self._guide:
+            parts = [narration_html(self._narration)]
+            for number, picture in enumerate(self._pictures, 1):
+                parts.append(_step_html(f"Step {number}", [], picture))
+            return "".join(parts)
+
         title = self._narration.partition("\n")[0]
         parts = [narration_html(f"{title}\n{self._guide.caveat}" if self._guide.has_caveat() else title)]
         for step, picture in zip(self._guide.steps, self._pictures, strict=False):
-            parts.append(narration_html("\n".join([step.title, step.text, *step.notes])))
-            parts += [image(svg, f"The picture of {step.title}") for svg in picture["images"]]
-            parts += [markup(picture["tables"] or ""), f"<p>{clean(picture['caption'])}</p>"]
+            parts.append(_step_html(step.title, [step.text, *step.notes], picture))
         return "".join(parts)
+
+
+def _step_html(title: str, paragraphs: Sequence[str], picture: dict[str, Any]) -> str:
+    parts = [narration_html("\n".join([title, *paragraphs]))]
+    parts += [image(svg, f"The picture of {title}") for svg in picture["images"]]
+    parts += [markup(picture["tables"] or ""), f"<p>{clean(picture['caption'])}</p>"]
+    return "".join(parts)
 
 
 def narration_html(narration: str) -> str:

@@ -64,3 +64,11 @@ def test_without_scripts_a_recorded_tour_shows_its_narration_as_text() -> None:
     slides = Slides([Panel(cluster()).look()], "An election\nStep 1. n1 holds <b>")
     static = slides.html().partition("<script")[0]
     assert "<p><b>An election</b></p><p>Step 1. n1 holds &lt;b&gt;</p>" in static
+
+
+def test_slides_without_a_guide_show_each_steps_picture() -> None:
+    state = Panel(cluster()).look()
+    pictures = [{"images": ["<svg/>"], "tables": None, "caption": caption} for caption in ("a<b", "second")]
+    static = Slides([state, *({**state, "picture": picture} for picture in pictures)], "An election").still()
+    expected = ["An election", "The picture of Step 1", "a&lt;b", "The picture of Step 2", "second"]
+    assert sorted(expected, key=static.index) == expected
