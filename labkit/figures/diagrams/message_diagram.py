@@ -102,7 +102,10 @@ class _Geometry(DiagramGeometry):
         self._shafts = [self._direct_ends(each) for each in scene.arrows if each.fate not in _CUT_SHORT]
         self._crosses: dict[tuple[str, Point], Point] = {}  # the final place of each, by fate and first place
         self._stubs: list[ArrowEnds] = []  # the arrows that end in them
-        stubs = {each: self._direct_ends(each) for each in scene.arrows if each.fate in _CUT_SHORT}
+        self._place_crosses()
+
+    def _place_crosses(self) -> None:
+        stubs = {each: self._direct_ends(each) for each in self.scene.arrows if each.fate in _CUT_SHORT}
         longest_first = sorted(stubs, key=lambda arrow: -abs(stubs[arrow].y2 - stubs[arrow].y1))
         for arrow in longest_first:  # long ones pass short ones
             ends = stubs[arrow]
@@ -211,7 +214,10 @@ class MessageDiagram(ScenePicture):
             for index, arrow in enumerate(scene.arrows)
         ]
         self._last_lane = geometry.y(len(scene.nodes) - 1)
+        self._place_texts()
 
+    def _place_texts(self) -> None:
+        scene, geometry = self.scene, self.geometry
         shafts = [geometry.arrow_ends(arrow) for arrow in scene.arrows]
         symbols = [along(shaft, 1) for shaft in shafts]
         for event in self._events:

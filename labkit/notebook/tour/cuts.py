@@ -30,13 +30,27 @@ def add_heals(columns: Scene) -> None:
     """Add an event for each column at which drawn links heal."""
     cuts = [span for span in columns.spans if span.links]
     for column in sorted({cut.end for cut in cuts if cut.end < columns.ends[1] + 1}):
-        ending = {link for cut in cuts if cut.end == column for link in cut.links}
-        remaining = {link for cut in cuts if cut.start <= column < cut.end for link in cut.links}
-        if healed := ending - remaining:
+        healed, remaining = _links_at(column, cuts)
+        if healed:
             caption = f"healed: {_links_text(healed)}" if remaining else "healed"
             columns.moments.append(SceneEvent(column, NETWORK, "net", "", caption=caption))
-        elif column <= 0:  # a cut that grows at once is drawn only as the larger one
-            columns.spans = [span for span in columns.spans if span.end > 0 or not span.links]
+
+
+def without_outgrown_cuts(spans: Sequence[Span]) -> list[Span]:
+    """Leave out a cut that grows before the first column, so that only the larger one is drawn."""
+    kept = []
+    for span in spans:
+        healed, _ = _links_at(span.end, spans)
+        if healed or span.end > 0 or not span.links:
+            kept.append(span)
+    return kept
+
+
+def _links_at(column: float, cuts: Sequence[Span]) -> tuple[set[LinkEnds], set[LinkEnds]]:
+    """Return the links that heal at a column, and those that are cut after it."""
+    ending = {link for cut in cuts if cut.end == column for link in cut.links}
+    remaining = {link for cut in cuts if cut.start <= column < cut.end for link in cut.links}
+    return ending - remaining, remaining
 
 
 def _parts(cut: Span, lanes: Sequence[NodeId]) -> list[Span]:
