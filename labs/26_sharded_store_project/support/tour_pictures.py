@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from itertools import pairwise
 from typing import Any
 
 from given import CONTROLLER, SHARDS, group_of
 
 from labkit import NodeId, Operation
-from labkit.nodes.trace import Event
+from labkit.figures.diagrams.causes import with_handlers
+from labkit.nodes.trace import HANDLERS, Event
 from labkit.notebook.tour import Run, one_per_link
 from support.traces import is_report
 
@@ -85,17 +86,39 @@ def draw_operation(run: Run, operation: Operation, note: str = "") -> None:
 
 
 def draw_exchange(run: Run, first: NodeId, second: NodeId, fate: str, until_ms: float = float("inf")) -> None:
-    """Draw the first message of each class and direction between two servers that had this `fate`.
+    """Draw a message of each class and direction between two servers that had this `fate`.
 
-    Messages overtake each other, so this pairs the first request to arrive with the first reply to be sent.
+    It is the one that led to a later drawn message, or else the first.
     """
-    sends = [send for send in sends_with_fate(run, fate) if {send.node, send.peer} == {first, second}]
-    arrivals = {(event.peer, event.id): run.ms_until(event) for event in reversed(run.events(fate))}
-    requests = [send for send in sends if send.node == sends[0].node]
-    requests.sort(key=lambda send: arrivals[send.node, send.id])
-    replies = [send for send in sends if send.node != sends[0].node]
-    earliest = {(send.node, type(send.data)): send for send in reversed(requests + replies)}
-    run.draw(send for send in earliest.values() if run.ms_until(send) <= until_ms)
+    sends = [
+        send
+        for send in sends_with_fate(run, fate)
+        if {send.node, send.peer} == {first, second} and run.ms_until(send) <= until_ms
+    ]
+    earliest: dict[tuple[NodeId, type], Event] = {}
+    for send in sends:
+        earliest.setdefault((send.node, type(send.data)), send)
+    drawn: dict[tuple[NodeId, type], Event] = {}
+    for kind, last in reversed(earliest.items()):
+        if kind not in drawn:
+            for send in trigger_chain(run, last):
+                if send in sends:
+                    drawn.setdefault((send.node, type(send.data)), send)
+    run.draw(drawn.values())
+
+
+def trigger_chain(run: Run, last: Event) -> Iterator[Event]:
+    """Yield a send, then the send of the message whose handler made it, and so on within this step."""
+    sends: dict[tuple[NodeId | None, int], tuple[Event, Event | None]] = {
+        (event.node, event.id): (event, handler)
+        for event, handler in with_handlers(run.events("send", *HANDLERS))
+        if event.kind == "send"
+    }
+    found = sends.get((last.node, last.id))
+    while found:
+        send, handler = found
+        yield send
+        found = sends.get((handler.peer, handler.id)) if handler else None
 
 
 def draw_migration(run: Run, killed: NodeId, source: NodeId, target: NodeId) -> None:
