@@ -55,17 +55,17 @@ class Transcript(ClusterFigure):
         super().__init__(state)
         self._guide = guide
         self._narration = narration
-        self._pictures = [slide["picture"] for slide in slides[1:] if slide.get("picture")]
+        self._pictures = [slide.get("picture") for slide in slides[1:]]
 
     def text(self) -> str:
         return self._narration
 
     def svg(self) -> str:
-        images = [svg for picture in self._pictures for svg in picture["images"]]
+        images = [svg for picture in self._pictures if picture for svg in picture["images"]]
         return images[-1] if images else super().svg()
 
     def still(self) -> str:
-        if not self._pictures:
+        if not any(self._pictures):
             return narration_html(self._narration) + super().still()
         if not self._guide:
             parts = [narration_html(self._narration)]
@@ -80,10 +80,11 @@ class Transcript(ClusterFigure):
         return "".join(parts)
 
 
-def _step_html(title: str, paragraphs: Sequence[str], picture: dict[str, Any]) -> str:
+def _step_html(title: str, paragraphs: Sequence[str], picture: dict[str, Any] | None) -> str:
     parts = [narration_html("\n".join([title, *paragraphs]))]
-    parts += [image(svg, f"The picture of {title}") for svg in picture["images"]]
-    parts += [markup(picture["tables"] or ""), f"<p>{clean(picture['caption'])}</p>"]
+    if picture:
+        parts += [image(svg, f"The picture of {title}") for svg in picture["images"]]
+        parts += [markup(picture["tables"] or ""), f"<p>{clean(picture['caption'])}</p>"]
     return "".join(parts)
 
 

@@ -69,6 +69,7 @@ def test_without_scripts_a_recorded_tour_shows_its_narration_as_text() -> None:
 def test_slides_without_a_guide_show_each_steps_picture() -> None:
     state = Panel(cluster()).look()
     pictures = [{"images": ["<svg/>"], "tables": None, "caption": caption} for caption in ("a<b", "second")]
+    pictures.insert(1, None)
     static = Slides([state, *({**state, "picture": picture} for picture in pictures)], "An election").still()
-    expected = ["An election", "The picture of Step 1", "a&lt;b", "The picture of Step 2", "second"]
+    expected = ["An election", "The picture of Step 1", "a&lt;b", "The picture of Step 3", "second"]
     assert sorted(expected, key=static.index) == expected
