@@ -86,25 +86,25 @@ def draw_operation(run: Run, operation: Operation, note: str = "") -> None:
 
 
 def draw_exchange(run: Run, first: NodeId, second: NodeId, fate: str, until_ms: float = float("inf")) -> None:
-    """Draw a message of each class and direction between two servers that had this `fate`.
+    """Draw a message of each class and direction that had this `fate`, with the messages that triggered it.
 
-    It is the one that led to a later drawn message, or else the first.
+    If a timer sent a reply, the trace does not link it to a request. The first request to arrive is drawn.
     """
     sends = [
         send
         for send in sends_with_fate(run, fate)
         if {send.node, send.peer} == {first, second} and run.ms_until(send) <= until_ms
     ]
-    earliest: dict[tuple[NodeId, type], Event] = {}
-    for send in sends:
-        earliest.setdefault((send.node, type(send.data)), send)
-    drawn: dict[tuple[NodeId, type], Event] = {}
-    for kind, last in reversed(earliest.items()):
-        if kind not in drawn:
-            for send in trigger_chain(run, last):
-                if send in sends:
-                    drawn.setdefault((send.node, type(send.data)), send)
-    run.draw(drawn.values())
+    arrivals = {(event.peer, event.id): run.ms_until(event) for event in reversed(run.events(fate))}
+    requests = [send for send in sends if send.node == sends[0].node]
+    requests.sort(key=lambda send: arrivals[send.node, send.id])
+    replies = [send for send in sends if send.node != sends[0].node]
+    earliest = {(send.node, type(send.data)): send for send in reversed(requests + replies)}
+    drawn: list[Event] = []
+    for last in sorted(earliest.values(), key=run.ms_until, reverse=True):
+        if not any(send.node == last.node and type(send.data) is type(last.data) for send in drawn):
+            drawn += [send for send in trigger_chain(run, last) if send in sends]
+    run.draw(drawn)
 
 
 def trigger_chain(run: Run, last: Event) -> Iterator[Event]:
