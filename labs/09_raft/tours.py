@@ -522,8 +522,11 @@ async def stale_candidate(run: Run) -> str:
     await run.until(lambda: agreed_leader(run, others(run.old)), "the majority to agree on a leader")
     run.cluster.partition(*[(id,) for id in others(run.old)])
     voters = await run.until(timed_out, "three followers to time out")
+    timeouts = [send for send in run.sent("RequestVote") if send.node == voters[1]]
+    run.note(timeouts[-1], "cut off from its\nleader: times out")
     for id in voters:
         run.cluster.network.heal(run.old, id)
+    for id in voters:
         run.cluster.network.heal(id, run.old)
     try:
         await run.until(lambda: wins() or refusals(run), f"{run.old} to ask for votes")
@@ -547,8 +550,11 @@ async def stale_candidate(run: Run) -> str:
     while_leading = takewhile(lambda event: getattr(event.data, "term", 0) <= old_term, arrivals)
     for retry in [event for event in while_leading if event.peer == "tea"][-1:]:
         run.note(retry, f"gets a retry\nof {retry.data.command}")
+    campaign = next(
+        send for send in run.sent("RequestVote") if (send.node, send.data.term) == (run.old, term)
+    )
     for arrival in [event for event in arrivals if getattr(event.data, "term", 0) > old_term][:1]:
-        run.note(arrival, f"hears of term {arrival.data.term}:\nsteps down")
+        run.note(campaign, f"had stepped down on\nhearing of term {arrival.data.term}")
     for reply in run.sent("RequestVoteReply"):
         if (reply.node, reply.peer, reply.data.term) == (refusers[0], run.old, term):
             run.note(reply, f"its log is newer than {run.old}'s")

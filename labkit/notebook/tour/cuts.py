@@ -36,7 +36,7 @@ def add_heals(columns: Scene) -> None:
             columns.moments.append(SceneEvent(column, NETWORK, "net", "", caption=caption))
 
 
-def without_outgrown_cuts(spans: Sequence[Span]) -> list[Span]:
+def without_superseded_cuts(spans: Sequence[Span]) -> list[Span]:
     """Leave out a cut that grows before the first column, so that only the larger one is drawn."""
     kept = []
     for span in spans:

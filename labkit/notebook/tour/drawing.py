@@ -16,7 +16,7 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.trace import Event
 from labkit.notebook.tour.capture import StepRecord
 from labkit.notebook.tour.cards import add_request
-from labkit.notebook.tour.cuts import add_heals, drawn_faults, without_outgrown_cuts
+from labkit.notebook.tour.cuts import add_heals, drawn_faults, without_superseded_cuts
 from labkit.notebook.tour.failure import conflict_sides
 from labkit.notebook.tour.picture import StepPicture
 from labkit.notebook.tour.run import event_key
@@ -77,7 +77,7 @@ def _scene(step: StepRecord, messages: Sequence[Message], is_public: bool) -> Sc
     columns = in_columns(scene, lanes)
     _leave_to_cards(step, columns, messages)
     add_heals(columns)
-    columns.spans = without_outgrown_cuts(columns.spans)
+    columns.spans = without_superseded_cuts(columns.spans)
     return columns
 
 

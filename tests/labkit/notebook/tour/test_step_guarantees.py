@@ -27,7 +27,7 @@ from labkit.figures.diagrams.text_boxes import along
 from labkit.figures.theme import BAND, WASH
 from labkit.nodes.trace import HANDLERS
 from labkit.notebook.tour.capture import StepStart, record_step
-from labkit.notebook.tour.cuts import add_heals, drawn_faults, without_outgrown_cuts
+from labkit.notebook.tour.cuts import add_heals, drawn_faults, without_superseded_cuts
 from labkit.notebook.tour.drawing import draw_step
 from labkit.notebook.tour.picture import StepPicture
 from labkit.notebook.tour.run import Drawing, event_key, one_per_link
@@ -241,7 +241,7 @@ def test_a_heal_names_its_links_if_another_cut_remains_between_the_lanes(peer, c
 def test_a_cut_is_left_out_only_if_it_grows_before_the_first_column(column, peer, is_drawn):
     first = Span("cut", NETWORK, -1, column, "", links=(("n1", "n2"),))
     second = Span("cut", NETWORK, column, 9, "", links=(("n1", peer), ("n1", "n3")))
-    assert without_outgrown_cuts([first, second]) == ([first, second] if is_drawn else [second])
+    assert without_superseded_cuts([first, second]) == ([first, second] if is_drawn else [second])
 
 
 def test_a_fold_has_equal_messages_and_spans_no_news_at_its_sender():
