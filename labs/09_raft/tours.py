@@ -519,11 +519,11 @@ async def stale_candidate(run: Run) -> str:
     expect_stranded(run)
     old_term = term_of(run, run.old)
     await run.until(has_retried, f"{run.old} to append a retry of 'tea 2'")
-    await run.until(lambda: agreed_leader(run, others(run.old)), "the majority to agree on a leader")
+    leader = await run.until(lambda: agreed_leader(run, others(run.old)), "the majority to agree on a leader")
     run.cluster.partition(*[(id,) for id in others(run.old)])
     voters = await run.until(timed_out, "three followers to time out")
     timeouts = [send for send in run.sent("RequestVote") if send.node == voters[1]]
-    run.note(timeouts[-1], "cut off from its\nleader: times out")
+    run.note(timeouts[-1], f"cut off from its leader\n{leader} too: times out")
     for id in voters:
         run.cluster.network.heal(run.old, id)
     for id in voters:
@@ -576,7 +576,7 @@ def draw_repair(run: Run) -> None:
             run.draw(reply for reply in run.sent("SubmitReply") if reply.data.index)
             run.note(send, "replaces its uncommitted entries")
             for term, _, won in victories(run.events("fact"))[-1:]:
-                run.note(won, f"wins term {term}")
+                run.note(won, f"its links to the voters have\nhealed too: wins term {term}")
             return
 
 
