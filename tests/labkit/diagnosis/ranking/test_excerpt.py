@@ -87,9 +87,10 @@ def test_every_view_numbers_a_step_by_its_position_in_the_run():
     assert all(f">Step {number}<" in html for number in positions)
     # Steps that share a column have one tick, with their range.
     labels = [text for _, text in in_columns(diagram.scene).ticks]
-    ticks = [int(number) for text in labels for number in text.split("\N{EN DASH}")]
-    assert set(ticks) <= set(positions)
-    assert (ticks[0], ticks[-1]) == (positions[0], positions[-1])
+    ticks = [[int(number) for number in text.split("\N{EN DASH}")] for text in labels]
+    assert {number for tick in ticks for number in tick} <= set(positions)
+    covered = [number for tick in ticks for number in positions if tick[0] <= number <= tick[-1]]
+    assert covered == positions
 
 
 def test_a_text_report_shows_as_many_steps_as_fit():
