@@ -1,7 +1,8 @@
-"""The website's navigation: labs are grouped by their ``lab.toml``, and the manual by the README's tables."""
+"""The website's navigation: labs are grouped by their ``lab.toml``, and the manual by ``docs/README.md``."""
 
 from __future__ import annotations
 
+import posixpath
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
@@ -14,15 +15,21 @@ from labkit.command.update.notes import notes_for
 from labkit.notebook.course.notebook_file import read_notebook
 from labkit.notebook.course.prerequisites import read_listing
 
+MANUAL_INDEX = "docs/README.md"
 PAGE_ROW = re.compile(r"\| *\[([^]]+)\]\(([^)#]+)\) *\| *(.*?) *\|")
 
 
 class Page(NamedTuple):
-    """A row of the README's tables of pages."""
+    """A row of the manual's index. Its link is relative to ``docs/``."""
 
     title: str
-    path: str
+    link: str
     description: str
+
+    @property
+    def path(self) -> str:
+        """The page's path in the repository."""
+        return posixpath.normpath(f"docs/{self.link}")
 
 
 def lab_folders(ids: Sequence[str]) -> list[Path]:
@@ -67,30 +74,34 @@ def lab_toctrees(labs: Sequence[Path]) -> str:
     return text
 
 
-def manual_groups(readme: str, pages: Iterable[str]) -> dict[str, list[Page]]:
-    """Map each heading in the README's section "Documentation" to its pages.
+def manual_pages() -> list[str]:
+    """Return the paths of the manual's pages, without its index."""
+    paths = {f"docs/{path.name}" for path in ROOT.glob("docs/*.md")}
+    return sorted(paths - {MANUAL_INDEX})
+
+
+def manual_groups(index: str, pages: Iterable[str]) -> dict[str, list[Page]]:
+    """Map each heading in the text of the manual's index to its pages.
 
     Raises SiteError if one of `pages` is under no heading.
     """
-    section = readme.partition("\n## Documentation\n")[2].partition("\n## ")[0]
     groups = {}
-    for part in section.split("\n### ")[1:]:
+    for part in index.split("\n## ")[1:]:
         heading, _, table = part.partition("\n")
         groups[heading] = [Page(*row) for row in PAGE_ROW.findall(table)]
     if missing := sorted(set(pages) - {page.path for group in groups.values() for page in group}):
         raise SiteError(
-            f"README.md names no reader for {', '.join(missing)}. "
-            'Add a row to one of the tables in its section "Documentation".'
+            f"{MANUAL_INDEX} names no reader for {', '.join(missing)}. Add a row to one of its tables."
         )
     return groups
 
 
-def manual_index(readme: str, pages: Sequence[str]) -> str:
-    """Return the manual's table of contents, and the sidebar's lists of `pages`."""
-    text = ""
-    for heading, group in manual_groups(readme, pages).items():
+def manual_index(index: str, pages: Sequence[str]) -> str:
+    """Return the manual's index with cards in place of its tables, and the sidebar's lists of `pages`."""
+    text = index.partition("\n## ")[0]
+    for heading, group in manual_groups(index, pages).items():
         text += f"\n## {heading}\n\n:::{{container}} cards compact\n"
-        text += "".join(f"- [{page.title}]({page.path}) {page.description}\n" for page in group)
+        text += "".join(f"- [{page.title}]({page.link}) {page.description}\n" for page in group)
         # The other pages, such as the glossary, have their own place in the navigation.
         titles = {ROOT / page.path: page.title for page in group if page.path in pages}
         text += ":::\n" + toctree(titles, heading)

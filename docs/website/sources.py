@@ -12,7 +12,16 @@ from pathlib import Path
 import nbformat
 
 from docs.website import OUTPUT_ASSETS, ROOT, notebooks, repository
-from docs.website.navigation import lab_toctrees, manual_index, notebooks_of, notes_of, notes_toctree, toctree
+from docs.website.navigation import (
+    MANUAL_INDEX,
+    lab_toctrees,
+    manual_index,
+    manual_pages,
+    notebooks_of,
+    notes_of,
+    notes_toctree,
+    toctree,
+)
 
 COPIED = (
     "README.md",
@@ -50,16 +59,12 @@ def write_sources(source: Path, labs: Sequence[Path], cache: Path, address: str)
 
 
 def _write_navigation(source: Path, labs: Sequence[Path]) -> None:
-    pages = [f"docs/{path.name}" for path in ROOT.glob("docs/*.md")]
+    index = source / MANUAL_INDEX
+    index.write_text(manual_index(index.read_text(encoding="utf-8"), manual_pages()), encoding="utf-8")
     cards = {path: path.parent.name for path in sorted(ROOT.glob("datasets/*/README.md"))}
     data = {ROOT / "datasets/README.md": "Data sets", **cards}
-    additions = {
-        "manual.md": manual_index((ROOT / "README.md").read_text(encoding="utf-8"), pages),
-        "labs/README.md": lab_toctrees(labs) + notes_toctree(labs) + toctree(data, "Data"),
-    }
-    for name, text in additions.items():
-        with (source / name).open("a", encoding="utf-8") as page:
-            page.write(text)
+    with (source / "labs/README.md").open("a", encoding="utf-8") as course_map:
+        course_map.write(lab_toctrees(labs) + notes_toctree(labs) + toctree(data, "Data"))
     for path in source.glob("grading/*/*.md"):  # linked from the comparison, but not in the sidebar
         path.write_text("---\norphan: true\n---\n" + path.read_text(encoding="utf-8"), encoding="utf-8")
 

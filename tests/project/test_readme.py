@@ -43,9 +43,11 @@ def test_the_link_check_distinguishes_valid_links_from_broken_ones():
     assert [link for link in good + broken if is_valid_link(ROOT / "README.md", link)] == good
 
 
-def test_the_readme_lists_every_page_of_the_docs():
-    listed = {link for page, link in LINKS if page == ROOT / "README.md"}
-    assert {f"docs/{page.name}" for page in (ROOT / "docs").glob("*.md")} <= listed
+def test_the_readme_links_to_an_index_of_every_page_of_the_docs():
+    assert (ROOT / "README.md", "docs/README.md") in LINKS
+    index = ROOT / "docs" / "README.md"
+    listed = {link for page, link in LINKS if page == index}
+    assert {page.name for page in ROOT.glob("docs/*.md") if page != index} <= listed
 
 
 @pytest.mark.slow

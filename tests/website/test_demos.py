@@ -1,4 +1,4 @@
-"""The website's three demonstrations, and the README's animation."""
+"""The website's three demonstrations, and its front page's animation."""
 
 from __future__ import annotations
 

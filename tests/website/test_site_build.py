@@ -11,40 +11,49 @@ import yaml
 
 from docs.website import SiteError, build
 from docs.website.links import broken_links
-from docs.website.navigation import lab_folders, lab_toctrees, manual_groups, notes_of, notes_toctree
+from docs.website.navigation import (
+    MANUAL_INDEX,
+    lab_folders,
+    lab_toctrees,
+    manual_groups,
+    manual_index,
+    manual_pages,
+    notes_of,
+    notes_toctree,
+)
 from tests.testkit.course_files import NOTEBOOKS, ROOT
 
-README = """# Title
+INDEX = """# Manual
 
-## Documentation
+| [Early](early.md) | Before the first heading |
 
-| [docs/early.md](docs/early.md) | Before the first heading |
-
-### For learners
+## For learners
 
 | page | contents |
 |---|---|
-| [A](docs/a.md) | About `a` |
-
-## Licence
-
-### Not a reader
-
-| [docs/late.md](docs/late.md) | In another section |
+| [A](a.md) | About `a` |
+| [Glossary](../labs/GLOSSARY.md) | The terms |
 """
 
 
-def test_the_readme_names_a_reader_for_every_page_of_the_manual():
-    pages = [f"docs/{path.name}" for path in ROOT.glob("docs/*.md")]
-    groups = manual_groups((ROOT / "README.md").read_text(encoding="utf-8"), pages)
+def test_the_index_names_one_reader_for_every_page_of_the_manual():
+    groups = manual_groups((ROOT / MANUAL_INDEX).read_text(encoding="utf-8"), manual_pages())
     listed = [page.path for group in groups.values() for page in group if page.path.startswith("docs/")]
-    assert sorted(listed) == sorted(pages)
+    assert sorted([*listed, MANUAL_INDEX]) == sorted(f"docs/{path.name}" for path in ROOT.glob("docs/*.md"))
 
 
 def test_a_page_in_no_group_is_an_error():
-    assert manual_groups(README, ["docs/a.md"]) == {"For learners": [("A", "docs/a.md", "About `a`")]}
-    with pytest.raises(SiteError, match="no reader for docs/early.md, docs/late.md, docs/new.md"):
-        manual_groups(README, ["docs/a.md", "docs/early.md", "docs/late.md", "docs/new.md"])
+    rows = [("A", "a.md", "About `a`"), ("Glossary", "../labs/GLOSSARY.md", "The terms")]
+    assert manual_groups(INDEX, ["docs/a.md"]) == {"For learners": rows}
+    with pytest.raises(SiteError, match="docs/README.md names no reader for docs/early.md, docs/new.md"):
+        manual_groups(INDEX, ["docs/a.md", "docs/early.md", "docs/new.md"])
+
+
+def test_every_row_of_the_index_is_a_card_but_only_the_manual_is_in_its_sidebar():
+    text = manual_index(INDEX, ["docs/a.md"])
+    assert text.startswith("# Manual\n")
+    assert "- [A](a.md) About `a`\n- [Glossary](../labs/GLOSSARY.md) The terms\n" in text
+    assert re.findall(r"(?m)^(.+) <(.+)>$", text) == [("A", "/docs/a.md")]
 
 
 @pytest.mark.slow

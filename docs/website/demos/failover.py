@@ -1,4 +1,4 @@
-"""The README's animation: a simulated run of lab 09's Raft, in which the leader is killed.
+"""The front page's animation: a simulated run of lab 09's Raft, in which the leader is killed.
 
 It is an SVG image with SMIL animations and no script, so it plays in an ``<img>`` element, also on GitHub.
 """
