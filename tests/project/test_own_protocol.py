@@ -22,6 +22,7 @@ from labkit import (
     verify,
     walks,
 )
+from labkit.runs.random_stream import Stream
 
 PAGE = (Path(__file__).resolve().parents[2] / "docs" / "own_protocol.md").read_text(encoding="utf-8")
 FILES = dict(re.findall(r"(?s)Save this as `(\w+\.py)`[^\n]*\n\n```python\n(.*?)```", PAGE))
@@ -144,3 +145,9 @@ def test_an_invalid_system_gives_a_clear_error():
         System.of(2, Node)
     with pytest.raises(TypeError, match="expected a system such as"):
         verify(lambda program: walks(program, 3), Node)
+
+
+def test_the_page_lists_every_method_of_the_drivers_random_generator():
+    table = PAGE.partition("`driver.random`")[2].split("\n\n")[1]
+    methods = [name for name, value in vars(Stream).items() if callable(value) and not name.startswith("_")]
+    assert re.findall(r"(?m)^\| `(\w+)\(", table) == methods
