@@ -118,6 +118,7 @@ HELPERS = {
     "figures.charts": "availability instead log_table message_counts pacelc percentile quorum_grid sweep",
     "figures.plots.load": "load_chart Rows",
     "figures.vega": "enable chart_of finished rendered tooltip LINES WIDTH",
+    "figures.diagrams.causes": "with_handlers",
     "figures.diagrams.history": "HistoryFigure",
     "figures.assets": "NO_MATH themed_image",
     "figures.diagrams.columns": "in_columns",
