@@ -523,7 +523,8 @@ async def stale_candidate(run: Run) -> str:
     run.cluster.partition(*[(id,) for id in others(run.old)])
     voters = await run.until(timed_out, "three followers to time out")
     timeouts = [send for send in run.sent("RequestVote") if send.node == voters[1]]
-    run.note(timeouts[-1], f"cut off from its leader\n{leader} too: times out")
+    run.note(timeouts[-1], f"also cut off from {leader}\n(its leader): times out")
+    # Heal the outbound links first, so that the old leader can reach every voter before it hears from one.
     for id in voters:
         run.cluster.network.heal(run.old, id)
     for id in voters:
@@ -575,8 +576,9 @@ def draw_repair(run: Run) -> None:
             run.draw(exchange[:count][-6:], lanes=("tea", str(send.peer), run.old))
             run.draw(reply for reply in run.sent("SubmitReply") if reply.data.index)
             run.note(send, "replaces its uncommitted entries")
-            for term, _, won in victories(run.events("fact"))[-1:]:
-                run.note(won, f"its links to the voters have\nhealed too: wins term {term}")
+            for term, _, won in victories(run.events("fact")):
+                if term == send.data.term:
+                    run.note(won, f"its links to the voters have\nhealed too: wins term {term}")
             return
 
 

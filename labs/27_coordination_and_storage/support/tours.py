@@ -318,7 +318,7 @@ async def wait_for_expiry(run: Run) -> str:
         ],
     )
     pictures.draw_leases(run)
-    run.note(run.first("send", "DbWritten"), "no ack: writes\nonce the lease\nhas expired")
+    run.note(run.first("send", "DbWritten"), "no ack: writes\nafter the lease\nhas expired")
     run.note(run.first("ok", at="writer"), f"done after {duration(run.latency_ms(write))}")
     return (
         f"The reader (process {run.pid('reader')}) was stopped with SIGSTOP, with {duration(left_ms)} left "
