@@ -78,7 +78,12 @@ def test_the_stale_report_crosses_the_request_for_the_next_round(module_of):
     trace = plots.normal_round()
     straggler = [(event.kind, event.data.round) for event in trace if event.node == "g03"]
     assert straggler == [("deliver", 1), ("send", 1), ("deliver", 2)]
-    assert list(filter(None, map(plots.round_notes, trace))) == ["starts round 2", "stale: for round 1"]
+    notes = [(event.node, event.peer, note) for event in trace if (note := plots.round_notes(event))]
+    assert notes == [
+        ("aggregator", "g02", "two updates:\nstarts round 2"),
+        ("g03", "aggregator", "finishes\ntraining late"),
+        ("aggregator", "g03", "stale: for round 1"),
+    ]
 
 
 @pytest.mark.lab("20")
