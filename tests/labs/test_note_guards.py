@@ -40,7 +40,8 @@ def executed_without_a_new_view(program: Reference) -> set[str]:
 def test_a_pbft_backup_votes_only_in_a_view_that_has_started():
     program = reference_of(open_lab("11"))
     assert executed_without_a_new_view(program) == {"x"}
-    starts_at_once = program.edited("self.leave()", "self.leave(); self.is_active, self.orders = True, {}")
+    on_timeout = 'case "patience":\n                self.leave()'
+    starts_at_once = program.edited(on_timeout, on_timeout + "; self.is_active, self.orders = True, {}")
     assert executed_without_a_new_view(starts_at_once) == {"x", "y"}
 
 
