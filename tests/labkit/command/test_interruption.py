@@ -6,6 +6,8 @@ import json
 import shutil
 import zipfile
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from http.client import HTTPConnection
 
 import psutil
 import pytest
@@ -155,11 +157,22 @@ def test_executing_a_notebook_stops_its_kernel(tmp_path):
         assert press_ctrl_c(child, (tmp_path / "mark").exists) == 130
 
 
+def is_serving(port):
+    with closing(HTTPConnection("127.0.0.1", port, timeout=TIMEOUT_S)) as connection:
+        try:
+            connection.request("GET", "/api")
+        except ConnectionRefusedError:
+            return False
+        return connection.getresponse().status == 200
+
+
 def test_jupyterlab_shuts_down_without_a_question(tmp_path):
     options = "--no-browser", "--ip=127.0.0.1"
     with terminal(tmp_path, "-m", "labkit", "lab", "course", *options, HOME=str(tmp_path)) as child:
-        child.expect("is running at")
-        assert press_ctrl_c(child, lambda: True) == 0
+        # Jupyter Server prints its URL before it listens, and loses a Ctrl-C while it registers its socket.
+        child.expect(r"http://127\.0\.0\.1:(\d+)/")
+        port = int(child.match[1])
+        assert press_ctrl_c(child, lambda: is_serving(port)) == 0
 
 
 def test_a_command_can_run_in_another_thread():
