@@ -115,6 +115,11 @@ class Network:
         return self._default
 
     @property
+    def corrupts(self) -> bool:
+        """Whether any link can corrupt a message."""
+        return any(link.corruption for link in (self._default, *self._links.values()))
+
+    @property
     def cuts(self) -> frozenset[tuple[NodeId, NodeId]]:
         """The directed links that are currently cut."""
         return frozenset(self.cut_links)

@@ -355,7 +355,7 @@ class Driver:
         run.heal()
         # `tail` is the probability of an unusually long delay.
         run.set_link(delay_ms=self.healthy_delay_ms, loss=0, duplication=0, tail=0)
-        if run.network.default_link.corruption:
+        if run.network.corrupts:
             run.set_link(corruption=0)
         for node_id in self.servers:
             run.crash_within(node_id, None)  # cancels a crash that was planned inside a handler

@@ -81,6 +81,15 @@ def test_held_messages_arrive_on_release_and_not_on_repair(driver, copy, before,
     assert driver.run.observe("n1")["total"] == after
 
 
+@pytest.mark.parametrize("ends", [(), ("c1", "n1")])
+@pytest.mark.parametrize("fault", ["loss", "duplication", "tail", "corruption"])
+def test_repair_makes_every_link_reliable(driver, ends, fault):
+    driver.run.set_link(*ends, **{fault: 1})
+    driver.repair()
+    assert driver.call("add", "n1", 1).result == 1
+    assert not {"loss", "duplication", "late", "corruption"} & set(driver.run.faults)
+
+
 def test_a_partition_cuts_a_side_off_from_everyone_by_default(driver):
     driver.partition("n1", "n2")
     assert driver.run.network.cuts == {("n1", "n2"), ("n2", "n1")}
