@@ -1,6 +1,5 @@
-"""Lab 26: wrong answers in a mechanism that only one of the right programs has.
+"""Lab 26: wrong answers in a mechanism that only some of the right programs have.
 
-Each bug in wrong*.py is planted in two designs. These have no counterpart in a second design, and
 tests/labs/test_lab26_design_bugs.py runs them.
 """
 

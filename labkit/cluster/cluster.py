@@ -162,7 +162,7 @@ class Cluster:
 
     @property
     def lag_ms(self) -> float:
-        """The longest scheduling delay of any node that was not paused. High values indicate overload."""
+        """The longest scheduling delay, a sign of overload. Pauses and delays up to 50 ms do not count."""
         return lag_ms(self.trace)
 
     def observe(self, id: NodeId) -> dict[str, Any]:
@@ -287,7 +287,7 @@ class Cluster:
             self._watch.add_rows(unread_rows)
 
     def crash_within(self, id: NodeId, effects: int | None) -> None:
-        """Crash the node after `effects` effects (sends, saves) of its next handler. Pass None to cancel."""
+        """Crash the node after `effects` effects (such as sends) of its next handler. Pass None to cancel."""
         if self._use_fleet().members[id].up:
             self._fleet.call(id, "crash_within", effects)
 

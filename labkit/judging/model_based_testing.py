@@ -33,7 +33,7 @@ def model_based_test(
     To make an action twice as likely, bind its method to a second name.
 
     A failing sequence is shrunk before it is reported. A sequence ends early if it needs a later
-    exercise that is not written yet.
+    exercise that is not written yet. The check's budget scales `nodes`, as in `scenarios`.
     """
     current = trial()
     sequence_rng = seeded_random(getattr(model, "__name__", ""))

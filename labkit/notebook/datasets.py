@@ -63,10 +63,9 @@ def _has_checksum(path: Path, checksum: str) -> bool:
 
 
 def one_way_ms(places: Mapping[str, str]) -> dict[tuple[str, str], float]:
-    """Return the one-way delay between each pair of nodes. `places` maps node ids to cloud regions.
+    """Return the one-way delay between nodes in different regions. `places` maps ids to cloud regions.
 
-    The delay is half the measured round-trip time, since the data has no one-way measurements. Pairs in the
-    same region are omitted.
+    The delay is half the measured round-trip time, since the data has no one-way measurements.
     """
     with dataset_path("region_round_trips").open(encoding="utf-8", newline="") as file:
         rows = list(csv.DictReader(file))

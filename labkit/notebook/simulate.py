@@ -45,7 +45,7 @@ def simulate(
     - `workload` maps each client id to its operations, and `client` is the class of those clients.
     - `link` configures every link: ``loss=0.2``, ``delay_ms=(1, 10)``, ``duplication=0.1``.
     - With `fifo`, each link delivers its messages in order and at most once, like TCP.
-    - ``partition_ms=(300, 800)`` isolates the first node during that interval.
+    - ``partition_ms=(300, 800)`` isolates the first node during that interval, and then heals all links.
     - `script` is called with the run before it starts, to schedule other faults:
       ``lambda run: run.at(50, run.crash, "n1")``.
     - After `events_max` events (handler calls), the run stops early and prints a warning.

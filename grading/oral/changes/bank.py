@@ -2,7 +2,7 @@
 
 The file has the settings of the search, and the bank of general questions::
 
-    grading_events = 390_000    # the simulated events in one grading, which sets the search's budget
+    grading_events = 390_000    # sets the search's budget, in simulated events
 
     [clients]
     roles = ["StoreClient"]
@@ -30,7 +30,7 @@ FILE = "oral.toml"
 SHEET_QUESTIONS = 5
 """The number of questions on a sheet. The bank provides those that are not about a change."""
 GRADINGS = 5
-"""A student's budget is this many times the file's ``grading_events``, the events in one grading."""
+"""A student's budget is this many times the file's ``grading_events``."""
 
 
 @dataclass(frozen=True, slots=True)

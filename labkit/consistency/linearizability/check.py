@@ -55,7 +55,8 @@ def check_linearizable(history: Iterable[Operation], model: Model, budget: int =
 
     `model` is the sequential specification, such as `Register()`. The result's `verdict` is "ok",
     "violation" or "unknown", and the result is truthy only for "ok". The verdict is "unknown" if the
-    search would need more than `budget` states for the whole history.
+    search would need more than `budget` states for the whole history. With `KeyValueWithLengths`, a
+    specialized search runs first, and may use `budget` states for each key.
     """
     subhistories = [_Subhistory(operations, model) for operations in _by_key(history, model)]
     operation_count = sum(len(subhistory.operations) for subhistory in subhistories)

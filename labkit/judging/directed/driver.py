@@ -306,7 +306,7 @@ class Driver:
         return self.run.watch(*self.selection(source, to, **filters))
 
     def deliver_copies(self, ids: Iterable[int]) -> None:
-        """Deliver late copies of the messages with these ids in the trace, in order, despite any fault."""
+        """Deliver late copies of the messages with these ids in the trace, in order, despite link faults."""
         for message_id in ids:
             self.wait(INSTANT_MS)
             self.run.deliver_copy(message_id)
@@ -343,9 +343,9 @@ class Driver:
         return rule
 
     def repair(self) -> None:
-        """Lift all rules, make all links reliable, and resume or restart all servers.
+        """Lift the rules of ``drop``, ``hold`` and ``track``, make links reliable, and recover all servers.
 
-        Only tracked rules count: those from ``drop``, ``hold`` and ``track``, but not from ``watch``.
+        Paused servers resume and crashed ones restart. The rules of ``watch`` stay.
         Held messages stay held until their rule's ``release``.
         """
         self._await_start()

@@ -31,6 +31,7 @@ def walks(
     """Randomized testing: run `count` random schedules without a clock. A violation fails the check.
 
     Any pending timer may fire next, so a protocol whose safety depends on timing fails.
+    The check's budget scales `count`, as in `scenarios`.
     """
     current = trial()
     experiment = Experiment(program, system, tuple(derive), judge)

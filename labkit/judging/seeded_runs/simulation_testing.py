@@ -56,7 +56,7 @@ def scenarios(
 ) -> None:
     """Deterministic simulation testing: run `runs` seeded simulations of `system`, each driven by `play`.
 
-    The first violation fails the check.
+    The first violation fails the check. The "hidden" budget halves `runs`, and "small" quarters it.
 
     `needs` lists the faults that must occur, by their names in ``Simulation.faults``. Runs are added until
     all have occurred, up to four times `runs`. If a fault never occurs, the verdict is "not exercised".

@@ -52,7 +52,7 @@ USES_FAILING = "labkit.uses_failing"
 
 
 class CheckFailed(AssertionError):
-    """Raised for a check that does not pass, under nbgrader or with ``LABKIT_STRICT=1``."""
+    """Raised for a check that does not pass, under nbval or nbgrader, or with ``LABKIT_STRICT=1``."""
 
 
 @watched()  # on KeyboardInterrupt, the traceback shows the learner's code instead of the kit's

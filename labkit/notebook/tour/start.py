@@ -47,7 +47,7 @@ class Tour(Script):
     - `needs`: the exercises that the system runs, including those of earlier labs. While one of them is not
       written, or a project is not started, the tour shows its recording. While one has not passed its
       check, the tour runs with a warning. For a project, that warning covers the `checks` of the steps.
-    - `link`, `time_scale`, `seed`, `derive`: as for ``Cluster``.
+    - `link`, `time_scale`, `seed`, `derive`: as for ``Cluster``, but `link` defaults to ``Link()``.
     - `shown`: the nodes and clients to draw. By default, these are all nodes.
     - `display`: a function of (id, state, show) that replaces the nodes' ``__display__``.
     - `card`: a function of (id, state) that returns the texts on a member's card, by the name of their field.

@@ -279,10 +279,9 @@ def calm(run: Simulation, only: Sequence[NodeId] = ()) -> None:
 def recovers(
     run: Simulation, goal: Callable[[], bool], within_ms: float, *, only: Sequence[NodeId] = ()
 ) -> bool:
-    """End the faults with ``calm``, and return whether `goal` is reached within `within_ms` of virtual time.
+    """Call ``calm``, and return True if `goal` is reached or an invariant is violated within `within_ms`.
 
-    Also return True after an invariant violation, so that the violation is not reported as a liveness
-    failure.
+    A violation counts so that it is not reported as a liveness failure.
     """
     calm(run, only)
     run.run_until(goal, run.now_ms + within_ms)

@@ -43,8 +43,8 @@ class Simulation(TimedRuntime):
     """A deterministic simulation of `system` running `program`, with fault injection.
 
     A new simulation is at time 0, and ``run(until_ms)`` advances it. Inject faults between calls to
-    ``run``, or schedule them with ``at``; a real ``Cluster`` has the same methods. The run stops at
-    the first invariant violation.
+    ``run``, or schedule them with ``at``; a real ``Cluster`` has many of the same methods. The run
+    stops at the first invariant violation.
     """
 
     def __init__(
@@ -79,7 +79,7 @@ class Simulation(TimedRuntime):
             self._crash(self._members[id], within=None, damage=disk)
 
     def crash_within(self, id: NodeId, effects: int | None) -> None:
-        """Crash the node after `effects` effects (sends, saves) of its next handler. Pass None to cancel."""
+        """Crash the node after `effects` effects (such as sends) of its next handler. Pass None to cancel."""
         self._members[id].crash_after = effects
 
     def restart(self, id: NodeId) -> None:
@@ -141,7 +141,7 @@ class Simulation(TimedRuntime):
         self._record_fault("link", network_change.set_link(ends, changes))
 
     def heal(self, *ids: NodeId) -> None:
-        """Restore all links, or only those of the given nodes."""
+        """Undo cuts, partitions and ``slow`` for `ids` (default: all nodes). ``set_link`` is not undone."""
         if not ids:
             self.network.restore(None)
         for member_id in ids:
