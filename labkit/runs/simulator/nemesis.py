@@ -281,7 +281,7 @@ def recovers(
 ) -> bool:
     """Call ``calm``, and return True if `goal` is reached or an invariant is violated within `within_ms`.
 
-    A violation counts so that it is not reported as a liveness failure.
+    `within_ms` is virtual time. A violation counts so that it is not reported as a liveness failure.
     """
     calm(run, only)
     run.run_until(goal, run.now_ms + within_ms)
