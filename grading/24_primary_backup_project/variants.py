@@ -18,6 +18,17 @@ BETWEEN_REPLICAS = Messages(excluding="Reply Ping")
 ON_REQUEST = "                    self.on_request(message)\n"
 NEW_VIEW = "                    self.enter(view)\n"
 
+TOO_MANY_EVENTS = [
+    "one_at_a_time+stale_replies+client_replies_twice+replies_repeated+frequent_pings",
+    "reference+stale_replies+client_replies_twice+replies_repeated+frequent_pings",
+    "reference+stale_replies+client_replies_twice+replies_repeated+backup_replies",
+    "reference+stale_replies+client_replies_twice+replies_repeated+every_server_repeats_replies",
+    "reference+client_replies_twice+replies_repeated+backup_replies+every_server_repeats_replies",
+    "reference+stale_replies+client_replies_twice+replies_late+backup_replies+every_server_repeats_replies",
+    "reference+stale_replies+client_replies_twice+replies_late+frequent_pings+every_server_repeats_replies",
+]
+"""These changes multiply each other's replies, until 1,200 operations exceed the page's 30,000 events."""
+
 
 def in_reference(*edits: tuple[str, str], group: str = "") -> Change:
     """A change that needs to know the design."""
@@ -37,7 +48,7 @@ def pinging_every(ms: int, *, ticks: int) -> Change:
 ALLOWED = Allowed(
     classes=["Replica"],
     cost_checks=["replication_costs", "state_transfer"],
-    costly=["*+messages_twice", "one_at_a_time+replies_late"],
+    costly=["*+messages_twice", "one_at_a_time+replies_late", *TOO_MANY_EVENTS],
     changes={
         # "A server may ignore a request, as long as the client's retries complete the operation in time."
         "some_replies_omitted": Change(OmitSends(Messages("Reply"), 0.03)),

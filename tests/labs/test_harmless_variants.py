@@ -14,12 +14,16 @@ from grading.untrusted.judge import judging
 from labkit import node_harness
 from labkit.nodes.program import LocalProgram
 
+TWELVE_REPLIES = "reference+stale_replies+client_replies_twice+replies_repeated+every_server_repeats_replies"
+"""It sends about twelve replies for each operation, and so exceeds lab 24's limit on a run's events."""
+
 SAMPLE = {
     "24": [
         "reference+backup_replies+replies_repeated+frequent_pings+incarnations_from_zero+shuffled",
         "reference+every_server_repeats_replies+replies_late+late_first_ping+more_saves",
         "reference+backup_forwards_requests+views_passed_on+client_replies_twice+pings_twice",
         "batched+some_replies_omitted+stale_replies+messages_twice+rare_pings+shuffled",
+        TWELVE_REPLIES,
     ],
     "25": [
         "reference+leader_answers_every_entry+silent_refusals+votes_repeated+more_saves",
@@ -43,7 +47,10 @@ SAMPLE = {
 }
 FULL_BUDGET = {*SAMPLE["25"][:2], *SAMPLE["27"]}
 """These variants are cheap to check, or reach rare states that the small budget may miss."""
-OVER_LIMIT = {"reference+entries_twice": ["replication_cost", "bounded_storage"]}
+OVER_LIMIT = {
+    TWELVE_REPLIES: ["replication_costs"],
+    "reference+entries_twice": ["replication_cost", "bounded_storage"],
+}
 """The checks of cost limits that must reject a variant."""
 
 
