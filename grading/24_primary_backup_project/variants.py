@@ -27,7 +27,10 @@ TOO_MANY_EVENTS = [
     "reference+stale_replies+client_replies_twice+replies_late+backup_replies+every_server_repeats_replies",
     "reference+stale_replies+client_replies_twice+replies_late+frequent_pings+every_server_repeats_replies",
 ]
-"""These changes multiply each other's replies, until 1,200 operations exceed the page's 30,000 events."""
+"""In this order, the changes multiply the replies, so that 1,200 operations exceed the page's 30,000 events.
+
+The first two variants exceed that limit only under some seeds.
+"""
 
 
 def in_reference(*edits: tuple[str, str], group: str = "") -> Change:
