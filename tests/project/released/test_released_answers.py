@@ -204,3 +204,15 @@ def test_the_same_milestones_pass(release, lab, student, is_updated, tmp_path, m
     passed = [id for id, marks in marks_of_check([lab], capsys).items() if marks == {"✓"}]
     assert passed == PASSED[release][lab, student].split()
     assert own_work(folder, lab, student) == before
+
+
+@releases("59056155")
+@pytest.mark.slow
+@pytest.mark.parametrize("is_updated", [False, True], ids=["released", "updated"])
+@pytest.mark.parametrize("lab", ["28"])
+def test_a_solved_lab_still_passes(release, lab, is_updated, tmp_path, capsys):
+    folder = student_folder(release, "ada", tmp_path / "ada")
+    if is_updated:
+        update_from_current_handout(release, folder)
+    saved = set(answers.kept(load_lab(lab, folder))["passed"])
+    assert passed_in(folder, lab, capsys) == saved == {f"28.{number}" for number in range(1, 7)}

@@ -209,6 +209,7 @@ def exercise_cells(course: Path) -> dict[str, list[str]]:
         pytest.param("eff5112a/notebooks.tar.xz", marks=pytest.mark.slow),
         pytest.param("cc777ccb/notebooks.tar.xz", marks=pytest.mark.slow),
         pytest.param("3ab2a09b/notebooks.tar.xz", marks=pytest.mark.slow),
+        pytest.param("59056155/course.tar.xz", marks=pytest.mark.slow),
     ],
 )
 def test_exercises_keep_their_ids_and_signatures(archive: str, tmp_path: Path) -> None:

@@ -23,7 +23,13 @@ pytestmark = pytest.mark.slow
 NOTEBOOKS = [
     Path(name).name for name in json.loads(read_released("622ba01/laid.json")) if name.endswith(".ipynb")
 ]
-ANSWER_FILES = {"8140140": (1, 1), "622ba01": (None, None), "142a993": (0, None), "3aba0b96": (0, 3)}
+ANSWER_FILES = {
+    "8140140": (1, 1),
+    "622ba01": (None, None),
+    "142a993": (0, None),
+    "3aba0b96": (0, 3),
+    "59056155": (1, 1),
+}
 """How many of a lab's files of right answers and of wrong answers are tried. None means all."""
 
 
@@ -34,6 +40,7 @@ ANSWER_FILES = {"8140140": (1, 1), "622ba01": (None, None), "142a993": (0, None)
         *labs_of("622ba01", 1, 13),
         *labs_of("142a993", 14, 23),
         *labs_of("3aba0b96", 24, 27),
+        ("28", "59056155"),
     ],
 )
 def test_released_labs_are_graded_by_the_current_kit(id, release, released_course):

@@ -46,7 +46,9 @@ def test_a_recording_loads_with_its_trace(name: str, tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("id", "release"), [*labs_of("622ba01", 0, 13), *labs_of("3aba0b96", 24, 27)])
+@pytest.mark.parametrize(
+    ("id", "release"), [*labs_of("622ba01", 0, 13), *labs_of("3aba0b96", 24, 27), ("28", "59056155")]
+)
 def test_recordings_load_with_all_their_events(id, released_course):
     measurements = ("scorecard", "transaction_latency")  # only the lab's own code reads these
     paths = [
@@ -88,7 +90,7 @@ def test_a_recorded_tour_shows_every_step(lab, module, name, release, tmp_path):
 
 
 @pytest.mark.slow
-@releases("5002c2c1")
+@releases("5002c2c1", "59056155")
 @pytest.mark.parametrize(
     ("lab", "module", "name"), [*TOURS, ("24", "support.tours", "failover"), ("25", "support.tours", "raft")]
 )
@@ -105,12 +107,14 @@ def test_a_recorded_tour_draws_every_picture(lab, module, name, release, tmp_pat
         drawn = set(html.unescape(re.sub("<[^>]*>", " ", "".join(picture["images"]))).split())
         names = [card["name"] for card, _ in stored["cards"]]
         callouts = [note for _, _, _, note, _ in stored["events"]]
-        assert set(" ".join([*names, *callouts]).split()) <= drawn
+        gaps = [text for _, text in stored.get("gaps", ())]
+        assert set(" ".join([*names, *callouts, *gaps]).split()) <= drawn
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("release", "student", "lab"), [("0bbb2870", "", "00"), ("5002c2c1", "", "00"), ("5002c2c1", "ada", "25")]
+    ("release", "student", "lab"),
+    [("0bbb2870", "", "00"), ("5002c2c1", "", "00"), ("5002c2c1", "ada", "25"), ("59056155", "", "00")],
 )
 def test_a_tour_plays_live_from_its_own_script(release, student, lab, tmp_path, monkeypatch):
     course = student_folder(release, student, tmp_path) if student else handout_folder(release, tmp_path)
