@@ -68,14 +68,16 @@ def with_stubs(job: Job, exercises: Collection[str]) -> Job:
 
 
 def _stubbed(section: Section, exercises: Collection[str]) -> Section:
-    """Replace the first statement of these exercises' functions, and of their classes' methods."""
+    """Replace these exercises' functions, and their classes' methods, by stubs that accept any call."""
     stubs: dict[ast.stmt, str] = {}
     for statement in parsed(section.source).statements:
         for answer in answers_within(statement):
             exercise = marked_exercise(answer)
             for function in answer.body if isinstance(answer, ast.ClassDef) else [answer]:
                 if isinstance(function, ast.FunctionDef) and exercise in exercises:
-                    stubs[function.body[0]] = f'raise NotImplementedError("Exercise {exercise}: not written")'
+                    without_decorators = ast.copy_location(ast.Pass(), function)
+                    body = f'raise NotImplementedError("Exercise {exercise}: not written")'
+                    stubs[without_decorators] = f"def {function.name}(*args, **kwargs): {body}"
     return replace(section, source=rewritten(section.source, stubs))
 
 
