@@ -105,6 +105,7 @@ def _passed_verdict(current: Trial) -> Verdict:
         evidence="; ".join(text if count == 1 else f"{text} (in {count} setups)" for text, count in counts),
         drawn=current.drawn and not current.check.fixed_seed,  # whether another seed could fail
         outcomes=frozenset(item.outcome for item, _ in counts if isinstance(item, EvidenceItem)),
+        skipped_for=frozenset(current.unwritten),
     )
 
 

@@ -99,7 +99,8 @@ def _merged(check: Check, verdicts: list[EncodedVerdict], classes: Mapping[str, 
     if failures := _with_status("failed", verdicts):
         chosen = min(failures, key=lambda failure: (_rank(check, failure), _position(failure)))
     elif passes := _with_status("passed", verdicts):
-        chosen = passes[0]
+        skipped_for = {exercise for verdict in passes for exercise in verdict["skipped_for"]}
+        chosen = {**passes[0], "skipped_for": sorted(skipped_for)}
     else:
         chosen = verdicts[0]
     evidence = f"{chosen['evidence']}; split over {len(verdicts)} tasks" if chosen["evidence"] else ""

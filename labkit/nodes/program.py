@@ -10,6 +10,7 @@ from __future__ import annotations
 import inspect
 import sys
 from collections.abc import Iterable, Mapping
+from contextvars import ContextVar
 from importlib import import_module
 from typing import Any, Protocol, TypeGuard
 
@@ -21,6 +22,9 @@ from labkit.nodes.plain_data.classes import program_classes
 from labkit.nodes.tracebacks import explain, is_given
 from labkit.nodes.views import view
 
+unwritten_exercises: ContextVar[set[str]] = ContextVar("unwritten_exercises")
+"""Collects the exercise of each ``Unwritten`` during a check, which may catch it to skip a case."""
+
 
 class ProgramError(Exception):
     """An error in the learner's program: a class or function is missing, or a function raised."""
@@ -28,6 +32,10 @@ class ProgramError(Exception):
 
 class Unwritten(ProgramError):
     """Raised when the called function is an exercise that the learner has not implemented yet."""
+
+    def __init__(self, *args: object) -> None:
+        super().__init__(*args)
+        unwritten_exercises.get(set()).add(self.exercise)
 
     @property
     def exercise(self) -> str:

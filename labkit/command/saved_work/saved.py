@@ -126,7 +126,7 @@ class SavedNotebook:
             if should_fail:  # the system is wrong on purpose, so this failure completes the exercise
                 progress_file.remember(self._lab, "passed", question, self.program_for(question).digest)
         elif report.passed:
-            check_history.record_pass(self._lab, self.program_for(question), question)
+            check_history.record_pass(self._lab, self.program_for(question), question, report.skipped_for)
 
     def program_for(self, question: str) -> Bundle:
         """Return the program as it is when the check cell of `question` runs."""

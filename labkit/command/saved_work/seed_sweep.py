@@ -92,10 +92,12 @@ class _SweepTally:
     """The first inconclusive verdict, by check name."""
     warnings: dict[Cause, str] = field(default_factory=dict)
     """The problems that were noticed in runs that passed."""
+    skipped_for: frozenset[str] = frozenset()
 
     def add_pass(self, check: Check, verdict: Verdict) -> None:
         self.passes[check.name] += 1
         self.warnings |= verdict.causes
+        self.skipped_for |= verdict.skipped_for
 
     def failure_note(self, check: Check, seed: str) -> str:
         earlier = counted(self.passes[check.name], "other seed")
@@ -108,7 +110,8 @@ class _SweepTally:
 
     def _passed(self, check: Check) -> Verdict:
         evidence = counted(self.passes[check.name], "seed")
-        return Verdict(replace(check, not_shown=""), "passed", evidence=evidence, causes=self.warnings)
+        check = replace(check, not_shown="")
+        return Verdict(check, "passed", evidence=evidence, causes=self.warnings, skipped_for=self.skipped_for)
 
 
 def _is_same_outcome(recorded: Verdict, reported: Verdict) -> bool:

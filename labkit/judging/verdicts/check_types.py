@@ -136,6 +136,8 @@ class Verdict:
     """Advice that names the exercise or the line at fault. It replaces the check's own advice."""
     aside: str = field(default="", compare=False)
     """Sentences that follow the advice, about findings that may be unrelated to the failure."""
+    skipped_for: frozenset[str] = field(default=frozenset(), compare=False)
+    """The unwritten exercises for which a pass skipped cases. "" stands for a stub that names none."""
 
     @property
     def added_advice(self) -> str:

@@ -119,7 +119,8 @@ def fix_first(*exercises: str) -> str:
 
 def listed_exercises(exercises: Iterable[str]) -> str:
     """Return text such as "exercise 8.3 and exercise 8.4"."""
-    return " and ".join(f"exercise {exercise}" for exercise in exercises)
+    names = [f"exercise {exercise}" for exercise in exercises]
+    return " and ".join([", ".join(names[:-1]), names[-1]] if len(names) > 2 else names)
 
 
 def headline(message: str) -> str:

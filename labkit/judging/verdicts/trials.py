@@ -21,7 +21,7 @@ from labkit.judging.verdicts.cases import RecordedCall
 from labkit.judging.verdicts.check_types import Check
 from labkit.judging.verdicts.replayed import Replayed
 from labkit.nodes.handle import Handle
-from labkit.nodes.program import Program
+from labkit.nodes.program import Program, unwritten_exercises
 from labkit.reports.counterexample import Counterexample
 
 BUDGETS = {"soak": 0.02, "small": 0.25, "public": 1.0, "hidden": 0.5}
@@ -61,6 +61,7 @@ class Trial:
     ranks: dict[int, float] = field(default_factory=dict)  # by experiment number; see ``Check.order``
     running_rank: float | None = None  # the rank whose experiments run now; None while they are only listed
     shrinks_fully: bool = True  # False if shrinking a schedule has only a small budget
+    unwritten: set[str] = field(default_factory=set)  # the exercises whose stubs the check has reached
 
     @property
     def seed(self) -> str:
@@ -102,10 +103,12 @@ def seeded_random(*names: object) -> random.Random:
 def activated(trial: Trial) -> Iterator[Trial]:
     """Make `trial` current, and seed ``random`` so that a program that wrongly uses it is repeatable."""
     token = _trial.set(trial)
+    unwritten_token = unwritten_exercises.set(trial.unwritten)
     random_state = random.getstate()
     random.seed(f"{trial.base_seed}/{trial.check.name}")
     try:
         yield trial
     finally:
         _trial.reset(token)
+        unwritten_exercises.reset(unwritten_token)
         random.setstate(random_state)

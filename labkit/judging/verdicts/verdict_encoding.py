@@ -25,6 +25,7 @@ class EncodedVerdict(TypedDict):
     awaits: str  # an exercise that the check needs, and that has no answer yet
     causes: dict[str, str]  # a message for each ``Cause`` that was found
     outcomes: list[str]  # values of ``EvidenceOutcome``
+    skipped_for: list[str]  # the unwritten exercises for which a pass skipped cases
 
 
 def encoded(verdict: Verdict) -> EncodedVerdict:
@@ -43,6 +44,7 @@ def encoded(verdict: Verdict) -> EncodedVerdict:
         "awaits": verdict.awaits,
         "causes": {cause.value: text for cause, text in verdict.causes.items()},
         "outcomes": sorted(outcome.value for outcome in verdict.outcomes),
+        "skipped_for": sorted(verdict.skipped_for),
     }
 
 
@@ -58,6 +60,7 @@ def decoded(check: Check, data: Mapping[str, Any], classes: Mapping[str, type]) 
         awaits=data.get("awaits", ""),
         causes={Cause(cause): text for cause, text in data.get("causes", {}).items()},
         outcomes=frozenset(map(EvidenceOutcome, data.get("outcomes", ()))),
+        skipped_for=frozenset(data.get("skipped_for", ())),
     )
 
 

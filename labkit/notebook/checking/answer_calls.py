@@ -8,12 +8,12 @@ only if converting it makes the check pass.
 from __future__ import annotations
 
 import inspect
+import sys
 from collections.abc import Callable
 from functools import wraps
 from types import NoneType, SimpleNamespace, UnionType
 from typing import Any, Union, get_args, get_origin, get_type_hints
 
-from labkit.interpreter import running
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.notebook.checking.reruns import passes
 from labkit.notebook.checking.suite import Job
@@ -30,9 +30,6 @@ class AnswerCalls:
     def __init__(self, failed_check: Job) -> None:
         self.called: set[str] = set()
         """The ids of the exercises."""
-        self.in_last_step: set[str] = set()
-        """Those that ran in the last handler that called any, or after it."""
-        self._step: object = None
         self._job = failed_check
         self._wrong: dict[str, str] = {}  # by exercise, a refused call, or a result that cannot be converted
         self._similar: dict[str, str] = {}  # and the first result that can
@@ -54,24 +51,20 @@ class AnswerCalls:
         finally:
             answer_wrapper.reset(token)
 
-    def _note_call(self, exercise: str) -> None:
-        step = getattr(running.node, "_handler_args", None)  # a new tuple in each step
-        if step is not None and step is not self._step:
-            self._step, self.in_last_step = step, set()
-        self.in_last_step.add(exercise)
-        self.called.add(exercise)
-
     def _observed(self, exercise: str, function: Callable[..., Any]) -> Callable[..., Any]:
         is_in_own_class = "." in function.__qualname__  # the learner then wrote its annotations and callers
         expected = () if is_in_own_class else _result_types(function)
 
         @wraps(function)
         def observed(*args: Any, **kwargs: Any) -> Any:
-            self._note_call(exercise)
+            self.called.add(exercise)
             try:
                 result = function(*args, **kwargs)
             except TypeError:
-                if refusal := _refusal(function, args, kwargs):
+                # If the learner wrote the call in another answer, either of the two may be wrong.
+                is_learners_call = sys._getframe(1).f_globals is function.__globals__
+                is_at_fault = is_in_own_class or not is_learners_call or _lacks_self(function, args)
+                if is_at_fault and (refusal := _refusal(function, args, kwargs)):
                     self._wrong.setdefault(exercise, f"exercise {exercise}: {refusal}")
                 raise
             if not expected or isinstance(result, expected):
@@ -93,11 +86,21 @@ def _refusal(function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[s
     except TypeError:
         header = f"{function.__name__}({', '.join(signature.parameters)})"
         refusal = f"{header} was called with {counted(len(args) + len(kwargs), 'argument')}"
-        is_method = bool(args) and hasattr(type(args[0]), function.__name__)
+        is_method = _is_method(function, args)
         if is_method and "self" not in signature.parameters:
             return f"{refusal}. Add self as its first parameter."
         return f"{refusal}{', including self' if is_method else ''}. Compare its parameters with that call."
     return ""
+
+
+def _is_method(function: Callable[..., Any], args: tuple[Any, ...]) -> bool:
+    return bool(args) and hasattr(type(args[0]), function.__name__)
+
+
+def _lacks_self(function: Callable[..., Any], args: tuple[Any, ...]) -> bool:
+    """Whether a method has no parameter at all, or uses ``self`` as a global name."""
+    has_parameters = bool(inspect.signature(function).parameters)
+    return _is_method(function, args) and (not has_parameters or "self" in function.__code__.co_names)
 
 
 def _result_types(function: Callable[..., Any]) -> tuple[type, ...]:

@@ -4,14 +4,13 @@ A check runs on all of the learner's answers together, so one wrong answer can f
 exercises. The *suspects* are the checked exercise, and each one that the failed check calls and that fails
 its own checks. A stub is a function that raises NotImplementedError, and a check that needs it waits.
 
-- A suspect is *cleared* if it passes its own checks once another suspect is stubbed. A check then skips the
-  cases that need the stub, so this does not clear an answer that ran in the last step of its own failure.
-- It is *guilty* if it fails them in the same way when all other answers that may be wrong are stubbed, or if
-  the rerun shows that its signature or the type of its result is wrong.
+A suspect is *guilty* if it fails its checks in the same way when all other answers that may be wrong are
+stubbed, or if its signature or the type of its result is wrong. Passing with a stub does not show that it is
+correct, because a check may skip the cases that need the stub.
 
-After the check's own advice, a report names the guilty exercises or, if there are none, the remaining
-suspects. Only a part says to fix one first, and only if the guilt does not rest on clearing another. If none
-is guilty, a part's check is also tried with each reference solution that is installed.
+After the check's own advice, a report names the guilty exercises. Only a part says to fix them first. If none
+is guilty, the report names a minimal group of suspects that fails without the others, and accuses none of
+them. A part's check is then also tried with each reference solution that is installed.
 """
 
 from __future__ import annotations
@@ -35,7 +34,7 @@ from labkit.notebook.checking.reruns import (
 from labkit.notebook.checking.suite import Job
 from labkit.notebook.course.cell_answers import answered_in, written_in
 from labkit.notebook.course.cell_kinds import Cell, is_part
-from labkit.notebook.program.check_history import Standing, standing
+from labkit.notebook.program.check_history import Standing, awaited_by_pass, standing
 from labkit.notebook.program.reference_solutions import course_answer
 
 UNSUCCESSFUL = ("failed", "not exercised", "unknown")
@@ -59,68 +58,75 @@ class Findings(NamedTuple):
         return replace(verdict, blame=blame, aside=self.aside)
 
 
-class Suspects(NamedTuple):
-    """The suspects that are not cleared, and the guilty ones among them."""
-
-    remaining: list[str]
-    guilty: list[str]
-    is_certain: bool
-    """Whether some are guilty, and would be even if no suspect had been cleared."""
-
-
 def findings_of(failed_check: Job) -> Findings:
     """Rerun a job that has one failed check, and word the result of the module's rule."""
     checked = failed_check.exercise
     calls = AnswerCalls(failed_check)
-    suspects = _suspects(failed_check, calls)
-    if checked in suspects.remaining and (mismatch := calls.mismatch(checked)):
+    suspects = [
+        exercise
+        for exercise in _written_exercises(failed_check)
+        if exercise == checked or (exercise in calls.called and _is_failing(failed_check, exercise))
+    ]
+    guilty = _guilty(failed_check, suspects, calls)
+    if checked in guilty and (mismatch := calls.mismatch(checked)):
         return Findings(own_mismatch=mismatch)
 
-    others = [exercise for exercise in suspects.guilty or suspects.remaining if exercise != checked]
-    mismatches = {exercise: calls.mismatch(exercise) for exercise in others}
+    named = guilty or _failing_group(failed_check, suspects)
+    others = [exercise for exercise in named if exercise != checked]
+    mismatches = {exercise: calls.mismatch(exercise) for exercise in named}
     mismatch = next(filter(None, mismatches.values()), "")
-    unexplained = [checked, *(exercise for exercise in others if not mismatches[exercise])]
-    if is_part(checked) and suspects.is_certain:
+    unexplained = [exercise for exercise in (checked, *others) if not mismatches.get(exercise)]
+    if is_part(checked) and guilty:
         return Findings(unexplained, blame=fix_first(*others), aside=mismatch and f"In {mismatch}")
-    is_unexplained_part = is_part(checked) and not suspects.guilty
-    if is_unexplained_part and (fixed := _fixed_by_reference(failed_check, others or calls.called)):
+    if is_part(checked) and (fixed := _fixed_by_reference(failed_check, others or calls.called)):
         return Findings(
             [checked, fixed],
             f"exercise {fixed}: this check passes when the reference solution replaces yours",
         )
     if not others:
         return Findings(unexplained)
-    verb = "fails its" if len(others) == 1 else "fail their"
-    listing = f"This check calls {listed_exercises(others)}, which {verb} own checks and may be the cause."
+    listing = _possible_causes(others) if guilty or len(named) == 1 else _one_of(named)
     return Findings(unexplained, aside=f"{listing} In {mismatch}" if mismatch else listing)
 
 
-def _suspects(job: Job, calls: AnswerCalls) -> Suspects:
-    written = _written_exercises(job)
-    called_others = calls.called - {job.exercise}
-    failing = [exercise for exercise in written if exercise in called_others and _is_failing(job, exercise)]
-    suspects = [exercise for exercise in written if exercise in (job.exercise, *failing)]
-    if suspects == [job.exercise]:
-        return Suspects(suspects, guilty=[], is_certain=False)
-
-    uncalled = [exercise for exercise in written if exercise not in calls.called]
-    untested = [exercise for exercise in uncalled if not _has_passed(job, exercise)]
-
-    def is_guilty(exercise: str, doubted: Collection[str]) -> bool:
-        stubbed = {*doubted, *untested} - {exercise}
-        return bool(calls.mismatch(exercise)) or fails_without(own_checks(job, exercise), stubbed)
-
-    remaining = [exercise for exercise in suspects if not _is_cleared(job, exercise, suspects)]
-    guilty = [exercise for exercise in remaining if is_guilty(exercise, remaining)]
-    needs_no_clearing = remaining == suspects or all(is_guilty(exercise, suspects) for exercise in guilty)
-    return Suspects(remaining, guilty, is_certain=bool(guilty) and needs_no_clearing)
+def _possible_causes(exercises: Sequence[str]) -> str:
+    verb = "fails its" if len(exercises) == 1 else "fail their"
+    return f"This check calls {listed_exercises(exercises)}, which {verb} own checks and may be the cause."
 
 
-def _is_cleared(job: Job, exercise: str, suspects: Sequence[str]) -> bool:
-    checks = own_checks(job, exercise)
-    others = (other for other in suspects if other != exercise)
-    passes_with_stub = any(passes(with_stubs(checks, [other])) for other in others)
-    return passes_with_stub and exercise not in AnswerCalls(checks).in_last_step
+def _one_of(group: Sequence[str]) -> str:
+    """Return a sentence that is the same in the report of each exercise of the group."""
+    count = {2: "two", 3: "three"}.get(len(group), len(group))
+    return f"The checks of {listed_exercises(group)} now fail together: one of these {count} has a mistake."
+
+
+def _guilty(job: Job, suspects: list[str], calls: AnswerCalls) -> list[str]:
+    if suspects in ([], [job.exercise]):
+        return suspects
+    doubted = set(suspects)
+    for exercise in _written_exercises(job):
+        is_unexamined = exercise not in doubted and exercise not in calls.called
+        if is_unexamined and (not _has_passed(job, exercise) or _is_failing(job, exercise)):
+            doubted.add(exercise)
+
+    def is_guilty(exercise: str) -> bool:
+        checks = own_checks(job, exercise)
+        if calls.mismatch(exercise):  # unless another suspect may have supplied the wrong value
+            return not passes(with_stubs(checks, set(suspects) - {exercise}))
+        return fails_without(checks, doubted - {exercise})
+
+    return list(filter(is_guilty, suspects))
+
+
+def _failing_group(job: Job, suspects: list[str]) -> list[str]:
+    """Stub one suspect after another, the checked one last, as long as one of the rest still fails."""
+    group = suspects
+    for candidate in sorted(suspects, key=lambda exercise: exercise == job.exercise):
+        rest = [exercise for exercise in group if exercise != candidate]
+        stubbed = set(suspects).difference(rest)
+        if len(rest) > 1 and any(fails_without(own_checks(job, exercise), stubbed) for exercise in rest):
+            group = rest
+    return group
 
 
 def _fixed_by_reference(failed_check: Job, exercises: Collection[str]) -> str:
@@ -136,8 +142,11 @@ def _fixed_by_reference(failed_check: Job, exercises: Collection[str]) -> str:
 
 
 def _is_failing(job: Job, exercise: str) -> bool:
-    """Whether `exercise` fails its own checks. They are not run again on an answer that has passed them."""
-    return not _has_passed(job, exercise) and fails(own_checks(job, exercise))
+    """Whether `exercise` fails its own checks. A pass is trusted until a case that it skipped can run."""
+    awaited = awaited_by_pass(job.lab, exercise)
+    unwritten = set(job.lab.questions()).difference(_written_exercises(job)) if awaited else set()
+    is_trusted = _has_passed(job, exercise) and awaited <= unwritten
+    return not is_trusted and fails(own_checks(job, exercise))
 
 
 def _has_passed(job: Job, exercise: str) -> bool:

@@ -144,7 +144,7 @@ def _save_progress(job: Job, report: Report, *, as_expected: bool) -> Path | Non
         progress_file.remember(job.lab, "passed", job.exercise, job.bundle.digest)
     if report.passed:
         answers.keep_answers(job.lab, job.bundle, job.exercise)
-        check_history.record_pass(job.lab, job.bundle, job.exercise)
+        check_history.record_pass(job.lab, job.bundle, job.exercise, report.skipped_for)
     elif report.has_failed:
         check_history.record_failure(job.lab, job.exercise)
     update_after_check(job.lab, job.exercise)

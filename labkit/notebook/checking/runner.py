@@ -41,6 +41,7 @@ from labkit.notebook.course.cell_kinds import is_part
 from labkit.notebook.course.changes import changed_requirements
 from labkit.notebook.course.given_edits import given_warnings
 from labkit.notebook.course.lab_contents import Lab
+from labkit.notebook.course.places import places_of
 from labkit.notebook.display.report import Report
 from labkit.notebook.display.ticker import Ticker
 from labkit.notebook.program.projects.project import project_of
@@ -66,7 +67,20 @@ def run_job(job: Job, executor: Executor, ticker: Ticker | None = None) -> Repor
             failures.save(job.lab, verdict)
 
     verdicts = with_advice(suite, verdicts)
-    return replace(report, verdicts=verdicts, warnings=tuple(all_warnings(suite, report, verdicts)))
+    report = replace(report, verdicts=verdicts, warnings=tuple(all_warnings(suite, report, verdicts)))
+    if report.passed and report.skipped_for:
+        return replace(report, provisional_note=_provisional_note(job, report.skipped_for))
+    return report
+
+
+def _provisional_note(job: Job, skipped_for: Container[str]) -> str:
+    """Name the exercises that the skipped cases need, except those that this notebook cannot run."""
+    if job.exercise in skipped_for or "" in skipped_for:
+        return "Some cases need code that still raises NotImplementedError; run this check again afterwards."
+    notebooks = {question: place.path for question, place in places_of(job.lab).items()}
+    neighbours = [question for question, path in notebooks.items() if path == notebooks.get(job.exercise)]
+    needed = " and ".join(question for question in neighbours if question in skipped_for)
+    return f"Some cases need {needed}; run this check again afterwards." if needed else ""
 
 
 def check_bundle(
@@ -147,8 +161,8 @@ def _with_verdict(report: Report, verdict: Verdict) -> Report:
 def with_advice(suite: Suite, verdicts: tuple[Verdict, ...]) -> tuple[Verdict, ...]:
     """Return the verdicts of the suite's checks, with more specific advice where any is found.
 
-    For example, if the checks of exercise 9.2 pass once a wrong answer to 9.3 is stubbed, their advice
-    becomes "exercise 9.3, which fails its own checks: fix that first".
+    For example, if the checks of part 9.E call a wrong answer to 9.3, their advice becomes
+    "exercise 9.3, which fails its own checks: fix that first".
     """
     verdicts = _with_return_value_advice(suite, verdicts)
     verdicts = _with_cause_first(verdicts)

@@ -88,6 +88,8 @@ class Outline:
     """The names of the checks whose failures are only listed, never explained."""
     broken_rules: tuple[BrokenRule, ...] = ()
     """The findings of the lab's explainer. They precede the first failure, which is then shortened."""
+    provisional_note: str = ""
+    """The line that tells the learner to repeat a pass that skipped cases."""
 
     # -- the verdicts ----------------------------------------------------------------------------
 
@@ -95,6 +97,11 @@ class Outline:
     def passed(self) -> bool:
         """Whether every check passed."""
         return bool(self.verdicts) and not self.left and all(verdict.passed for verdict in self.verdicts)
+
+    @property
+    def skipped_for(self) -> set[str]:
+        """The unwritten exercises for which checks skipped cases. With any, a pass is *provisional*."""
+        return {exercise for verdict in self.verdicts for exercise in verdict.skipped_for}
 
     @property
     def has_failed(self) -> bool:
@@ -243,6 +250,8 @@ class Outline:
                 yield f"{counted(count, 'check')} did not finish: {reason}"
         if self.left:
             yield f"{counted(self.left, 'more check')} {self._why_not_run()}"
+        if self.provisional_note:
+            yield self.provisional_note
 
     def _why_not_run(self) -> str:
         if self.never_returned:

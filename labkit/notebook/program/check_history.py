@@ -3,10 +3,13 @@
 A pass is saved with a *fingerprint*: a hash of the syntax of the learner's answer and of the helpers that it
 uses. After ``record_pass``, ``standing`` returns PASSED even if the learner edits a comment or an unrelated
 cell, but CHANGED once the learner edits the code of the answer or of a helper.
+
+A pass is *provisional* if its checks skipped cases that need unwritten exercises. It is still PASSED.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from enum import Enum
 from typing import Any
 
@@ -18,9 +21,10 @@ from labkit.notebook.program.fingerprint import (
     fingerprint,
 )
 
-# Sections of the progress file, by exercise. The files of older releases have neither.
+# Sections of the progress file, by exercise. The files of older releases may lack them.
 LATEST_FAILED = "latest_failed"
 PASSED_CODE = "passed_code"
+SKIPPED_FOR = "skipped_for"
 
 
 class Standing(Enum):
@@ -32,10 +36,27 @@ class Standing(Enum):
     NEVER_PASSED = "never passed"
 
 
-def record_pass(lab: Lab, bundle: Bundle, exercise: str) -> None:
+def record_pass(lab: Lab, bundle: Bundle, exercise: str, skipped_for: Iterable[str] = ()) -> None:
     """Remember that the program in `bundle` has passed all checks of an exercise or a milestone."""
-    progress_file.remember(lab, PASSED_CODE, exercise, fingerprint(lab, bundle, exercise))
+    code = fingerprint(lab, bundle, exercise)
+    # After a kernel restart, the later answers are missing again. That does not undo a complete pass.
+    if not _has_complete_pass(progress_file.kept(lab), exercise, code):
+        progress_file.remember(lab, SKIPPED_FOR, exercise, sorted(skipped_for))
+    progress_file.remember(lab, PASSED_CODE, exercise, code)
     progress_file.remember(lab, LATEST_FAILED, exercise, value=False)
+
+
+def _has_complete_pass(record: dict[str, Any], exercise: str, code: str) -> bool:
+    return (
+        record.get(PASSED_CODE, {}).get(exercise) == code
+        and record.get(SKIPPED_FOR, {}).get(exercise) == []
+        and not record.get(LATEST_FAILED, {}).get(exercise)
+    )
+
+
+def awaited_by_pass(lab: Lab, exercise: str) -> set[str]:
+    """Return the exercises for which the recorded pass skipped cases."""
+    return set(progress_file.kept(lab).get(SKIPPED_FOR, {}).get(exercise, ()))
 
 
 def record_failure(lab: Lab, exercise: str) -> None:

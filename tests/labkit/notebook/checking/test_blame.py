@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import re
-
 import pytest
 
 from grading.authoring.edits import apply_edits
@@ -18,6 +16,7 @@ from labkit.notebook.checking.suite import Job
 from labkit.notebook.course.lab import load_lab
 from tests.labkit.notebook.checking.seeded_slips import edited, lab_with, program, report_of
 from tests.testkit.course_files import ROOT
+from tests.testkit.in_order import named_in, one_of
 
 pytestmark = pytest.mark.slow
 
@@ -67,17 +66,15 @@ def test_a_wrong_exercise_keeps_its_own_advice_if_a_later_one_is_wrong_too():
     assert not any("9.2, which fails" in text for text in found)
 
 
-@pytest.mark.parametrize(
-    ("question", "listed"), [("9.2", "exercise 9.4"), ("9.E", "exercise 9.2 and exercise 9.4")]
-)
-def test_an_answer_is_not_cleared_by_a_check_that_skips_its_failing_case(question, listed):
+@pytest.mark.parametrize("question", ["9.2", "9.E"])
+def test_an_answer_is_not_cleared_by_a_check_that_skips_its_failing_case(question):
     """The case needs the correct 9.4, whose checks need the wrong 9.2. So no rerun decides."""
     keeps_leader = edited("9.2", ("role, self.leader_id = Role.CANDIDATE, None", "role = Role.CANDIDATE"))
 
     failure = report_of(question, keeps_leader).first
 
     assert not failure.blame
-    assert failure.aside.startswith(f"This check calls {listed}, which")
+    assert failure.aside == one_of("9.2", "9.4")
 
 
 @pytest.mark.parametrize(
@@ -102,15 +99,15 @@ ALWAYS = ("if self.match_index[self.transfer_to] == self.last_log_index:", "if T
 
 
 @pytest.mark.parametrize("question", ["8.3", "8.5", "8.S"])
-def test_an_exercise_that_passes_once_another_is_stubbed_is_not_named(question):
+def test_an_exercise_is_not_named_if_two_others_fail_without_it(question):
     failure = report_of(question, edited("8.4", ANY_BALLOT)).first
-    assert set(re.findall(r"exercise (\d+\.\d+)", failure.added_advice)) == {"8.4"}
+    assert failure.added_advice == one_of("8.3", "8.4")
 
 
 def test_two_answers_that_run_in_the_failing_step_are_both_listed_and_neither_is_accused():
     failure = report_of("9.T", edited("9.21", ALWAYS)).first
     assert not failure.blame
-    assert failure.aside.startswith("This check calls exercise 9.20 and exercise 9.21, which fail")
+    assert failure.aside == one_of("9.20", "9.21")
 
 
 def test_an_unrelated_earlier_fault_follows_the_checks_own_advice():
@@ -176,3 +173,23 @@ def test_an_exercise_that_overrides_a_method_of_the_kit_is_not_told_to_rename_it
     )
     assert report.has_failed
     assert "another name" not in str(report)
+
+
+@pytest.mark.parametrize(
+    ("caller", "callee", "part", "edit"),
+    [
+        ("4.4", "4.3", "4.V", ("self.next_view()", "self.next_view(self.view)")),
+        ("9.18", "9.17", "9.M", ("self.configuration()", "self.configuration(self.log)")),
+    ],
+)
+def test_a_wrong_call_does_not_accuse_the_called_exercise(caller, callee, part, edit):
+    answers = {caller: lab_with(caller).exercises[caller].solved.replace(*edit)}
+    reports = [report_of(question, answers) for question in (caller, callee, part)]
+    assert {report.first.added_advice for report in reports} == {one_of(callee, caller)}
+
+
+@pytest.mark.parametrize("parameters", ["", "self, view"])
+@pytest.mark.parametrize("question", ["4.3", "4.4", "4.V"])
+def test_a_wrong_signature_does_not_accuse_the_caller(question, parameters):
+    report = report_of(question, edited("4.3", ("next_view(self)", f"next_view({parameters})")))
+    assert named_in(report) == {"4.3"}
