@@ -28,7 +28,8 @@ REPEATS_MIN = 3
 ROUND_MAX = 6
 """The maximum number of steps that are shown of one round."""
 SHARE_MIN = 0.5
-"""A cycle of timers alone is normal. It explains a storm only if it has this share of the steps."""
+"""A cycle may be a healthy heartbeat. It explains a storm only if it has this share of the steps.
+If no timer paces it, the steps that it causes count too."""
 
 _StepKind = tuple[str, type]
 """The kind of a step's event, and the class of its message or timer."""
@@ -76,8 +77,13 @@ def storm_in(trace: Trace) -> Storm | None:
     later_steps = steps[first_round[0].number - 1 :]
     cycle_count = sum(_kind(step) in cycle_kinds for step in later_steps)
     share = cycle_count / len(later_steps)
-    has_messages = any(kind == "deliver" for kind, _ in cycle_kinds)
-    return Storm(first_round, share) if has_messages or share >= SHARE_MIN else None
+
+    has_only_messages = all(kind == "deliver" for kind, _ in cycle_kinds)
+    explained: set[RunStep] = set()
+    for step in later_steps:
+        if _kind(step) in cycle_kinds or (has_only_messages and step.cause in explained):
+            explained.add(step)
+    return Storm(first_round, share) if len(explained) >= SHARE_MIN * len(later_steps) else None
 
 
 def most_frequent_message(trace: Trace) -> str:

@@ -168,3 +168,43 @@ def test_a_safety_violation_is_shown_before_a_storm_and_other_failures_keep_thei
     assert safety_first([stormy, stalled]) == [stormy, stalled]
     assert seeks_cause_of_storm([passed, stormy, stalled])
     assert not any(map(seeks_cause_of_storm, ([passed], [stalled, stormy], [stormy, unsafe])))
+
+
+@message
+class Copy:
+    index: int
+
+
+class Resender(Node):
+    """n2 probes n1 at a healthy rate, while n1 resends its whole log for each write."""
+
+    uses_timer = True
+
+    def on_start(self):
+        if self.id == "n2":
+            self.on_timer("probe")
+        else:
+            for length in range(1, 100):
+                self.set_timer(("write", length), 10 * length)
+
+    def on_timer(self, name):
+        if name == "probe":
+            self.send("n1", Probe(0, 0))
+        else:
+            for index in range(name[1]):
+                self.send("n2", Copy(index))
+
+    def on_message(self, source, message):
+        if isinstance(message, Probe):
+            self.send(source, Answer(0, success=True))
+        elif isinstance(message, Answer) and self.uses_timer:
+            self.set_timer("probe", 10)
+        elif isinstance(message, Answer):
+            self.on_timer("probe")
+
+
+@pytest.mark.parametrize("uses_timer", [True, False])
+def test_a_healthy_heartbeat_is_not_named_as_the_cause_of_a_storm(uses_timer):
+    what = storm(node=type("Resender", (Resender,), {"uses_timer": uses_timer})).what
+    assert "are Copy" in what
+    assert "cycle" not in what
