@@ -20,6 +20,11 @@ BYTES_DECLARATION = {"strings": "bytes"}
 class ByteString(str):
     """A string of bytes, whose ``repr`` decodes them."""
 
+    @property
+    def decoded(self) -> str:
+        """The text for a figure's label, without quotes."""
+        return self.encode("latin-1", "replace").decode("utf-8", "backslashreplace")
+
     def __repr__(self) -> str:
         text = repr(self.encode("latin-1", "replace").decode("utf-8", "surrogateescape"))
         # Show an invalid byte as \xff rather than \udcff. An escaped backslash begins no escape.

@@ -103,6 +103,8 @@ class HistoryBuilder:
             raise BadInput(f'only some successful appends have a "{NEW_LENGTH}"; record it for all or none')
         self.has_lengths = has_length
         append.result = response.get(NEW_LENGTH)
+        if isinstance(append.result, float) and append.result.is_integer():  # pandas writes 2 as 2.0
+            append.result = int(append.result)
         if has_length and type(append.result) is not int:
             raise BadInput(f'"{NEW_LENGTH}" is {short_json(append.result)}, but it must be an integer')
 

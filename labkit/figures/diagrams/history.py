@@ -290,12 +290,12 @@ def full_label(operation: Operation, *, to_scale: bool) -> str:
     >>> full_label(read, to_scale=False), value_label(read, to_scale=False), interval_of(read)
     ('get x → 1', '1', '0.5-2.0 ms')
     """
-    arguments = [str(part) for part in (operation.key, operation.value) if part is not None]
+    arguments = [_value_text(part) for part in (operation.key, operation.value) if part is not None]
     if operation.outcome != "ok":
         return " ".join([operation.f, *arguments, _outcome_text(operation, to_scale=to_scale)])
     call = f"{operation.f} {' '.join(arguments)}"
     is_write = operation.result is None and operation.value is not None
-    return call if is_write else f"{call} → {operation.result}"
+    return call if is_write else f"{call} → {_value_text(operation.result)}"
 
 
 def value_label(operation: Operation, *, to_scale: bool) -> str:
@@ -303,8 +303,13 @@ def value_label(operation: Operation, *, to_scale: bool) -> str:
     # If the axis is to scale, omit the "?" for a missing result. The bar's outline shows the outcome.
     no_result = "" if to_scale else "?"
     if operation.value is not None:
-        return str(operation.value)
-    return str(operation.result) if operation.outcome == "ok" else no_result
+        return _value_text(operation.value)
+    return _value_text(operation.result) if operation.outcome == "ok" else no_result
+
+
+def _value_text(value: object) -> str:
+    """Format a key or value. The ``ByteString`` of a history file is decoded."""
+    return str(getattr(value, "decoded", value) if isinstance(value, str) else value)
 
 
 def _outcome_text(operation: Operation, *, to_scale: bool) -> str:

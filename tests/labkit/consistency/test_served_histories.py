@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from labkit.__main__ import main as labkit
 from labkit.consistency.formats import main
 from labkit.consistency.formats.byte_strings import ByteString
 
@@ -36,13 +37,13 @@ def check(tmp_path, capsys):
 
 
 @pytest.mark.parametrize("syntax", APPEND)
-@pytest.mark.parametrize(("length", "status"), [(4, 0), (2, 1)])
+@pytest.mark.parametrize(("length", "status"), [(4, 0), (2, 1), (4.0, 0), (2.0, 1)])
 def test_lengths_are_checked_in_every_format(syntax, length, status, check):
     assert check(APPEND[syntax].format("ab", 2) + APPEND[syntax].format("cd", length))[0] == status
 
 
 @pytest.mark.parametrize("syntax", APPEND)
-@pytest.mark.parametrize("length", ['"2"', "null", "true", "2.5", "2.0"])
+@pytest.mark.parametrize("length", ['"2"', "null", "true", "2.5"])
 def test_a_length_must_be_an_integer(syntax, length, check):
     if syntax == "csv":
         length = length.replace('"2"', '"""2"""')
@@ -103,3 +104,15 @@ def test_bytes_are_counted_as_bytes_and_shown_as_typed(check):
 
 def test_invalid_bytes_and_backslashes_are_escaped():
     assert repr(ByteString("\xff\\udc80\x1b")) == r"'\xff\\udc80\x1b'"
+
+
+def test_a_picture_shows_bytes_as_typed(tmp_path):
+    written, read, key = (word.encode().decode("latin-1") for word in "éñü")
+    text = served(("put", written, {}), ("get", None, {"value": read}), strings="bytes")
+    (tmp_path / "history").write_text(text.replace('"x"', json.dumps(key)), encoding="utf-8")
+    options = ["--model", "kv", "--picture", str(tmp_path / "history.svg")]
+    assert labkit(["check-history", str(tmp_path / "history"), *options]) == 1
+    picture = (tmp_path / "history.svg").read_text(encoding="utf-8")
+    assert "get ü → ñ" in picture
+    assert "put ü é" in picture
+    assert "Ã" not in picture
