@@ -32,7 +32,7 @@ from labkit import (
     walks,
 )
 from labkit.consistency.models import Register
-from labkit.judging.verdict import Broken, monitored
+from labkit.judging.verdict import Broken, monitored, trial
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import Unwritten
 from labkit.runs.network import Stream
@@ -821,7 +821,12 @@ def read_goes_by_tags(program):
         node = client_of(program, 2 * len(answers) - 1)
         operation = node.invoke("read")
         tell(node, **answers)
+        steps_to_choice = len(trial().taken)
+        chosen = [message.value for _, message in node.sent if isinstance(message, Update)]
         answer_all(node, operation)
+        _, newest = max(answers.values())
+        if any(value != newest and node.outcome(operation) == ("ok", value) for value in chosen):
+            trial().end_steps_at(steps_to_choice)  # the read returned the wrong value that it wrote back
         expect_newest(node, operation, answers, "")
 
 

@@ -329,3 +329,11 @@ def test_no_scenario_runs_when_a_notebook_is_graded(tmp_path):
     output = cell_output(tmp_path, MISTAKES["first_election"], script)
     assert output.startswith("✗ Exercise 25.1")
     assert CHECK_HEADING not in output
+
+
+@pytest.mark.parametrize("name", ["unverified_commit", "uncommitted_entries"])
+def test_the_steps_end_where_a_follower_commits_too_much(name):
+    ((_, rule),) = complaints(with_mistake(name), name)
+    report = replace(explained(with_mistake(name)), broken_rules=(rule,))
+    last_step = text_of(first_screen_of(as_html(report))).split("Last step")[1]
+    assert "commit_index 0→" in last_step

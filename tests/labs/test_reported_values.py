@@ -137,3 +137,14 @@ def test_a_report_quotes_the_value_that_breaks_the_rule(lab, name, check_name, q
     loaded = answer.bundle(course_lab).load()
     check = next(check for check in course_lab.checks_over(loaded.given) if check.name == check_name)
     assert re.search(quoted, run_check(check, LocalProgram(loaded.namespace), minimize=False).what)
+
+
+def test_the_steps_end_where_a_read_chooses_the_wrong_value():
+    verdict = verdict_after_edit("5.9", "read_goes_by_tags", "reply.tag)", "reply.tag[0])")
+    assert "n3 → c1  QueryReply" in str(verdict.counterexample.steps[-1])
+
+
+def test_the_steps_end_where_an_entry_of_an_older_term_is_committed():
+    verdict = verdict_after_edit("9.8", "commits_its_own_term_only", "if is_current", "if True")
+    assert "commit_index 0→1" in verdict.counterexample.steps[-1].change_texts()
+    assert "2 of 3 nodes store entry 1" in verdict.what

@@ -72,7 +72,7 @@ def row(label: str, lines: Iterable[Block], kind: str = "") -> Block:
 
 
 def box(rows: Iterable[Block]) -> Block:
-    """Highlight these rows."""
+    """Group these rows in a box. Its colour is neutral, because they need not show the mistake."""
     content = stacked(rows)
     return Block(f'<div class="lk-box">{content.html}</div>', content.height + BOX_PADDING)
 

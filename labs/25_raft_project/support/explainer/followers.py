@@ -231,7 +231,7 @@ def unverified_acknowledgement(script: Script, after: int) -> None:
 def uncommitted_entries(script: Script, commit: int) -> None:
     log = log_of(2, 2, 2)
     script.start_with(log)
-    script.announce("n3", 2, log, commit)
+    script.announce("n3", 2, log, commit, until=lambda: max(script.applied(), default=0) > commit)
     for index, report in script.applied().items():
         if index > commit:
             raise Broken(
@@ -256,7 +256,7 @@ def uncommitted_entries(script: Script, commit: int) -> None:
 )
 def unverified_commit(script: Script, covered: Terms) -> None:
     script.start_with(log_of(2, 2))
-    script.announce("n2", 3, log_of(*covered), commit=2)
+    script.announce("n2", 3, log_of(*covered), commit=2, until=lambda: 2 in script.applied())
     if 2 in script.applied():
         raise Broken(
             "n1 applied its own entry 2, of term 2. "

@@ -257,11 +257,18 @@ class Script(Network):
             self.store(self.request("n3", log[-1].term, log, commit=commit))
             self.wait(REPLY_MS)
 
-    def announce(self, leader: NodeId, term: int, log: Log, commit: int) -> None:
-        """Send heartbeats that follow `log`, for long enough that n1 applies what is committed."""
+    def announce(
+        self, leader: NodeId, term: int, log: Log, commit: int, until: Callable[[], object] = lambda: None
+    ) -> None:
+        """Send heartbeats that follow `log`, for long enough that n1 applies what is committed.
+
+        Stop at the first step after which `until` returns a true value.
+        """
         for _ in range(6):
+            if until():
+                return
             self.deliver(leader, self.request(leader, term, log, len(log), commit))
-            self.wait(HEARTBEAT_MS)
+            self.wait(HEARTBEAT_MS, until)
 
     # -- n1 as the leader --------------------------------------------------------------------------
 
