@@ -219,6 +219,8 @@ class Session(Cursor):
             caveat = ""  # warns that some of the check's assertions could not be evaluated
             if timeline.setup and (is_rerun_or_branch or timeline.setup.is_hidden):
                 caveat = timeline.setup.unchecked_warning
+            if not timeline.checks_invariants:
+                return f"The debugger checked no invariant on this {subject}. {caveat}".strip()
             return f"No invariant is violated on this {subject}. {caveat}".strip()
 
         if timeline.failed_at is not None:

@@ -84,6 +84,13 @@ class Timeline:
         return Trace(self.nodes, [event for step in self.steps for event in step.events])
 
     @cached_property
+    def checks_invariants(self) -> bool:
+        """Whether the run can be re-executed, and has a check's invariants or the nodes' own facts."""
+        if self.setup is None:
+            return False
+        return bool(self.setup.judge or self.setup.derive or self.trace.of_kind("fact"))
+
+    @cached_property
     def servers(self) -> Sequence[NodeId]:
         """The servers. If the system is unknown, these are the nodes that ran and invoked no operation."""
         if self.setup:

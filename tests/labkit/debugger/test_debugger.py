@@ -249,3 +249,8 @@ def test_a_real_cluster_opens_read_only():
     view = ViewState(lambda: debugger)
     view.apply({"name": "open"})
     assert not view.look()["canBranch"]
+
+
+def test_the_debugger_vouches_only_for_invariants_that_it_checked():
+    assert debug(election(DurableVoter)).verdict == "No invariant is violated on this run."
+    assert debug(election().trace).verdict == "The debugger checked no invariant on this run."
