@@ -1,6 +1,6 @@
 """Scripted runs that show each protocol before its exercises. They need no solved exercise.
 
-The module also has two helpers that prepare a run for drawing.
+The module also has helpers that prepare a run for drawing.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from typing import Any
 from given import Forward, ForwardReply, Obedient, Reply, Request, Seating, View
 
 from labkit import History, Node, NodeId, history_figure, simulate
-from labkit.nodes.trace import Trace
+from labkit.nodes.trace import Event, Trace
 from labkit.runs.simulation import Simulation
 
 N1, N2 = ("n1", 1), ("n2", 1)
@@ -72,15 +72,21 @@ def view_change() -> Simulation:
     return simulate(Server, nodes=nodes, script=crash, delay_ms=(10, 10), until_ms=400)
 
 
-def key_events(trace: Trace) -> Trace:
-    """Return the trace of `view_change` without disk writes, idle ticks and the backup's routine pings."""
-    promotion_ms = max(VIEWS)
+def is_key_message(event: Event) -> bool:
+    """Leave out the backup's routine pings in `view_change`, and their replies."""
     second_ping_ms = 76
+    time_ms = (event.time_us or 0) / 1000
+    return not ("n2" in (event.node, event.peer) and second_ping_ms <= time_ms < max(VIEWS))
+
+
+def key_events(trace: Trace) -> Trace:
+    """Remove disk writes, idle ticks and routine pings. Earlier versions of notebook 04a call this."""
+    promotion_ms = max(VIEWS)
     kept = []
     for row, event in enumerate(trace):
         time_ms = (event.time_us or 0) / 1000
         is_idle_tick = (event.kind, event.node) == ("timer", "vs") and time_ms != promotion_ms
-        is_routine = "n2" in (event.node, event.peer) and second_ping_ms <= time_ms < promotion_ms
+        is_routine = not is_key_message(event)
         if not (event.kind == "save" or is_idle_tick or is_routine):
             kept.append(row)
     shown = Trace(trace.nodes, [trace.rows[row] for row in kept])

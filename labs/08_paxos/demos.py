@@ -106,7 +106,7 @@ def standalone(role: type[Node], id: NodeId, peers: Iterable[NodeId], **storage:
 
 
 def later_ballots(run: Any) -> Any:
-    """Leave out the messages of each proposer's first ballot, and all disk writes, for `spacetime`."""
+    """Remove each proposer's first ballot, and disk writes. Earlier versions of notebook 08a call this."""
     if run.violation:
         return run
     rows: list[Any] = []

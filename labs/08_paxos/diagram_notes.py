@@ -49,6 +49,16 @@ def reports(event: Event) -> str | None:
     return new_ballots(event)
 
 
+def in_later_ballot(send: Event) -> bool:
+    """Leave out the messages of each proposer's first ballot."""
+    return send.data.ballot[0] > 1
+
+
+def later_reports(event: Event) -> str | None:
+    """Like `reports`, but without notes on the messages that `in_later_ballot` leaves out."""
+    return None if event.kind == "send" and not in_later_ballot(event) else reports(event)
+
+
 def majorities(event: Event) -> str | None:
     """Mark the replies that complete a majority in the scripted runs."""
     match event.kind, event.peer, event.data:

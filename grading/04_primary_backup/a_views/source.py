@@ -254,10 +254,10 @@ assert 0 < sum(entry[0] == "b" for entry in lists["ann"]) < 14
 
 # %% run
 from diagram_notes import roles
-from diagrams import key_events, view_change
+from diagrams import is_key_message, view_change
 
 scripted = view_change()
-spacetime(key_events(scripted.trace),
+spacetime(scripted, show=is_key_message,
           title="A view change (scripted run)", notes=roles,
           nodes=("n1", "vs", "n2"))
 
@@ -265,6 +265,7 @@ spacetime(key_events(scripted.trace),
 assert "view 1: primary n1" in output
 assert "view 2: primary n1," in output and "backup n2" in output
 assert "view 3: primary n2" in output
+assert "Not shown: 10 messages" in spacetime(scripted, show=is_key_message).svg()
 
 # %% [markdown]
 # The labels on the line of `vs` name each new view, its primary and any backup. View 0 is empty.

@@ -524,18 +524,19 @@ assert messages(real) == messages(scripted)
 # What do a1 and a2 report in their promises, and which value does p1 then propose?
 
 # %% run
-from demos import later_ballots
-from diagram_notes import reports
+from diagram_notes import in_later_ballot, later_reports, reports
 
 acceptors = dict.fromkeys(["a1", "a2", "a3"], "Acceptor")
 run = simulate(Acceptor, acceptors, client=Proposer, workload=SEAT_12,
                script=far_offices, until_ms=600)
-spacetime(later_ballots(run), title="p1's second ballot", notes=reports,
-          nodes=("a1", "p1", "a2"))
+spacetime(run, title="p1's second ballot", notes=later_reports,
+          show=in_later_ballot, nodes=("a1", "p1", "a2"))
 
 # %% claim solved
 assert output.index("reports Ben") < output.rindex("proposes Ben")
 assert all(label in output for label in ("starts (2, p1)", "reports Ana in (1, p1)", "reports Ben in (1, p2)"))
+omitted = len(run.trace.of_kind("send")) - 8  # two round trips to each of two acceptors are drawn
+assert f"Not shown: {omitted} messages" in spacetime(run, show=in_later_ballot, nodes=("a1", "p1", "a2")).svg()
 
 # %% run
 print(*run.history, sep="\n")
