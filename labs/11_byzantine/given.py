@@ -69,7 +69,7 @@ class Request:
 
 
 NOTHING = Request("", 0, "")
-"""The null request: a no-op for a sequence number at which nothing was prepared."""
+"""The null request: a no-op for a sequence number that no collected view change proves prepared."""
 
 
 def asked(client: NodeId, number: int, text: str) -> Request:
