@@ -163,3 +163,16 @@ def schedule_for_i():
     steps += [("append", "c1"), ("wait", 500), ("crash", "n2"), ("crash", "n3"), ("restart", "n3")]
     steps += [("release",), ("heal",), ("wait", 1000), ("read", "c1")]
     return steps + [("wait", 50)] * 13
+
+
+@answer("28.4", variant="extends the worked example of a failover")
+def schedule_for_d():
+    reboots = [("crash", "n2"), ("crash", "n3"), ("restart", "n1"), ("restart", "n3")]
+    return [*failover, ("append", "c1"), ("wait", 100), *reboots, ("read", "c2"), ("wait", 990)]
+
+
+@answer("28.5", variant="extends the worked example of a stale read")
+def schedule_for_h():
+    steps = stale_read
+    steps += [("read", "c1"), ("wait", 1100), ("heal",), ("crash", "n2")]
+    return [*steps, ("wait", 800), ("read", "c2"), ("wait", 400)]

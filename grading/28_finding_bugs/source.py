@@ -31,7 +31,7 @@ from given_suspects import *
 #
 # ## 1. Viewstamped Replication in one page
 # The servers n1, n2 and n3 replicate a list, which starts empty. The clients c1 and c2 can `append` a value, such as v1, or `read` the whole list.
-# The protocol is **Viewstamped Replication** (VR), a close relative of Raft.
+# The protocol is a variant of **Viewstamped Replication** (VR), a close relative of Raft. Our variant uses a disk; in the published protocol, a restarted server recovers its state from the others.
 #
 # | Raft | VR |
 # |---|---|
@@ -55,11 +55,16 @@ from given_suspects import *
 #
 # A server that sees a message of a later view enters that view. If it has missed the `StartView`, it asks for one with `GetState` before it accepts entries.
 # A crash preserves `view`, `normal_view` and the saved log, and resets `commit` to 0. A primary that restarts is still the primary of its view.
+#
+# This given schedule causes a view change:
+#
+# ```python
+# failover = [("append", "c1"), ("wait", 50), ("crash", "n1"), ("wait", 350)]
+# ```
 
 # %% run
 from support.views import diagram, timeline
 
-failover = [("append", "c1"), ("wait", 50), ("crash", "n1"), ("wait", 350)]
 run = run_schedule(Server, failover)
 diagram(run, "One append, then a view change")
 
@@ -109,14 +114,17 @@ show_source(SuspectA)
 # 2. *Which state makes this code do that?* A server believes that it is the primary, while a newer primary commits an append.
 # 3. *Which faults lead to that state?* A partition with the old primary and one client on the same side.
 #
+# ```python
+# stale_read = [
+#     ("partition", "n1", "c1"), ("wait", 800),   # n2 takes over
+#     ("append", "c2"), ("wait", 400),            # n2 and n3 commit v1
+#     ("read", "c1"), ("wait", 1100),             # c1 reaches only n1
+# ]
+# ```
+#
 # `timeline` shows the state after every step. It will be your main tool for developing schedules.
 
 # %% run
-stale_read = [
-    ("partition", "n1", "c1"), ("wait", 800),   # n2 takes over
-    ("append", "c2"), ("wait", 400),            # n2 and n3 commit v1
-    ("read", "c1"), ("wait", 1100),             # c1 reaches only n1
-]
 timeline(SuspectA, stale_read)
 
 # %% claim
@@ -142,7 +150,11 @@ reveal("correct_read",
 assert result is None
 
 # %% [markdown]
+# <details><summary>Explanation</summary>
+#
 # The correct n1 also believes that it is the primary, but it cannot commit the read. A timeout is not a safety violation, and neither are two primaries in different views.
+#
+# </details>
 #
 # ## 3. The first oracle: client histories
 # You cannot read thousands of timelines, so a program has to judge them. The first oracle sees only the **history**, the clients' operations in `run.ops`.
@@ -267,10 +279,13 @@ assert run.ops[-1].result.count(run.ops[0].value) > 1
 #
 # ### Break it: treat a timeout as a failure
 # Many test harnesses discard the operations that did not succeed. Here, your checker gets such a history from the *correct* server, after the network has lost the replies to c1.
+#
+# ```python
+# lost_replies = [("cut", "n1", "c1"), ("append", "c1"), ("wait", 1100),
+#                 ("read", "c2"), ("wait", 100)]
+# ```
 
 # %% run
-lost_replies = [("cut", "n1", "c1"), ("append", "c1"), ("wait", 1100),
-                ("read", "c2"), ("wait", 100)]
 everything = run_schedule(Server, lost_replies).ops
 successes = tuple(op for op in everything if op.returned is not None)
 with your_code():
@@ -380,7 +395,6 @@ def nemesis(seed: int) -> list[tuple]:
     - At least 100 of the 200 schedules are different.
     - At least 10 of them give SuspectF a history that is not linearizable, and
       at least 10 do so for SuspectG. A violated invariant does not count here.
-      Aim well above that: a good nemesis exposes each in 50 or more.
 
     `SERVERS` and `CLIENTS` are tuples of the nodes' ids.
     """
@@ -445,6 +459,7 @@ run = board.show(SuspectG)
 # When you distrust one particular line, you need not wait for luck. A **directed schedule** builds exactly the state in which that line matters, and later serves as a regression test.
 # Use the three questions of section 2. In each of these exercises, a *client* must see the damage: the check judges only the history, with a checker of its own.
 # A shrunk schedule from your nemesis is accepted too, but try to derive one from the code first.
+# You may build on the given schedules `failover`, `stale_read` and `lost_replies`, as in `stale_read + [("heal",)]`.
 #
 # ### Exercise 28.4: turn a violated invariant into data loss
 # Each listing shows the correct method first.
@@ -471,6 +486,13 @@ def schedule_for_d() -> list[tuple]:
     return [*steps, ("read", "c2"), ("wait", 100)]
     # END SOLUTION
 
+# %% [markdown]
+# Run this timeline after each edit, and compare each row with your plan.
+
+# %% run
+with your_code():
+    display(timeline(SuspectD, schedule_for_d()))
+
 # %% check=28.4
 check("28.4")
 
@@ -478,13 +500,6 @@ check("28.4")
 # - D breaks the rule that a server saves an entry before it acknowledges it. After an append has returned, where are the copies of its entry, and what destroys each?
 # - The next view must be formed by two servers that both lack the entry. They must lose it before a view change saves it, and the old primary must get no chance to send it again.
 # - Reach these states in turn: an append has returned; its entry exists only on the old primary, which the others cannot hear; a new view has started; a read has returned. A crash erases memory, and faults without a wait between them happen at once.
-
-# %% [markdown]
-# Compare each row of the timeline with your plan, whether or not the check has passed.
-
-# %% run
-with your_code():
-    display(timeline(SuspectD, schedule_for_d()))
 
 # %% [markdown]
 # ### Exercise 28.5: the choice of a log
@@ -514,6 +529,13 @@ def schedule_for_h() -> list[tuple]:
     return [*steps, ("read", "c2"), ("wait", 100)]
     # END SOLUTION
 
+# %% [markdown]
+# In the timeline, compare the two logs that take part in the last view change.
+
+# %% run
+with your_code():
+    display(timeline(SuspectH, schedule_for_h()))
+
 # %% check=28.5
 check("28.5")
 
@@ -521,13 +543,6 @@ check("28.5")
 # - H breaks the rule that a log from a later view beats any log from an earlier one. Which server can make its log longer without committing anything?
 # - You need two view changes. In the second, a strictly longer log from view 0 must meet a log with an entry that was committed in view 1. The longer log is replaced as soon as its server can talk to the primary of view 1.
 # - Reach these states in turn: the first primary has two entries that nobody else has; the second view has committed one append; the first primary and the third server form a view, which can take a second; a read has returned. A client can add a second entry once its first operation has timed out.
-
-# %% [markdown]
-# In the timeline, compare the two logs that take part in the last view change.
-
-# %% run
-with your_code():
-    display(timeline(SuspectH, schedule_for_h()))
 
 # %% [markdown]
 # ### Exercise 28.6: the last suspect
@@ -557,6 +572,13 @@ def schedule_for_i() -> list[tuple]:
     return [*steps, ("read", "c2"), ("wait", 100)]
     # END SOLUTION
 
+# %% [markdown]
+# The timeline shows whether a log ever loses an entry.
+
+# %% run
+with your_code():
+    display(timeline(SuspectI, schedule_for_i()))
+
 # %% check=28.6
 check("28.6")
 
@@ -564,13 +586,6 @@ check("28.6")
 # - This suspect breaks the rule that a backup's log never gets shorter within a view. How can a `StartView` of the current view be shorter than the backup's log? And does a backup's `commit` cover every entry that is committed?
 # - A duplicate of the `StartView` must arrive after the backup has acknowledged an append, while its `commit` does not include that entry: before the next heartbeat, or after a restart. Then the next view must be formed without any other server that has the entry.
 # - Reach these states in turn: a view has started without one server, and the network has a duplicate of its `StartView`; an append has returned, but has no ✓ at the backup; the backup has lost that entry; the backup and the absent server form a view, which can take a second; a read has returned.
-
-# %% [markdown]
-# The timeline shows whether a log ever loses an entry.
-
-# %% run
-with your_code():
-    display(timeline(SuspectI, schedule_for_i()))
 
 # %% [markdown]
 # Now complete the scoreboard. This cell uses the directed schedules that you have written so far.

@@ -1,4 +1,4 @@
-"""Schedules: their steps and limits, and the given suite of single faults."""
+"""Schedules: their steps and limits, the worked examples, and the given suite of single faults."""
 
 from __future__ import annotations
 
@@ -40,6 +40,38 @@ PARAMETER_CHOICES = {
     "destination": MEMBERS,
     "type": MESSAGE_TYPES,
 }
+
+
+class WorkedSchedule(list[Step]):
+    """A read-only list of steps, which several answers can build on. `+` and `+=` return a new list."""
+
+    def __iadd__(self, steps: Schedule) -> list[Step]:  # type: ignore[override, misc]
+        return [*self, *steps]
+
+    def __reduce__(self) -> tuple[Any, ...]:  # a copy is an ordinary list
+        return list, (list(self),)
+
+    def _refuse(self, *_: Any, **__: Any) -> Any:
+        raise TypeError("a given schedule is read-only; change a copy, as in steps = list(stale_read)")
+
+    append = extend = insert = pop = remove = clear = reverse = sort = _refuse
+    __setitem__ = __delitem__ = __imul__ = _refuse
+
+
+failover = WorkedSchedule([("append", "c1"), ("wait", 50), ("crash", "n1"), ("wait", 350)])
+stale_read = WorkedSchedule(
+    [
+        ("partition", "n1", "c1"),
+        ("wait", 800),
+        ("append", "c2"),
+        ("wait", 400),
+        ("read", "c1"),
+        ("wait", 1100),
+    ]
+)
+lost_replies = WorkedSchedule(
+    [("cut", "n1", "c1"), ("append", "c1"), ("wait", 1100), ("read", "c2"), ("wait", 100)]
+)
 
 
 class ScheduleError(ValueError):

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import ast
 import importlib
 import json
 import re
 import runpy
 import sys
 from collections import Counter
+from copy import deepcopy
 from random import Random
 from types import SimpleNamespace
 
@@ -18,6 +20,8 @@ from labkit import History, Model, check_linearizable, debug
 from labkit.consistency.models import ANYTHING, ILLEGAL
 from labkit.judging.verdict import run_check
 from labkit.nodes.program import LocalProgram
+from labkit.notebook.checking.reruns import passes
+from labkit.notebook.checking.suite import Job
 from tests.labs.loaded_labs import lab_of
 from tests.testkit.project_folders import program_of, python, student_folder
 
@@ -280,3 +284,31 @@ def test_the_notebooks_example_tests_project_25(tmp_path, bug, outcome):
     (example,) = re.findall(r"(?s)```python\n(.*?)```", prose)
     (folder / "test_nemesis.py").write_text(example + solution("28.1") + solution("28.3"), encoding="utf-8")
     assert outcome in python(folder, "-m", "pytest", "-q", "-p", "no:cacheprovider", "test_nemesis.py").stdout
+
+
+def test_the_debugger_does_not_vouch_for_a_run_without_oracles(lab):
+    debugger = debug(lab.run_schedule(lab.SuspectD, lab.schedule_for_d()))
+    assert debugger.verdict == "The debugger checked no invariant on this run."
+    assert debugger.crash("n2").verdict == "The debugger checked no invariant on this branch."
+
+
+@pytest.mark.parametrize("name", ["failover", "stale_read", "lost_replies"])
+def test_a_worked_schedule_stays_as_the_notebook_lists_it(lab, name):
+    given = steps = getattr(lab, name)
+    steps += [("heal",)]
+    deepcopy(given).clear()
+    with pytest.raises(TypeError, match="change a copy"):
+        given.append(("heal",))
+
+    prose = (LAB.own / "source.py").read_text(encoding="utf-8").replace("\n# ", "\n")
+    listed = ast.literal_eval(re.search(rf"```python\n{name} = ([^`]*)", prose)[1])
+    assert (given, steps) == (listed, [*listed, ("heal",)])
+
+
+def test_answers_may_build_on_the_worked_schedules():
+    answers = [one for one in read_answers(LAB, LAB.own / "right.py") if "worked example" in one.name]
+    assert [passes(Job(LAB.lab, one.bundle(LAB), *one.exercises)) for one in answers] == [True, True]
+
+
+def test_a_scoreboard_on_a_static_page_has_no_script(lab):
+    assert "<script" not in lab.Scoreboard()._repr_html_()

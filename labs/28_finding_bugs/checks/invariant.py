@@ -85,11 +85,11 @@ def holds_on_the_correct_server(program: Program) -> None:
     expect_no_false_alarm(program)
 
 
-@checks("28.2", "the invariant exposes SuspectD", points=3)
+@checks("28.2", "the invariant must expose SuspectD", points=3)
 def invariant_exposes_d(program: Program) -> None:
     expect_exposed(program, SuspectD)
 
 
-@checks("28.2", "the invariant exposes SuspectE", points=3)
+@checks("28.2", "the invariant must expose SuspectE", points=3)
 def invariant_exposes_e(program: Program) -> None:
     expect_exposed(program, SuspectE)

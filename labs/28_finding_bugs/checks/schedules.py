@@ -99,26 +99,26 @@ def expect_exposed_by(program: Program, function: str, suspect: type[Server]) ->
     )
 
 
-@checks("28.3", "the random schedules expose SuspectF", points=4)
+@checks("28.3", "the random schedules must expose SuspectF", points=4)
 def nemesis_exposes_f(program: Program) -> None:
     expect_exposed_at_random(program, SuspectF)
 
 
-@checks("28.3", "the random schedules expose SuspectG", points=4)
+@checks("28.3", "the random schedules must expose SuspectG", points=4)
 def nemesis_exposes_g(program: Program) -> None:
     expect_exposed_at_random(program, SuspectG)
 
 
-@checks("28.4", "the schedule exposes SuspectD", points=4)
+@checks("28.4", "the schedule must expose SuspectD", points=4)
 def schedule_exposes_d(program: Program) -> None:
     expect_exposed_by(program, "schedule_for_d", SuspectD)
 
 
-@checks("28.5", "the schedule exposes SuspectH", points=5)
+@checks("28.5", "the schedule must expose SuspectH", points=5)
 def schedule_exposes_h(program: Program) -> None:
     expect_exposed_by(program, "schedule_for_h", SuspectH)
 
 
-@checks("28.6", "the schedule exposes SuspectI", points=6)
+@checks("28.6", "the schedule must expose SuspectI", points=6)
 def schedule_exposes_i(program: Program) -> None:
     expect_exposed_by(program, "schedule_for_i", SuspectI)

@@ -15,7 +15,9 @@ from given_suspects import SUSPECTS
 from IPython.display import display
 
 from labkit import Violation
+from labkit.figures.assets import module
 from labkit.figures.charts import sweep
+from labkit.notebook.display.shell import cell_id, notebook_shell
 from support.shrinking import shrink
 from support.tables import Cell, Table
 from support.views import diagram, timeline
@@ -31,6 +33,11 @@ COLUMNS = (
     ("random", "invariant"),
     ("directed", "history"),
 )
+SHOW_TOP = """
+const board = document.currentScript?.previousElementSibling;
+if (board) scrollToNewOutput(board);
+"""
+"""The script that scrolls back to the board if Shift+Enter has just moved past it."""
 
 
 @dataclass(frozen=True)
@@ -193,4 +200,8 @@ class Scoreboard:
         return repr(self._table())
 
     def _repr_html_(self) -> str:
-        return self._table()._repr_html_()
+        html = self._table()._repr_html_()
+        if not cell_id(notebook_shell()):  # only an interactive front end sends the id
+            return html
+        script = module(("guide",)) + SHOW_TOP
+        return f"{html}<script>(() => {{\n{script}}})()</script>"

@@ -22,7 +22,7 @@ from labkit.notebook.course.cell_kinds import Cell, kind_of
 from labkit.notebook.course.cells import is_in_program
 from labkit.notebook.program.python_versions.graded_code import affects_answer, graded_statements
 
-LOCAL_MODULE = "{} is a local module, but only the notebook is graded. Copy its code into a cell."
+LOCAL_MODULE = "{} is a local module, but only the notebook is graded."
 FILE_READERS = frozenset(
     {"load", "loadtxt", "open", "read", "read_bytes", "read_csv", "read_json", "read_text"}
 )
