@@ -21,20 +21,23 @@ if __name__ == "__main__":  # ``command`` imports this module again, once it han
 from grading.authoring import project_command
 from grading.authoring.answers import AnswersError
 from grading.authoring.attempt import as_json, as_line, try_answers
-from grading.authoring.build import both_ways, build, record, require_valid_sources, stale
+from grading.authoring.build import both_ways, build, record, stale
 from grading.authoring.conflicts import require_no_conflicts
 from grading.authoring.counts import write_counts
 from grading.authoring.course_map import write_map
+from grading.authoring.dependencies import import_warnings
 from grading.authoring.mutants import survivors
 from grading.authoring.new import write_skeleton
 from grading.authoring.programs import is_project, open_project, open_unbuilt
 from grading.authoring.project_command import BUDGET_HELP, LAB_HELP
 from grading.authoring.project_soak import SEEDS, soak_project, soak_variants
 from grading.authoring.reference import reference
+from grading.authoring.reference_grade import verify_reference
 from grading.authoring.revisions import declarations
 from grading.authoring.soak import kills, late, matrix, soaked
+from grading.authoring.validation import require_valid_sources
 from grading.classroom.configuration.settings import configured_roster
-from grading.content.course import ROOT, CourseLab, all_labs, open_lab
+from grading.content.course import FIRST_OWN_LAB, ROOT, CourseLab, all_labs, open_lab
 from grading.content.installation import require_matching_kit
 from grading.content.lint import SourceError
 from grading.teaching import usage
@@ -124,10 +127,14 @@ def _build_lab(
 ) -> list[str]:
     """Build or verify the lab or notebook `target`, and return the problems."""
     notebook = _notebook(lab, target) if _is_notebook(target) else ""
+    for warning in import_warnings(lab):
+        print(warning, file=sys.stderr)
     problems = list(record(lab)) if args.record else []
     if args.check:
         problems += stale(lab)  # generated files that are out of date
         problems += both_ways(lab, notebook)  # runs with and without the solutions
+        if not notebook:
+            problems += verify_reference(lab)
         return problems
     for path in build(lab, declared):
         print(path.relative_to(args.root))
@@ -176,6 +183,12 @@ def _new(args: argparse.Namespace) -> int:
     for path in write_skeleton(args.name, args.root):
         print(path.relative_to(args.root))
     lab_id = args.name[:2]
+    if int(lab_id) < FIRST_OWN_LAB:
+        print(
+            f"Warning: a later release may have its own lab {lab_id}. "
+            f"The numbers from {FIRST_OWN_LAB} are reserved for instructors.",
+            file=sys.stderr,
+        )
     return _build(argparse.Namespace(root=args.root, labs=[lab_id], record=False, check=False))
 
 
@@ -281,8 +294,9 @@ def _add_build_commands(commands: argparse._SubParsersAction[argparse.ArgumentPa
     parser.add_argument(
         "--check",
         action="store_true",
-        help="verify instead of building: run each notebook with and without the solutions, and test the "
-        "assertions about its output; LAB may name one notebook, such as 09b",
+        help="verify instead of building: run each notebook with and without the solutions, test the "
+        "assertions about its output, and grade the solutions; LAB may name one notebook, such as 09b, "
+        "which is not graded",
     )
     parser.add_argument(
         "--record", action="store_true", help="run the cluster cells and save their recordings"
@@ -303,7 +317,7 @@ def _add_build_commands(commands: argparse._SubParsersAction[argparse.ArgumentPa
     parser.set_defaults(run=_build)
 
     parser = commands.add_parser("new", help="create a small working lab to start from")
-    parser.add_argument("name", metavar="NN_NAME", help="two digits and words, such as 24_my_lab")
+    parser.add_argument("name", metavar="NN_NAME", help="two digits and words, such as 40_my_lab")
     parser.set_defaults(run=_new)
 
 

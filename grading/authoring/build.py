@@ -25,18 +25,21 @@ from pathlib import Path
 from grading.authoring.execute import Executed, execute
 from grading.authoring.misleading import misleading
 from grading.authoring.revisions import revisions_text
+from grading.authoring.validation import require_valid_sources as require_valid_sources
+from grading.classroom.records.safe_output import keep_backup
 from grading.content.cell_ids import extended_history
 from grading.content.course import ROOT, CourseLab, open_lab
-from grading.content.lint import SourceError, read_checked
 from grading.content.source_cells import SourceCell
 from grading.content.titles import ORDER_FILE, TITLES_FILE, titles_text
-from labkit.command.update.history import HISTORY_FILE, history_text
+from labkit.command.update.cells import cell_digest
+from labkit.command.update.history import HISTORY_FILE, history_text, read_history
 from labkit.command.update.revisions import REVISIONS_FILE
 from labkit.judging.verdicts.check_types import Check
 from labkit.nodes.phrases import NOT_WRITTEN, WAITS_FOR
 from labkit.notebook.course.changes import Change
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab_contents import PROJECT_FILE
+from labkit.notebook.course.notebook_file import read_notebook
 
 # -- Executing the notebooks -----------------------------------------------------------------------
 
@@ -136,26 +139,40 @@ def check_cells(lab: CourseLab) -> dict[str, SourceCell]:
 def build(lab: CourseLab, declared: Mapping[str, Change] | None = None) -> list[Path]:
     """Write a lab's generated files, and return all their paths, whether they changed or not.
 
-    Notebooks that are no longer in the source are deleted. `declared` has the author's classification of each
-    exercise whose text was edited since the last build: reworded, relaxed or changed.
+    Generated notebooks that are no longer in the source are deleted. A notebook with the instructor's own
+    text is backed up first. `declared` has the author's classification of each exercise whose text was edited
+    since the last build: reworded, relaxed or changed.
     """
     generated = generated_files(lab, declared)
-    for path in lab.lab.folder.glob("*.ipynb"):
-        if path not in generated:
-            path.unlink()
-    for path, text in generated.items():
-        if not _is_up_to_date(path, text):
-            path.write_bytes(text.encode())
+    outdated = [path for path, text in generated.items() if not _is_up_to_date(path, text)]
+    obsolete = _obsolete_notebooks(lab)
+    for path in (*outdated, *obsolete):
+        if path.suffix == ".ipynb" and path.exists() and _has_own_text(lab, path):
+            backup = keep_backup(lab.lab.own_folder / "replaced" / path.name, path.read_bytes())
+            print(f"{path.name} had text that is not from its source. That version is now {backup}")
+
+    for path in obsolete:
+        path.unlink()
+    for path in outdated:
+        path.write_bytes(generated[path].encode())
     return list(generated)
 
 
-def require_valid_sources(labs: Iterable[CourseLab]) -> None:
-    """Raise SourceError if a source fails linting. Name its folder, because every lab has a source.py."""
-    for lab in labs:
-        try:
-            read_checked(lab.files("source"))
-        except SourceError as error:
-            raise SourceError(f"In {lab.own}:\n{error}") from None
+def _obsolete_notebooks(lab: CourseLab) -> list[Path]:
+    """Return the notebooks that an earlier build generated, and that the source no longer has."""
+    names = read_history(lab.lab.folder).keys() - lab.cells_by_notebook.keys()
+    return [path for path in sorted(lab.lab.folder.glob("*.ipynb")) if path.name in names]
+
+
+def _has_own_text(lab: CourseLab, notebook: Path) -> bool:
+    """Whether the notebook is unreadable, or has a cell that no build has generated."""
+    try:
+        cells = read_notebook(notebook)
+    except ValueError:
+        return True
+    history = read_history(lab.lab.folder).get(notebook.name)
+    generated = set[str]().union(*history.digests.values()) if history else set()
+    return any(cell.source.strip() and cell_digest(cell.source) not in generated for cell in cells)
 
 
 def generated_files(lab: CourseLab, declared: Mapping[str, Change] | None = None) -> dict[Path, str]:
@@ -163,6 +180,7 @@ def generated_files(lab: CourseLab, declared: Mapping[str, Change] | None = None
 
     Raises CourseError if checks and check cells do not match, or an edited exercise is not in `declared`.
     """
+    _require_unique_checks(lab)
     _require_matching_checks(lab)
     folder = lab.lab.folder
     hints = {name: cell.hints for part in lab.parts for name, cell in part.of_kind("hints").items()}
@@ -190,9 +208,8 @@ def stale_files(lab: CourseLab) -> list[str]:
             problems.append(
                 f"{path.relative_to(root)} is missing or out of date; run python -m grading build"
             )
-    for path in sorted(lab.lab.folder.glob("*.ipynb")):
-        if path not in generated:
-            problems.append(f"{path.relative_to(root)} has no source; remove it")
+    for path in _obsolete_notebooks(lab):
+        problems.append(f"{path.relative_to(root)} has no source; remove it")
     for path in recordings(lab):
         if not path.exists():
             problems.append(f"{path.name} is not recorded; run python -m grading build --record")
@@ -215,6 +232,12 @@ def solved_notebook(id: str, root: Path = ROOT) -> list[Path]:
 def _is_up_to_date(path: Path, text: str) -> bool:
     """Whether the file contains exactly `text`. Reading it in text mode would hide CRLF line endings."""
     return path.exists() and path.read_bytes() == text.encode()
+
+
+def _require_unique_checks(lab: CourseLab) -> None:
+    if lab.repeated_checks:
+        advice = f"Lab {lab.id} repeats a name. Rename one of each pair, or move a backup out of the lab:"
+        raise CourseError("\n  ".join([advice, *lab.repeated_checks]))
 
 
 def _require_matching_checks(lab: CourseLab) -> None:

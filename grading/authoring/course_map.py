@@ -20,6 +20,7 @@ from pathlib import Path
 from labkit.command.update.history import read_history
 from labkit.command.update.notes import lab_of_notes, linked_notes
 from labkit.notebook.course.errors import CourseError
+from labkit.notebook.course.lab_files import files_of
 from labkit.notebook.course.notebook_file import read_notebook
 from labkit.notebook.course.prerequisites import LISTING_FILE, Listing, ancestors, read_listing
 
@@ -76,7 +77,9 @@ def elective_table(root: Path, whole: Path | None = None) -> str:
 
 def _folders(root: Path) -> dict[str, Path]:
     """Return the folder of each lab that has a notebook, by the lab's number."""
-    return {path.parent.name[:2]: path.parent for path in sorted(root.glob("labs/[0-9][0-9]_*/*.ipynb"))}
+    folders = sorted({path.parent for path in root.glob("labs/[0-9][0-9]_*/*.ipynb")})
+    with_source = [folder for folder in folders if files_of(root / "grading" / folder.name, "source")]
+    return {folder.name[:2]: folder for folder in (*folders, *with_source)}  # a lab overrides its copies
 
 
 def _listings(root: Path, whole: Path | None) -> dict[str, Listing]:

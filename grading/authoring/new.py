@@ -1,4 +1,4 @@
-"""``python -m grading new 24_name``: scaffold a small working lab for an author to edit."""
+"""``python -m grading new 40_name``: scaffold a small working lab for an author to edit."""
 
 from __future__ import annotations
 
@@ -6,6 +6,8 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
+from grading.content.course import FIRST_OWN_LAB
+from grading.content.source import read_source
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.prerequisites import LISTING_FILE
 
@@ -20,11 +22,13 @@ def write_skeleton(name: str, root: Path) -> Iterator[Path]:
     Raises CourseError if the name is invalid or the lab number is already in use.
     """
     if not re.fullmatch(r"\d\d_[a-z][a-z0-9_]*", name):
-        raise CourseError(f"{name!r} is not a valid lab name: use two digits and words, such as 24_my_lab")
+        raise CourseError(f"{name!r} is not a valid lab name: use two digits and words, such as 40_my_lab")
     number, _, words = name.partition("_")
     taken = [path.name for tree in ("labs", "grading") for path in (root / tree).glob(f"{number}_*")]
     if taken:
-        raise CourseError(f"number {number} is taken by {taken[0]}; choose an unused lab number")
+        raise CourseError(
+            f"number {number} is taken by {taken[0]}; choose an unused number from {FIRST_OWN_LAB}"
+        )
 
     title = words.replace("_", " ").capitalize()
     for template in sorted(SKELETON.glob("*.txt")):
@@ -35,6 +39,13 @@ def write_skeleton(name: str, root: Path) -> Iterator[Path]:
         filled = template.read_text(encoding="utf-8").replace("TITLE", title)
         path.write_text(_numbered(filled, number), encoding="utf-8")
         yield path
+
+
+def skeleton_stub(number: str) -> str:
+    """Return the stub of the exercise that a new lab with this number starts with."""
+    (part,) = read_source([SKELETON / "source.txt"])
+    (exercise,) = part.exercises.values()
+    return _numbered(exercise.released, number)
 
 
 def _numbered(text: str, number: str) -> str:

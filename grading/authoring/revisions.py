@@ -14,9 +14,10 @@ import json
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
 
+from grading.authoring.new import skeleton_stub
 from grading.content.course import CourseLab
 from labkit.command.update.revisions import Revision, read_revisions, revision_of
-from labkit.notebook.course.changes import Change
+from labkit.notebook.course.changes import CHANGED, Change
 from labkit.notebook.course.errors import CourseError
 
 ADVICE = """\
@@ -24,6 +25,8 @@ Say what the edit means for an answer that met the old text, so that updates can
   python -m grading build {lab} --reworded {exercise}          the requirements are the same
   python -m grading build {lab} --relaxed {exercise}           it is still correct, and more is allowed
   python -m grading build {lab} --changed {exercise} "NOTE"    it may now be wrong; the note says why"""
+REPLACED_SKELETON = Change(CHANGED, ("The example exercise was rewritten.",))
+"""The default for the first edit of a new lab's exercise. It is safe even if students have the example."""
 
 
 def revisions_text(lab: CourseLab, declared: Mapping[str, Change]) -> str:
@@ -33,6 +36,9 @@ def revisions_text(lab: CourseLab, declared: Mapping[str, Change]) -> str:
     """
     revisions = read_revisions(lab.lab.folder)
     edited = edited_exercises(lab)
+    for exercise in edited:
+        if revisions[exercise][-1].cell == revision_of(skeleton_stub(lab.id)).cell:
+            declared = {exercise: REPLACED_SKELETON, **declared}
     if missing := [exercise for exercise in edited if exercise not in declared]:
         advice = ADVICE.format(lab=lab.id, exercise=missing[0])
         raise CourseError(f"These exercises were edited since the last build: {' '.join(missing)}\n{advice}")

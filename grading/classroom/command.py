@@ -16,7 +16,7 @@ from grading.classroom.outcome import Outcome
 from grading.classroom.reading.submissions import Location, locate
 from grading.classroom.reading.timestamps import lacks_time_zone
 from grading.classroom.records.record_text import printable
-from grading.classroom.records.store import Store, exclusive_run
+from grading.classroom.records.store import LOCK, STORE, Store, exclusive_run
 from grading.classroom.results import NO_POINTS, one_student
 from grading.classroom.workers import Worker
 from grading.content.course import CourseLab, all_labs, open_lab
@@ -91,6 +91,7 @@ def _grade(args: argparse.Namespace) -> int:
     if grades_on_this_machine:
         _require_host(args.host)
 
+    _require_no_other_tables(args.out)
     with exclusive_run(args.out):
         run = ClassRun(_worker(args, settings), locations)
         students = {one_student(run.students, text) for text in args.student}
@@ -106,6 +107,18 @@ def _grade(args: argparse.Namespace) -> int:
 
     _print_notes(run)
     return _conclude(run.outcome, args)
+
+
+def _require_no_other_tables(out: Path) -> None:
+    """Raise CourseError if the first run in `out` would replace a file of the instructor's."""
+    if (out / STORE).exists() or (out / LOCK).exists():
+        return
+    for name in ("grades.csv", "grades.json", "summary.csv", "checks.csv"):
+        if (out / name).is_file():
+            raise CourseError(
+                f"Grading would replace {out / name}, but that folder has no record of an earlier run. "
+                "Move the file, or name a new folder with --out."
+            )
 
 
 def _locations(args: argparse.Namespace, labs: list[CourseLab]) -> list[Location]:

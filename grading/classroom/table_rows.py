@@ -86,10 +86,12 @@ def _split_name(name: str) -> tuple[str, str]:
 
 
 def _points_by_check(record: Record) -> dict[str, float]:
-    return {
-        check.get("column", f"{question} {check['title']}"): check["points"]
-        for question, check in checks_of(record)
-    }
+    """Return the points by column. Checks with the same title share one."""
+    points: dict[str, float] = {}
+    for question, check in checks_of(record):
+        column = check.get("column", f"{question} {check['title']}")
+        points[column] = points.get(column, 0) + check["points"]
+    return points
 
 
 def summary_row(record: Record) -> dict[str, Any]:

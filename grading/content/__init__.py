@@ -11,6 +11,7 @@
 Read ``course`` first: the build and the grader both start from it. Then, by subject:
 
 - Parsing: ``source_cells``, ``source``, ``solution_stubs``, ``lint``.
+- Finding an author's mistakes: ``confidential``, ``repeated_checks``.
 - Generating notebooks: ``collapsing``, ``duration``, ``navigation``, ``cell_ids``, ``notebook``.
 - Support for grading: ``roles``, ``titles``, ``installation``.
 """

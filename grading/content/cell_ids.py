@@ -129,7 +129,9 @@ def previous_history(folder: Path) -> dict[str, CellHistory]:
 
 def extended_history(notebooks: Notebooks, ids: Ids, folder: Path) -> dict[str, CellHistory]:
     """Return the lab's cell history, extended with the cells of the current build."""
-    history = previous_history(folder)
+    history = read_history(folder)
+    if not history:  # any other notebook in the folder is the instructor's own
+        history = {name: old for name, old in previous_history(folder).items() if name in notebooks}
     for name, cells in notebooks.items():
         old = history.get(name, CellHistory(first_ids=[ids[cell] for cell in cells]))
         digests = {}

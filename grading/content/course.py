@@ -25,6 +25,7 @@ from grading.content.duration import with_estimate
 from grading.content.lint import read_checked
 from grading.content.navigation import with_links
 from grading.content.notebook import notebook_name, notebook_text
+from grading.content.repeated_checks import repetitions
 from grading.content.source_cells import Claim, Part, SourceCell, exercise_functions
 from grading.content.titles import column_order, first_titles
 from labkit.command.update.history import CellHistory
@@ -47,6 +48,8 @@ from labkit.notebook.program.projects.project import Project
 GRADING = Path(__file__).resolve().parents[1]
 ROOT = GRADING.parent if is_course(GRADING.parent) else PACKED
 """The folder that holds ``labs/``: the checkout, or the course inside an installed kit."""
+FIRST_OWN_LAB = 40
+"""No release uses this lab number or a higher one."""
 
 
 @dataclass(frozen=True)
@@ -280,7 +283,16 @@ class CourseLab:
     @cached_property
     def checks(self) -> list[Check]:
         """The public checks followed by the hidden ones, loaded against ``self.given``."""
-        return self.checks_over(self.given)
+        return _graded(self._declared_checks)
+
+    @cached_property
+    def repeated_checks(self) -> list[str]:
+        """A message for each repeated name of a check. ``build`` refuses them, and ``grade`` flags them."""
+        return list(repetitions(self._declared_checks, [*self.lab.files("checks"), *self.files("hidden")]))
+
+    @cached_property
+    def _declared_checks(self) -> list[Check]:
+        return self._load_checks(self.given)
 
     def checks_over(self, given: types.ModuleType | None) -> list[Check]:
         """Load the public and hidden checks so that they import the given code from the module `given`.
@@ -291,6 +303,9 @@ class CourseLab:
         Raises CourseError if the lab has both a ``checks/`` folder and ``checks*.py`` files, because grading
         would leave out the latter.
         """
+        return _graded(self._load_checks(given))
+
+    def _load_checks(self, given: types.ModuleType | None) -> list[Check]:
         if ignored := ignored_checks(self.lab.folder):
             raise CourseError(
                 f"lab {self.id} has its checks in {self.lab.folder / 'checks'}, so {ignored[0].name} would "
@@ -298,8 +313,7 @@ class CourseLab:
             )
         public = self.lab.load_checks_modules(given)
         hidden = load_modules(self.files("hidden"), given, public, moved_modules(self.lab.folder))
-        checks = checks_in([*public.values(), *hidden.values()])
-        return [check for check in checks if check.runtime == "simulation"]
+        return checks_in([*public.values(), *hidden.values()])
 
     @cached_property
     def public(self) -> frozenset[str]:
@@ -344,8 +358,15 @@ class CourseLab:
 
 
 def open_lab(id: str, root: Path = ROOT) -> CourseLab:
-    """Return the lab with this number. Raises CourseError if either of its folders is missing."""
+    """Return the lab with this number. Raises CourseError if a folder is missing, or two labs have it."""
     lab = load_lab(id, root)
+    names = sorted(path.name for path in sources_of(root).glob(f"{lab.id}_*") if files_of(path, "source"))
+    if len(names) > 1:
+        raise CourseError(
+            f"The labs {' and '.join(names)} have the same number. Keep the one that your students have, and "
+            "move the other's folders out of labs/ and grading/, or remove them with git rm -r. "
+            f"To keep both, renumber yours: the numbers from {FIRST_OWN_LAB} are reserved for instructors."
+        )
     grading_folder = sources_of(root) / lab.folder.name
     if not files_of(grading_folder, "source"):
         raise CourseError(f"lab {lab.id} has no source: {grading_folder / 'source.py'} does not exist")
@@ -360,6 +381,15 @@ def all_labs(root: Path = ROOT) -> list[str]:
 def sources_of(root: Path) -> Path:
     """Return the folder that contains the sources, hidden checks and settings for the course at `root`."""
     return GRADING if root == PACKED else root / "grading"
+
+
+def _graded(checks: Iterable[Check]) -> list[Check]:
+    """Select the checks that run in the simulator. Of several with one name, only the first counts."""
+    by_name: dict[str, Check] = {}
+    for check in checks:
+        if check.runtime == "simulation":
+            by_name.setdefault(check.name, check)
+    return list(by_name.values())
 
 
 def _points_by_exercise(checks: Iterable[Check]) -> dict[str, float]:

@@ -19,6 +19,7 @@ from grading.content.solution_stubs import BEGIN, END, is_mark
 from grading.content.source import HEADS, read_source
 from grading.content.source_cells import Claim, Part, SourceCell
 from labkit.notebook.course.cell_answers import Definition, answered_in, is_stub
+from labkit.notebook.course.markdown_blocks import blocks_in
 from labkit.notebook.program.projects.project import Project
 from labkit.notebook.program.reference_solutions import REFERENCE_PROGRAM
 
@@ -177,7 +178,9 @@ def _notebook_findings(parts: list[Part]) -> Iterator[Finding]:
 
 
 def _lint_cell(cell: SourceCell) -> Iterator[str]:
-    if cell.kind.startswith("?"):  # the parser turns an unknown marker into the kind "?MARKER"
+    if cell.kind == "?":
+        yield "this text is above the first cell marker; delete it, or move it into a cell"
+    elif cell.kind.startswith("?"):  # the parser turns an unknown marker into the kind "?MARKER"
         yield f"unknown cell marker {cell.kind[1:]!r}; use one of: {', '.join(HEADS)}"
     elif cell.kind == "markdown":
         yield from _lint_prose(cell)
@@ -191,7 +194,7 @@ def _lint_cell(cell: SourceCell) -> Iterator[str]:
 def _lint_prose(cell: SourceCell) -> Iterator[str]:
     if MARKERS.search(cell.text):
         yield "this markdown cell contains an nbgrader marker, such as BEGIN SOLUTION; reword it"
-    if any(line and not line.startswith("#") for line in cell.text.splitlines()):
+    if any(line.strip() and not line.startswith("#") for line in cell.text.splitlines()):
         yield "a line of this markdown cell does not begin with #; add one"
 
 
@@ -311,7 +314,11 @@ def _declares_exercise(cell: SourceCell, exercises: dict[str, SourceCell]) -> bo
 
 def _has_title(cell: SourceCell) -> bool:
     """Whether the cell has a top-level heading. Markdown is written as comments, hence ``# # Title``."""
-    return cell.kind == "markdown" and any(line.startswith("# # ") for line in cell.text.split("\n"))
+    if cell.kind != "markdown" or not re.search(r"(?m)^# # ", cell.text):
+        return False
+    text = cell.released
+    prose = (text[block.start : block.end] for block in blocks_in(text) if not block.is_code)
+    return any(re.search(r"(?m)^# ", passage) for passage in prose)
 
 
 def _title_findings(part: Part) -> Iterator[Finding]:

@@ -35,9 +35,12 @@ from grading.content.source_cells import (
     exercise_functions,
     milestone_ids,
 )
+from labkit.notebook.course.errors import CourseError
 from labkit.notebook.program.reference_solutions import REFERENCE_PROGRAM
 
 CELL_MARKER = "# %%"
+LOOSE_MARKER = re.compile(r"\s*#+\s*%%+(?P<head>.*)")
+"""Also matches other spellings, such as ``#%%``. They start a cell only if the head is valid."""
 PLAIN_KINDS = ("setup", "given", "predict", "run", "chart")
 """The kinds of cell without a name: imports, provided code, a prediction question, an experiment, a chart."""
 NAMED_KINDS = ("exercise", "check", "hints", "part")
@@ -61,14 +64,34 @@ def read_source(paths: Iterable[Path]) -> list[Part]:
     return [part for path in paths for part in _split_into_parts(_read_cells(path))]
 
 
+def source_text(path: Path) -> str:
+    """Read an author's file, without any byte-order mark. Raises CourseError if it is not UTF-8."""
+    try:
+        return path.read_text(encoding="utf-8-sig")
+    except UnicodeDecodeError as error:
+        line = error.object.count(b"\n", 0, error.start) + 1
+        raise CourseError(f"{path}:{line}: the file is not UTF-8; save it with that encoding") from None
+
+
+def numbered_lines(path: Path) -> Iterator[tuple[SourceCell, int, str]]:
+    """Yield (cell, line number, line) for each line below a cell marker."""
+    cells = {cell.line: cell for cell in _read_cells(path)}
+    cell = None
+    for number, line in enumerate(source_text(path).splitlines(), 1):
+        if number in cells:
+            cell = cells[number]
+        elif cell:
+            yield cell, number, line
+
+
 def _read_cells(path: Path) -> list[SourceCell]:
     """Parse one file. A project's cell gets the id of the first milestone, and the reference solution."""
-    cells = [replace(cell, file=_label(path)) for cell in _split_into_cells(path.read_text(encoding="utf-8"))]
+    cells = [replace(cell, file=_label(path)) for cell in _split_into_cells(source_text(path))]
 
     milestones = milestone_ids(cells)
     first_milestone = milestones[0] if milestones else ""
     reference_file = path.parent / REFERENCE_PROGRAM
-    reference = reference_file.read_text(encoding="utf-8").strip() if reference_file.exists() else ""
+    reference = source_text(reference_file).strip() if reference_file.exists() else ""
     for index, cell in enumerate(cells):
         if cell.project:
             cells[index] = replace(cell, name=first_milestone, reference=reference)
@@ -89,16 +112,30 @@ def _split_into_cells(text: str) -> Iterator[SourceCell]:
     body = []
     lines = [*text.splitlines(), CELL_MARKER]  # the extra marker ends the last cell
     for number, line in enumerate(lines, 1):
-        if not line.startswith(CELL_MARKER):
+        next_head = _head_of(line)
+        if not next_head:
             body.append(line)
             continue
 
         cell_text = "\n".join(body)
         if head or cell_text.strip():
             yield _parse_cell(head, cell_text, head_line)
-        head = line.removeprefix(CELL_MARKER).strip() or "(none)"
+        head = next_head
         head_line = number
         body = []
+
+
+def _head_of(line: str) -> str:
+    """Return a cell marker's head in its standard spelling, or "" if the line is not a marker."""
+    marker = LOOSE_MARKER.match(line)
+    if not marker:
+        return ""
+    head = re.sub(" ?= ?", "=", " ".join(marker["head"].split()))
+    head = re.sub(r"(?i)^\[(md|markdown)\]", "[markdown]", head)
+    if line.startswith(CELL_MARKER):
+        return head or "(none)"
+    is_unknown = _parse_cell(head, "", 0).kind.startswith("?")
+    return "" if is_unknown else head
 
 
 def _parse_cell(head: str, text: str, line: int) -> SourceCell:

@@ -7,11 +7,13 @@ build its image, and ``RUN`` for each submission.
 from __future__ import annotations
 
 import shutil
+import zipfile
 from importlib import metadata
 from pathlib import Path
 
 import labkit
 from grading.classroom.configuration.course_settings import Settings
+from grading.classroom.records.safe_output import require_replaceable
 from grading.content.course import GRADING, CourseLab, all_labs, open_lab
 from labkit.command.update.course_files import learners_files
 from labkit.notebook.course.errors import CourseError
@@ -63,6 +65,7 @@ def write_autograder(
     archive = folder.resolve().with_name(f"{folder.resolve().name}.zip")
     if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
         raise CourseError(f"{folder} already exists. Delete it, or name a new folder.")
+    require_replaceable(archive, _is_autograder)
     if not settings.is_secret:
         raise CourseError("An autograder needs the course's secret. Create it with: labkit-grader init")
 
@@ -77,6 +80,11 @@ def write_autograder(
 
     shutil.make_archive(str(archive).removesuffix(".zip"), "zip", folder)
     return archive
+
+
+def _is_autograder(path: Path) -> bool:
+    with zipfile.ZipFile(path) as archive:
+        return {"run_autograder", "course-secret"}.issubset(archive.namelist())
 
 
 def _copy_course(root: Path, folder: Path) -> None:

@@ -13,6 +13,7 @@ from grading.classroom.configuration.settings import read_settings, settings_fil
 from grading.classroom.last_run import RunDetails
 from grading.classroom.records.record import Record
 from grading.classroom.records.record_text import printable
+from grading.classroom.records.safe_output import has_headings, keep_backup, require_replaceable
 from grading.classroom.records.tables import write_table
 from grading.classroom.results import NO_POINTS, read_results
 from grading.content.course import open_lab
@@ -108,8 +109,20 @@ def _export_gradebook(args: argparse.Namespace) -> int:
     else:
         fill = gradebooks.canvas if args.format == "canvas" else gradebooks.moodle
         fill(records, Roster(args.roster), args.column, export)
-    write_table(args.to, export.rows)
+    _write_gradebook(export, args.to)
     return _report(export, args.to)
+
+
+def _write_gradebook(export: Export, path: Path) -> None:
+    """Write the export. A table of the same format may be a download or have edits, so it is backed up."""
+    require_replaceable(path, lambda old: has_headings(old, export.rows[0][:2]))
+    previous = path.read_bytes() if path.is_file() else b""
+    backup = keep_backup(path, previous) if previous else None
+    write_table(path, export.rows)
+    if backup and previous == path.read_bytes():
+        backup.unlink()
+    elif backup:
+        export.notes.append(f"The previous {path.name} is now {backup}")
 
 
 def _default_roster_warning(args: argparse.Namespace) -> str:

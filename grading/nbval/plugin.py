@@ -24,6 +24,7 @@ import pytest
 from nbval.plugin import IPyNbFile
 
 from grading.classroom.records.record_text import printable
+from grading.classroom.records.safe_output import has_headings, require_replaceable
 from grading.content.course import ROOT
 from grading.content.installation import require_matching_kit
 from grading.lms.attribution.uploads import listed
@@ -169,9 +170,19 @@ def pytest_configure(config: pytest.Config) -> None:
 
     for name in filter(None, [config.option.points_csv, config.option.students_csv]):
         _require_writable(Path(name))
+        try:
+            require_replaceable(Path(name), _is_table_of_points)
+        except CourseError as error:
+            raise pytest.UsageError(str(error)) from None
     set_cell_timeout(config)
     config.pluginmanager.import_plugin(PARALLEL_PLUGIN)
     config.pluginmanager.register(scoreboard)
+
+
+def _is_table_of_points(path: Path) -> bool:
+    """Whether the file is from ``--points-csv`` or ``--students-csv``."""
+    has_maximum = b"max_points" in path.read_bytes()
+    return has_maximum and (has_headings(path, ["notebook"]) or has_headings(path, ["student"]))
 
 
 def _require_writable(path: Path) -> None:

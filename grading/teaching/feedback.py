@@ -20,7 +20,7 @@ from grading.classroom.adjusting.policy_flags import submitted_at
 from grading.classroom.records.explanation import for_student
 from grading.classroom.records.record import CheckResult, Record, final_score, question_points
 from grading.classroom.records.record_text import label, lateness_text
-from grading.classroom.records.safe_output import replacing
+from grading.classroom.records.safe_output import replacing, require_replaceable
 from grading.classroom.records.stored_counterexamples import counterexample_of
 from grading.classroom.report import question_order
 from grading.lms.exporting.gradebook_rows import match_class
@@ -92,11 +92,22 @@ def write_archive(records: Sequence[Record], pages: dict[str, Path], path: Path)
     """Zip one lab's feedback pages, named so that Canvas or Moodle can match each page to its student."""
     if len({record["assignment"] for record in records}) > 1:
         raise CourseError("An archive holds the feedback for one lab. Choose it with --lab.")
+    require_replaceable(path, _is_feedback_archive)
     with open_atomic(path) as file, zipfile.ZipFile(file, "w", zipfile.ZIP_DEFLATED) as archive:
         for record in records:
             source = pages[record["student"]]
             name_for_upload = record.get("origin", {}).get("return_as")
             archive.write(source, name_for_upload or source.name)
+
+
+def _is_feedback_archive(path: Path) -> bool:
+    """Whether the archive has only the grader's pages. Their names resemble those of submissions."""
+    with zipfile.ZipFile(path) as archive:
+        for name in archive.namelist():
+            with archive.open(name) as file:
+                if b"default-src 'none'; img-src data:" not in file.read(500):  # from page.html
+                    return False
+    return True
 
 
 def page(records: Sequence[Record], name: str = "", title: str = "") -> str:

@@ -130,6 +130,8 @@ class Block(NamedTuple):
 
     content: Content
     rows: list[list[Content]]
+    prompt: str = ""
+    """The lab's text that the following blocks answer."""
 
 
 def blocks_of(record: Record) -> Iterator[Block]:
@@ -139,7 +141,10 @@ def blocks_of(record: Record) -> Iterator[Block]:
     Markdown cell. Its ``figures`` has the images in order, each with the number of its cell and its span in
     that cell's text.
     """
+    prompts = dict(enumerate(record.get("prompts", ())))
     for cell_number, text in enumerate(record.get("prose", ())):
+        if prompt := prompts.get(cell_number):
+            yield Block(content=[], rows=[], prompt=prompt)
         figures = [figure for figure in record.get("figures", ()) if figure["cell"] == cell_number]
         start = 0
         for match in _tables(text):

@@ -6,11 +6,13 @@ These pages are called *oral sheets*. If Ann marks Kim, ``grades/oral/24/examine
 
 from __future__ import annotations
 
+import html
 import json
 import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
+from urllib.parse import unquote
 
 from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.records.record import Record, authors_of, lab_of
@@ -98,18 +100,23 @@ def _oral_sheet_owners(records: Sequence[Record]) -> dict[str, str]:
 
 
 def _write_oral_folder(source: Path, target: Path, lab: str, rows: Sequence[_OralIndexRow]) -> None:
-    """Make `target` hold exactly the oral sheets in `rows`, and their index."""
+    """Make `target` hold the oral sheets in `rows` and no others, and their index."""
     files = {file for row in rows for _number, file in row.attempts}
+    index = (
+        (target / INDEX).read_text(encoding="utf-8", errors="replace") if (target / INDEX).exists() else ""
+    )
+    copied_before = {unquote(html.unescape(name)) for name in re.findall(r'href="examiner/([^"]+)"', index)}
     for audience in AUDIENCES:
-        _mirror(source / audience, target / audience, files)
+        _mirror(source / audience, target / audience, files, copied_before)
     write_html(target / INDEX, render("oral_sheets.html", lab=lab, rows=rows))
 
 
-def _mirror(source: Path, target: Path, names: set[str]) -> None:
-    """Copy the named pages, and delete any other page in `target`."""
+def _mirror(source: Path, target: Path, names: set[str], copied_before: set[str]) -> None:
+    """Copy the named pages, and delete the other sheets in `target`. A marker's own pages stay."""
     present = {name for name in names if (source / name).is_file()}
     for path in target.glob("*.html"):
-        if path.name not in present:
+        is_sheet = path.name in copied_before or (source / path.name).exists()
+        if is_sheet and path.name not in present:
             path.unlink()
     for name in present:
         with open_atomic(target / name) as file:

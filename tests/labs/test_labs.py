@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ast
 import json
-from collections import Counter
 from pathlib import Path
 
 import pytest
@@ -52,9 +51,8 @@ def test_every_lab_with_exercises_has_wrong_and_right_answers():
 @pytest.mark.slow
 @pytest.mark.parametrize("id", LABS)
 def test_check_names_are_unique_within_a_lab(id):
-    """The judge selects checks by name, so a duplicate would be judged along with the first."""
-    names = Counter(check.name for check in open_lab(id).checks)
-    assert [name for name, count in names.items() if count > 1] == []
+    """The judge selects checks by name, so a duplicate would not count."""
+    assert open_lab(id).repeated_checks == []
 
 
 @pytest.mark.slow

@@ -25,7 +25,7 @@ from grading.classroom.examining.flags import REVIEW as REVIEW
 from grading.classroom.examining.flags import failure_flags
 from grading.classroom.examining.leaks import LeakFilter
 from grading.classroom.examining.nbval_cross_check import run_nbval
-from grading.classroom.examining.own_cells import own_code, own_prose
+from grading.classroom.examining.own_cells import own_code, own_prose, prompts
 from grading.classroom.examining.scoring import Scorer
 from grading.classroom.examining.work import Work
 from grading.classroom.reading.local_results import read_local_results
@@ -138,9 +138,12 @@ class Grading:
         flags = [submission.doubt] if submission.doubt else []
         flags += failure_flags(work, verdicts, local)
         flags += work.flags
+        flags += [f"the instructor must correct this lab: {problem}" for problem in lab.repeated_checks]
 
         record = _with_student_python(record, local.values())
         record = _with_document(record, Document(own_prose(submission, lab)))
+        if any(questions_asked := list(prompts(submission, lab))):
+            record["prompts"] = questions_asked
         if self.nbval:
             flags += run_nbval(submission, lab, questions, self.out, self.settings.weights(lab.id))
 

@@ -13,6 +13,7 @@ from grading.content.course import CourseLab
 from labkit.command.update.cells import cell_digest
 from labkit.notebook.course.cell_answers import answered_in
 from labkit.notebook.course.cell_kinds import Cell, exercise_of, kind_of
+from labkit.notebook.course.links import without_links
 from labkit.notebook.course.settings import is_settings_note
 from labkit.notebook.program.projects.embedding import embedded_in, embedded_modules, is_embedded
 
@@ -39,6 +40,33 @@ def own_prose(submission: Submission, lab: CourseLab) -> Iterator[Cell]:
     for cell in _edited(text_cells, lab):
         if not is_settings_note(cell.source):  # a cell that the ``handout`` command added
             yield cell
+
+
+def prompts(submission: Submission, lab: CourseLab) -> Iterator[str]:
+    """Yield the lab's text that each non-empty cell of ``own_prose`` replaces or follows, or "".
+
+    The text comes from the source, so a student cannot change it. None is yielded twice.
+    """
+    unused = _prompts_by_id(lab)
+    answers = set(own_prose(submission, lab))
+    last_released_id = ""
+    for cell in submission.cells:
+        if cell.id in lab.released:
+            last_released_id = cell.id
+        if cell in answers and without_links(cell.source):
+            yield unused.pop(last_released_id, "")
+
+
+def _prompts_by_id(lab: CourseLab) -> dict[str, str]:
+    """Return each Markdown cell's text. That of an editable cell begins with the prose directly above it."""
+    texts = {}
+    for part in lab.parts:
+        above = ""
+        for cell in part.cells:
+            text = "" if cell.is_code or cell.is_navigation else cell.released
+            texts[lab.ids[cell]] = f"{above}\n\n{text}".strip() if cell.editable else text
+            above = "" if cell.editable else text
+    return texts
 
 
 def _edited(cells: Iterable[Cell], lab: CourseLab) -> Iterator[Cell]:

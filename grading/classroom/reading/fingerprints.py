@@ -12,6 +12,7 @@ from pathlib import Path
 
 import labkit
 from grading.classroom.people.identity import origin_path
+from grading.classroom.reading.check_data import data_files
 from grading.classroom.reading.local_results import manifests_in
 from grading.classroom.reading.notebooks import NOTEBOOKS_MAX, gradable_files
 from grading.classroom.reading.program_files import python_files
@@ -55,15 +56,17 @@ def digest(parts: Iterable[str | bytes]) -> str:
 
 
 def of_checks(lab: CourseLab) -> str:
-    """Return a digest of the lab's checks, provided code and reference solutions, and of the grader."""
+    """Return a digest of the lab's checks, data, provided code and reference solutions, and of the grader."""
     inputs: list[str | bytes] = [_of_engine()]
     for earlier in earlier_labs(lab.lab.given_source):  # the labs that this one builds on
         inputs.append(of_checks(open_lab(earlier, lab.lab.root)))
-    for path in (*lab.lab.files("given"), *lab.lab.files("checks"), *lab.files("hidden")):
-        inputs.append(path.read_bytes())
+    modules = (*lab.lab.files("given"), *lab.lab.files("checks"), *lab.files("hidden"))
+    code = [path.read_text(encoding="utf-8", errors="replace") for path in modules]
     for part in lab.parts:
-        inputs += [cell.solved for cell in part.cells if cell.kind in ("setup", "given", "exercise")]
-    return digest(inputs)
+        code += [cell.solved for cell in part.cells if cell.kind in ("setup", "given", "exercise")]
+    for name, path in data_files(lab, "\n".join(code)).items():
+        inputs += [name, path.read_bytes()]
+    return digest([*inputs, *code])
 
 
 def of_files(folder: Path, assignment: str = "") -> str:

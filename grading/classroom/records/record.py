@@ -154,6 +154,8 @@ class Record(PolicyFields):
     code: NotRequired[list[CodeCell]]
     prose: NotRequired[list[str]]
     """The Markdown cells that the student wrote or changed, such as a design document."""
+    prompts: NotRequired[list[str]]
+    """For each cell of `prose`, the lab's text that it replaces or follows, or ""."""
     figures: NotRequired[list[DocumentFigure]]
     """The pictures in `prose`."""
     item: NotRequired[str]

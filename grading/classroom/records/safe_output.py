@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import csv
 import re
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from itertools import count
 from pathlib import Path
 from typing import IO, Any
+from zipfile import BadZipFile
 
 from labkit.interpreter.atomic_file import open_atomic
 from labkit.notebook.course.errors import CourseError
@@ -23,6 +26,33 @@ def replacing(path: Path) -> Iterator[IO[str]]:
             yield file
     except OSError as error:
         raise CourseError(f"{path} cannot be written: {error.strerror}") from error
+
+
+def keep_backup(path: Path, content: bytes) -> Path:
+    """Write `content` to the first unused name of the form ``STEM.old-1.SUFFIX``, and return that path."""
+    names = (path.with_stem(f"{path.stem}.old-{number}") for number in count(1))
+    backup = next(name for name in names if not name.exists())
+    with open_atomic(backup) as file:
+        file.write(content)
+    return backup
+
+
+def require_replaceable(path: Path, is_earlier_output: Callable[[Path], bool]) -> None:
+    """Raise CourseError if writing to `path` would destroy a file that the same command did not write."""
+    if not path.is_file() or not path.stat().st_size:
+        return
+    with suppress(ValueError, BadZipFile, csv.Error):
+        if is_earlier_output(path):
+            return
+    raise CourseError(
+        f"{path} already exists, and does not look like this command's output. Move it, or use another name."
+    )
+
+
+def has_headings(path: Path, headings: Sequence[str]) -> bool:
+    """Whether the file is a CSV table whose first columns have these headings."""
+    with path.open(encoding="utf-8-sig", errors="replace", newline="") as file:
+        return next(csv.reader(file), [])[: len(headings)] == list(headings)
 
 
 def as_text(value: Any) -> Any:

@@ -13,9 +13,7 @@ one of those, its solutions must be included.
 
 from __future__ import annotations
 
-import os
 import shlex
-import subprocess
 import tomllib
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -26,6 +24,7 @@ from grading.classroom.configuration.hint_policy import HintPolicy
 from grading.classroom.configuration.weights import questions_in
 from grading.classroom.reading.notebooks import notebook_files
 from grading.classroom.reading.submitted_notebook import read
+from grading.content.confidential import ADVICE, secrets_in_file, secrets_in_sources, tracked_files
 from grading.content.course import CourseLab
 from grading.teaching.handouts import handout_settings, withheld_hints
 from grading.teaching.handouts.handout_conflicts import HandoutConflict
@@ -99,11 +98,13 @@ def hand_out(
         del files[name]
         yield f"Left out {name}: {reason}.".encode(errors="replace").decode()  # names may be invalid UTF-8
 
+    _require_no_secrets(folder, chosen_labs, files)
     plan = HandoutPlan(chosen_labs, solved, files, hints, adaptation)
     yield from write_handout(root, folder, plan, replace=replace)
     yield from handout_settings.summary_lines(chosen_labs, adaptation)
     yield from _warnings_about_answers(chosen_labs, folder)
     yield from _warnings_about_strays(strays, folder)
+    yield from _warnings_about_added_files(files, folder)
     yield _summary(plan, folder)
 
 
@@ -143,6 +144,13 @@ def _warnings_about_strays(strays: Collection[str], folder: Path) -> Iterator[st
     for name in strays:
         if (folder / name).exists():
             yield f"Warning: {folder / name} is still in the handout. Delete it unless students need it."
+
+
+def _warnings_about_added_files(course_files: Collection[str], folder: Path) -> Iterator[str]:
+    """Yield a warning for each secret in a file that was put into the handout itself."""
+    for name, path in learners_files(folder).items():
+        if name not in course_files and path.name != "answers.json":
+            yield from (f"Warning: {secret}. Move it out of the handout." for secret in secrets_in_file(path))
 
 
 def _summary(plan: HandoutPlan, folder: Path) -> str:
@@ -189,7 +197,7 @@ def _code_files(root: Path, labs: Mapping[str, CourseLab]) -> set[Path]:
 
 def find_strays(root: Path, names: Collection[str], labs: Mapping[str, CourseLab]) -> dict[str, str]:
     """Return the files that are not part of the course, each mapped to the reason for excluding it."""
-    tracked = _tracked_files(root)
+    tracked = tracked_files(root)
     notebooks = _notebook_names(labs)
     code_files = _code_files(root, labs)
 
@@ -210,18 +218,14 @@ def find_strays(root: Path, names: Collection[str], labs: Mapping[str, CourseLab
     return strays
 
 
-def _tracked_files(root: Path) -> set[str] | None:
-    """Return the paths in Git's index, or None if the course is not a Git clone."""
-    if not (root / ".git").exists():
-        return None
-    try:
-        listing = subprocess.run(["git", "ls-files", "-z"], cwd=root, capture_output=True, check=True)
-    except (OSError, subprocess.CalledProcessError) as error:
-        cause = os.fsdecode(getattr(error, "stderr", b"")).strip() or error
-        raise CourseError(
-            f"Git is needed to tell the course's files from your own in {root}, but it failed: {cause}"
-        ) from error
-    return set(os.fsdecode(listing.stdout).split("\0"))
+def _require_no_secrets(folder: Path, labs: Mapping[str, CourseLab], files: Mapping[str, Path]) -> None:
+    """Raise CourseError if students would get marked text. The notebooks come from the labs' sources."""
+    secrets = [secret for lab in labs.values() for secret in secrets_in_sources(lab.files("source"))]
+    for name in sorted(files.keys() - _notebook_names(labs)):
+        secrets += secrets_in_file(files[name])
+    if secrets:
+        error_class = HandoutConflict if lab_folders(folder) else CourseError  # as in ``require_solvable``
+        raise error_class("\n".join([*secrets, ADVICE, "Nothing was changed. Correct this, and run build."]))
 
 
 # -- Finding the answers and earlier labs that the labs need ---------------------------------------

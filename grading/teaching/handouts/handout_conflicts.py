@@ -17,6 +17,7 @@ from grading.teaching.handouts.withheld_hints import PLACEHOLDER
 from labkit.command.update.history import read_history
 from labkit.command.update.record import is_newer, read_record
 from labkit.notebook.course.errors import CourseError
+from labkit.notebook.course.folder import lab_folders
 from labkit.notebook.course.lab_contents import HINTS_FILE
 
 PUBLISHED = Path(__file__).with_name("published_files.txt")
@@ -44,6 +45,7 @@ def require_no_conflict(
     _require_same_source(folder, previous_source, source, changes)
     _require_no_downgrade(folder, previous_version, version, changes)
     _require_no_edits_in_handout(folder, source, changes)
+    _require_same_labs(stage, folder, changes)
 
     # In two cases, only the files can reveal a different source: the handout names none (None), or it came
     # from a wheel or archive, all of which count as the same source (PACKAGE_FILE).
@@ -61,6 +63,16 @@ def _require_same_source(
     if previous_source and previous_source != source and changes:
         problem = f"came from {previous_source.description}, but this command uses another source"
         raise _conflict(folder, f"{problem}, {source.description}", changes, _USE_SAME_SOURCE)
+
+
+def _require_same_labs(stage: Path, folder: Path, changes: Sequence[FileChange]) -> None:
+    """Refuse to replace a lab that students have by another lab with its number."""
+    handed_out = [path.name for path in lab_folders(folder)]
+    for new in lab_folders(stage):
+        namesakes = [name for name in handed_out if name[:2] == new.name[:2]]
+        if namesakes and new.name not in namesakes:
+            problem = f"has the lab {namesakes[0]}, which {new.name} would replace"
+            raise _conflict(folder, problem, changes, "To keep the lab, restore its folders in the course.")
 
 
 def _require_no_downgrade(

@@ -55,8 +55,10 @@ def test_the_estimate_replaces_the_placeholder_and_an_authors_own_time_is_kept()
 @pytest.mark.parametrize("id", all_labs())
 def test_no_notebook_of_the_course_states_its_own_time(id):
     for part in read_source(open_lab(id).files("source")):
-        (row,) = re.findall(r"\| Time \|.*", part.cells[0].text)
-        assert f"about {duration.PLACEHOLDER}" in row
+        rows = re.findall(r"\| Time \|.*", part.cells[0].text)
+        advice = f"the first cell of {part.cells[0].file} needs one row '| Time | about {{estimate}} |'"
+        assert len(rows) == 1, advice
+        assert f"about {duration.PLACEHOLDER}" in rows[0], advice
 
 
 def test_the_syllabus_states_the_rates():
