@@ -32,11 +32,11 @@ from grading.authoring.programs import is_project, open_project, open_unbuilt
 from grading.authoring.project_command import BUDGET_HELP, LAB_HELP
 from grading.authoring.project_soak import SEEDS, soak_project, soak_variants
 from grading.authoring.reference import reference
-from grading.authoring.reference_grade import verify_reference
 from grading.authoring.revisions import declarations
 from grading.authoring.soak import kills, late, matrix, soaked
 from grading.authoring.validation import require_valid_sources
 from grading.classroom.configuration.settings import configured_roster
+from grading.classroom.reference_grade import verify_reference
 from grading.content.course import FIRST_OWN_LAB, ROOT, CourseLab, all_labs, open_lab
 from grading.content.installation import require_matching_kit
 from grading.content.lint import SourceError

@@ -10,7 +10,7 @@
 See ``grading.content`` for the other terms. Read ``build`` and ``answers`` first. The modules, by subject:
 
 - Building a lab: ``build``, ``revisions``, ``conflicts``, ``new``.
-- Finding its author's mistakes: ``validation``, ``dependencies``, ``reference_grade``.
+- Finding its author's mistakes: ``validation``, ``dependencies``.
 - Executing its notebooks: ``execute``, ``kernel_setup``, ``batch_kernel``, ``claims``, ``misleading``.
 - Generated pages: ``course_map``, ``counts``, ``reference``.
 - Notes and tours: ``notes``, ``scripted_run``, ``tours``.

@@ -26,7 +26,7 @@ from grading.authoring.execute import Executed, execute
 from grading.authoring.misleading import misleading
 from grading.authoring.revisions import revisions_text
 from grading.authoring.validation import require_valid_sources as require_valid_sources
-from grading.classroom.records.safe_output import keep_backup
+from grading.content.backups import keep_backup
 from grading.content.cell_ids import extended_history
 from grading.content.course import ROOT, CourseLab, open_lab
 from grading.content.source_cells import SourceCell

@@ -16,4 +16,5 @@ Other terms are defined in ``labkit.notebook``, ``labkit.loading``, ``labkit.jud
 Read ``command``, ``class_run`` and ``workers`` first. A submission then passes through ``reading``,
 ``examining`` and ``adjusting``, and ``report`` writes the tables. They build on ``records``,
 ``configuration`` and ``people``. Other commands load the finished grades through ``results``.
+``reference_grade`` grades a lab's own solutions.
 """

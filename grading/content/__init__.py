@@ -13,5 +13,5 @@ Read ``course`` first: the build and the grader both start from it. Then, by sub
 - Parsing: ``source_cells``, ``source``, ``solution_stubs``, ``lint``.
 - Finding an author's mistakes: ``confidential``, ``repeated_checks``.
 - Generating notebooks: ``collapsing``, ``duration``, ``navigation``, ``cell_ids``, ``notebook``.
-- Support for grading: ``roles``, ``titles``, ``installation``.
+- Support for grading: ``roles``, ``titles``, ``installation``, ``backups``.
 """

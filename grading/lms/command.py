@@ -13,9 +13,10 @@ from grading.classroom.configuration.settings import read_settings, settings_fil
 from grading.classroom.last_run import RunDetails
 from grading.classroom.records.record import Record
 from grading.classroom.records.record_text import printable
-from grading.classroom.records.safe_output import has_headings, keep_backup, require_replaceable
+from grading.classroom.records.safe_output import has_headings, require_replaceable
 from grading.classroom.records.tables import write_table
 from grading.classroom.results import NO_POINTS, read_results
+from grading.content.backups import keep_backup
 from grading.content.course import open_lab
 from grading.lms import collect_command
 from grading.lms.autograder import CHECKING_SHARE

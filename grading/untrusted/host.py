@@ -56,7 +56,12 @@ class Given:
 
     def replace(self, channel: socket.socket) -> None:
         """Receive the given code from the judge, load it, and acknowledge it."""
-        self.loaded = Bundle.from_encoded(_read_request(channel)["bundle"]).load_given()
+        try:
+            self.loaded = Bundle.from_encoded(_read_request(channel)["bundle"]).load_given()
+        except Exception as error:  # the judge reads the last line of output as soon as the channel closes
+            reason = " ".join(f"{type(error).__name__}: {error}".split())
+            print(f"the lab's given code raised {reason}", file=sys.stderr, flush=True)
+            os._exit(1)
         self._warm_up()
         gc.collect()
         gc.freeze()

@@ -39,13 +39,13 @@ def test_right_answers_written_differently_pass_every_check(id, file):
     lab = open_lab(id)
     tried = list(try_answers(lab, lab.own / file, host="local", budget="small"))
     odd = [f"{t.answer}: {t.title}: {t.status} {t.what}" for t in tried if t.status != "passed"]
-    assert len({t.answer for t in tried}) >= 2
+    assert len({t.answer for t in tried}) >= 2, f"add a second correct answer to {lab.own / file}"
     assert odd == []
 
 
 def test_every_lab_with_exercises_has_wrong_and_right_answers():
     exercises = [id for id in LABS if (lab := open_lab(id)).exercises and not is_project(lab)]
-    assert exercises == GRADED == sorted({id for id, _ in RIGHT})
+    assert exercises == GRADED == sorted({id for id, _ in RIGHT}), "a lab lacks wrong.py or right.py"
 
 
 @pytest.mark.slow
@@ -62,7 +62,7 @@ def test_every_check_rejects_some_wrong_answer(id):
     rejected = witnesses(lab, "small", try_first=KNOWN_WITNESSES.get(id))
     print(matrix(lab, rejected))
     idle = [c.title for c in lab.checks if not any(c.name in names for names in rejected.values())]
-    assert idle == []
+    assert idle == [], "add an answer to wrong.py that each of these checks rejects"
 
 
 def bound_in(path):

@@ -127,7 +127,9 @@ SAMPLED_LABS = [
 @pytest.mark.parametrize("id", SAMPLED_LABS)
 def test_a_wrong_answer_to_each_exercise_is_rejected(id):
     sample = [answer for lab, file in FILES if lab == id for answer in answers_in(id, file)[0]]
-    assert {exercise for answer in sample for exercise in answer.exercises} == set(lab_of(id).exercises)
+    assert {exercise for answer in sample for exercise in answer.exercises} == set(lab_of(id).exercises), (
+        "every exercise needs an answer in wrong.py"
+    )
     assert problems(lab_of(id), sample) == []
 
 

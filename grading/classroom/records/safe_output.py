@@ -6,7 +6,6 @@ import csv
 import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from itertools import count
 from pathlib import Path
 from typing import IO, Any
 from zipfile import BadZipFile
@@ -26,15 +25,6 @@ def replacing(path: Path) -> Iterator[IO[str]]:
             yield file
     except OSError as error:
         raise CourseError(f"{path} cannot be written: {error.strerror}") from error
-
-
-def keep_backup(path: Path, content: bytes) -> Path:
-    """Write `content` to the first unused name of the form ``STEM.old-1.SUFFIX``, and return that path."""
-    names = (path.with_stem(f"{path.stem}.old-{number}") for number in count(1))
-    backup = next(name for name in names if not name.exists())
-    with open_atomic(backup) as file:
-        file.write(content)
-    return backup
 
 
 def require_replaceable(path: Path, is_earlier_output: Callable[[Path], bool]) -> None:

@@ -7,6 +7,7 @@ import json
 import random
 import shutil
 import subprocess
+import sys
 import zipfile
 
 import pytest
@@ -151,6 +152,16 @@ def test_an_output_replaces_only_its_own_kind_of_file(course, command, name):
     assert list(course.folder.glob("*.old-*")) == []
 
 
+@pytest.mark.slow
+def test_nbval_does_not_replace_a_roster(course):
+    course.submit()
+    course.append("roster.csv", "student,name\nada,Ada\n")
+    command = [sys.executable, "-m", "pytest", "--nbval-lax", "submitted", "--course=course"]
+    done = subprocess.run([*command, "--students-csv=course/roster.csv"], capture_output=True, text=True)
+    assert "roster.csv already exists" in done.stderr
+    assert course.read("roster.csv") == "student,name\nada,Ada\n"
+
+
 def test_an_edited_export_is_backed_up(course):
     course.submit()
     course.grade()
@@ -241,11 +252,11 @@ def test_checks_with_one_title_add_up_in_their_column(course):
 @pytest.mark.parametrize(
     ("old", "new", "message"),
     [
-        ('check("90.2")', 'check("90.1")', "source.py:48: cell check=90.2 checks 90.1"),
+        ('check("90.2")', 'check("90.1")', "source.py:47: cell check=90.2 checks 90.1"),
         ('check("90.2")', '# check("90.2")', "checks nothing"),
         ('check("90.2")', 'check("90.2")\n### BEGIN HIDDEN TESTS', "students would get"),
-        ("# - Two times.", "# - Two times.\n#%% [markdwon]", "source.py:54: unknown cell marker"),
-        ("# - Two times.", "# - Two times.\n#%%markdown", "source.py:54: unknown cell marker"),
+        ("# - Two times.", "# - Two times.\n#%% [markdwon]", "source.py:53: unknown cell marker"),
+        ("# - Two times.", "# - Two times.\n#%%markdown", "source.py:53: unknown cell marker"),
         ("# - Two times.", "# - Two times.\nprint(2)", "would become part of a hint"),
     ],
 )
@@ -300,7 +311,7 @@ def test_only_possible_data_changes_the_digest(course, name, is_data):
             GIVEN,
             "import annotations\n",
             'import annotations\nfrom labkit import dataset\nORDERS = dataset("cafe_orders")\n',
-            "pass it as an argument",
+            "the lab's given code raised",
         ),
     ],
 )
@@ -313,7 +324,7 @@ def test_build_check_fails_if_the_reference_loses_points(course, name, old, new,
     output = course.run("build", "--check", "90", status=1)
     assert output.startswith("Lab 90: the reference solutions fail in the grader")
     assert message in output
-    print(output)
+    assert "Traceback" not in output
 
 
 def test_build_check_grades_only_a_whole_lab_and_only_in_a_sandbox(course, monkeypatch):

@@ -19,6 +19,7 @@ from grading.content.course import CourseLab, all_labs, open_lab
 from grading.content.lint import SourceError, read_checked
 from labkit.cluster.recording import load_recording
 from labkit.command.update.cells import checksum
+from labkit.command.update.history import HISTORY_FILE, CellHistory, history_text
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import lab_of
 from labkit.notebook.program import answers
@@ -171,6 +172,8 @@ def test_a_stale_notebook_is_detected_and_rebuilt(lab: CourseLab) -> None:
     (path,) = lab.lab.folder.glob("*.ipynb")
     path.write_text(path.read_text().replace("Tiny", "Small"))
     (lab.lab.folder / "90z_old.ipynb").write_text("{}")
+    history = lab.lab.folder / HISTORY_FILE
+    history.write_text(history_text({**lab.history, "90z_old.ipynb": CellHistory()}))
     assert [line.partition(" ")[0] for line in stale(lab)] == [
         "labs/90_tiny/90_tiny.ipynb",
         "labs/90_tiny/90z_old.ipynb",

@@ -25,13 +25,14 @@ def project():
 
 @pytest.mark.parametrize("id", all_labs())
 def test_a_notebook_links_home_to_its_notes_and_to_its_neighbours(id):
-    paths = sorted(ROOT.glob(f"labs/{id}_*/*.ipynb"))
+    lab = open_lab(id)
+    paths = [lab.lab.folder / name for name in lab.cells_by_notebook]
     pages = sorted(ROOT.glob("labs/notes/*.md"))
     notes = [f"../notes/{page.name}" for page in pages if page.name[:2] in BORROWED_NOTES.get(id, [id])]
     for number, path in enumerate(paths):
         title, top, *_, bottom = read_notebook(path)
         neighbours = [other.name for index, other in enumerate(paths) if abs(index - number) == 1]
-        assert title.source.startswith("# Lab ")
+        assert title.source.startswith("# Lab "), f"the title of {path.name} must begin with 'Lab {id}'"
         assert re.findall(r"\]\((.*?)\)", top.source) == ["../README.md", *notes, *neighbours]
         assert bottom.source == top.source
         assert without_links(top.source) == ""

@@ -6,8 +6,10 @@ seeds, and runs answers in a sandbox without the lab's files.
 
 from __future__ import annotations
 
+import io
 import sys
 from collections.abc import Iterator
+from contextlib import redirect_stderr
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -50,7 +52,7 @@ def verify_reference(lab: CourseLab) -> Iterator[str]:
         kind = "public" if check["public"] else "hidden"
         yield f"  {question}, {kind} check {check['name']}: {check['what']}"
     for flag in record["flags"]:
-        yield f"  {flag}"
+        yield f"  {flag.splitlines()[-1] if record.get('failed') else flag}"  # omit a traceback
     if record.get("failed") or any("problem" in check for _, check in failed):
         yield f"  {FILE_ADVICE}"
 
@@ -67,4 +69,5 @@ def _graded_reference(lab: CourseLab) -> Record:
             (folder / name).write_text(text, encoding="utf-8")
         grading = Grading(settings, Path(temporary, "grades"), host="sandbox")
         worker = Worker(root, grading, private=(root / "grading", root / ".labkit"))
-        return worker.grade(Location("reference", lab.name, lab.id, folder))
+        with redirect_stderr(io.StringIO()):  # the record's flags report a failure of the grader
+            return worker.grade(Location("reference", lab.name, lab.id, folder))
