@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ast
 import json
-from collections import Counter
 from pathlib import Path
 
 import pytest
@@ -40,21 +39,20 @@ def test_right_answers_written_differently_pass_every_check(id, file):
     lab = open_lab(id)
     tried = list(try_answers(lab, lab.own / file, host="local", budget="small"))
     odd = [f"{t.answer}: {t.title}: {t.status} {t.what}" for t in tried if t.status != "passed"]
-    assert len({t.answer for t in tried}) >= 2
+    assert len({t.answer for t in tried}) >= 2, f"add a second correct answer to {lab.own / file}"
     assert odd == []
 
 
 def test_every_lab_with_exercises_has_wrong_and_right_answers():
     exercises = [id for id in LABS if (lab := open_lab(id)).exercises and not is_project(lab)]
-    assert exercises == GRADED == sorted({id for id, _ in RIGHT})
+    assert exercises == GRADED == sorted({id for id, _ in RIGHT}), "a lab lacks wrong.py or right.py"
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("id", LABS)
 def test_check_names_are_unique_within_a_lab(id):
-    """The judge selects checks by name, so a duplicate would be judged along with the first."""
-    names = Counter(check.name for check in open_lab(id).checks)
-    assert [name for name, count in names.items() if count > 1] == []
+    """The judge selects checks by name, so a duplicate would not count."""
+    assert open_lab(id).repeated_checks == []
 
 
 @pytest.mark.slow
@@ -64,7 +62,7 @@ def test_every_check_rejects_some_wrong_answer(id):
     rejected = witnesses(lab, "small", try_first=KNOWN_WITNESSES.get(id))
     print(matrix(lab, rejected))
     idle = [c.title for c in lab.checks if not any(c.name in names for names in rejected.values())]
-    assert idle == []
+    assert idle == [], "add an answer to wrong.py that each of these checks rejects"
 
 
 def bound_in(path):

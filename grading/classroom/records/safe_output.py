@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import csv
 import re
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import IO, Any
+from zipfile import BadZipFile
 
 from labkit.interpreter.atomic_file import open_atomic
 from labkit.notebook.course.errors import CourseError
@@ -23,6 +25,24 @@ def replacing(path: Path) -> Iterator[IO[str]]:
             yield file
     except OSError as error:
         raise CourseError(f"{path} cannot be written: {error.strerror}") from error
+
+
+def require_replaceable(path: Path, is_earlier_output: Callable[[Path], bool]) -> None:
+    """Raise CourseError if writing to `path` would destroy a file that the same command did not write."""
+    if not path.is_file() or not path.stat().st_size:
+        return
+    with suppress(ValueError, BadZipFile, csv.Error):
+        if is_earlier_output(path):
+            return
+    raise CourseError(
+        f"{path} already exists, and does not look like this command's output. Move it, or use another name."
+    )
+
+
+def has_headings(path: Path, headings: Sequence[str]) -> bool:
+    """Whether the file is a CSV table whose first columns have these headings."""
+    with path.open(encoding="utf-8-sig", errors="replace", newline="") as file:
+        return next(csv.reader(file), [])[: len(headings)] == list(headings)
 
 
 def as_text(value: Any) -> Any:
