@@ -28,10 +28,11 @@ class NotebookSimulation(Simulation):
 
 def simulate(
     node: type[Node],
-    nodes: int | Mapping[str, str] = 3,
+    nodes: int | Mapping[str, str | type[Node]] = 3,
     *,
     client: type[Client] | None = None,
     workload: Mapping[str, Sequence[Sequence[Any]]] | None = None,
+    gap_ms: float = 5,
     seed: int = 0,
     until_ms: float = 2_000,
     partition_ms: tuple[float, float] | None = None,
@@ -42,7 +43,9 @@ def simulate(
 ) -> Simulation:
     """Simulate `nodes` instances of the class `node` for `until_ms` of virtual time, and return the run.
 
-    - `workload` maps each client id to its operations, and `client` is the class of those clients.
+    - The nodes are called n1, n2 and so on. For several roles, pass ``{"n1": Primary, "n2": Backup}``.
+    - `workload` lists each client's operations as (f, key, value): ``{"c1": [("write", "x", 1)]}``.
+      `client` is the class of those clients. Each waits `gap_ms` between its operations.
     - `link` configures every link: ``loss=0.2``, ``delay_ms=(1, 10)``, ``duplication=0.1``.
     - With `fifo`, each link delivers its messages in order and at most once, like TCP.
     - ``partition_ms=(300, 800)`` isolates the first node during that interval, and then heals all links.
@@ -54,16 +57,57 @@ def simulate(
     """
     if not isinstance(events_max, Real) or not events_max >= 1:
         raise ValueError(f"events_max must be a positive number, such as 100_000, not {events_max!r}")
-    roles = [node] if client is None else [node, client]
-    client_role = "" if client is None else client.__name__
-    system = System.of(nodes, node.__name__, client=client_role, workload=workload, fifo=fifo)
-    program = LocalProgram.of(*roles)
+    classes, system = assemble(node, nodes, client=client, workload=workload, gap_ms=gap_ms, fifo=fifo)
+    program = LocalProgram.of(*classes)
     run = NotebookSimulation(program, system, seed=seed, link=Link(**link), events_max=events_max)
     run.track_leaders()
-    if partition_ms is not None:
-        start_ms, end_ms = partition_ms
-        run.at(start_ms, run.isolate, system.node_ids[0]).at(end_ms, run.heal)
-    if script is not None:
-        script(run)
+    schedule_faults(run, until_ms, partition_ms, script)
     with watched():  # raises an exception if a node's code hangs
         return run.run(until_ms)
+
+
+def assemble(
+    node: type[Node],
+    nodes: int | Mapping[str, str | type[Node]] = 3,
+    *,
+    client: type[Client] | None = None,
+    workload: Mapping[str, Sequence[Sequence[Any]]] | None = None,
+    gap_ms: float = 5,
+    fifo: bool = False,
+) -> tuple[list[type[Node]], System]:
+    """Return the classes, with `node` first, and the system that these arguments of ``simulate`` describe."""
+    classes = [node] if client is None else [node, client]
+    members: Any = nodes
+    if isinstance(nodes, Mapping):
+        classes += [role for role in nodes.values() if not isinstance(role, str)]
+        members = {node_id: getattr(role, "__name__", role) for node_id, role in nodes.items()}
+    for role in classes:
+        if not (isinstance(role, type) and issubclass(role, Node)):
+            raise TypeError(f"expected a subclass of Node, without quotes or parentheses, but got {role!r}")
+    if workload and client is None:
+        raise TypeError("a workload needs client=, the subclass of Client that invokes its operations")
+
+    client_role = "" if client is None else client.__name__
+    system = System.of(
+        members, node.__name__, client=client_role, workload=workload, gap_ms=gap_ms, fifo=fifo
+    )
+    return classes, system
+
+
+def schedule_faults(
+    run: Any, until_ms: float, partition_ms: tuple[float, float] | None, script: Callable[[Any], None] | None
+) -> None:
+    """Apply these arguments of ``simulate`` to a new simulation or cluster, and point out doubtful times."""
+    if until_ms < 0:
+        print(f"! until_ms={until_ms} is negative, so the run ends before anything happens.")
+    if partition_ms is not None:
+        start_ms, end_ms = partition_ms
+        if end_ms < start_ms:
+            print(
+                f"! partition_ms={partition_ms} ends before it starts, so it never heals. Use (start, end)."
+            )
+        elif start_ms >= until_ms:
+            print(f"! partition_ms={partition_ms} has no effect on a run that ends at until_ms={until_ms}.")
+        run.at(start_ms, run.isolate, run.system.node_ids[0]).at(end_ms, run.heal)
+    if script is not None:
+        script(run)
