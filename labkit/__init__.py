@@ -53,13 +53,9 @@ if TYPE_CHECKING:  # the same names as in _HOME, for type checkers and editors
     from labkit.judging.directed.driver import drive as drive
     from labkit.judging.model_based_testing import model_based_test as model_based_test
     from labkit.judging.model_based_testing import questions as questions
-    from labkit.judging.model_checking import all_orders as all_orders
-    from labkit.judging.model_checking import model_check as model_check
     from labkit.judging.node_harness import by_hand as by_hand
     from labkit.judging.node_harness import node_harness as node_harness
     from labkit.judging.rules import linearizable as linearizable
-    from labkit.judging.seeded_runs.random_walks import walks as walks
-    from labkit.judging.seeded_runs.simulation_testing import scenarios as scenarios
     from labkit.judging.verdict import dice as dice
     from labkit.judging.verdicts.assertions import checks as checks
     from labkit.judging.verdicts.assertions import expect as expect
@@ -85,6 +81,10 @@ if TYPE_CHECKING:  # the same names as in _HOME, for type checkers and editors
     from labkit.notebook.checking.verify import verify as verify
     from labkit.notebook.course.lab import load_lab as load_lab
     from labkit.notebook.datasets import dataset as dataset
+    from labkit.notebook.experiments import all_orders as all_orders
+    from labkit.notebook.experiments import model_check as model_check
+    from labkit.notebook.experiments import scenarios as scenarios
+    from labkit.notebook.experiments import walks as walks
     from labkit.notebook.live_panel import panel as panel
     from labkit.notebook.program.decorator import exercise as exercise
     from labkit.notebook.program.decorator import unwritten as unwritten
@@ -127,7 +127,7 @@ _HOME = {
     "Tour": "notebook.tour",
     "Violation": "nodes.facts",
     "Walk": "runs.schedules.explorer",
-    "all_orders": "judging.model_checking",
+    "all_orders": "notebook.experiments",
     "by_hand": "judging.node_harness",
     "check": "notebook.checking.check",
     "check_isolation": "consistency.isolation",
@@ -152,7 +152,7 @@ _HOME = {
     "load_project": "notebook.checking.milestones",
     "message": "nodes.message",
     "model_based_test": "judging.model_based_testing",
-    "model_check": "judging.model_checking",
+    "model_check": "notebook.experiments",
     "node_harness": "judging.node_harness",
     "panel": "notebook.live_panel",
     "practice": "notebook.study.practice",
@@ -162,7 +162,7 @@ _HOME = {
     "reach": "judging.verdicts.goals",
     "replay": "notebook.checking.check",
     "reveal": "notebook.study.predictions",
-    "scenarios": "judging.seeded_runs.simulation_testing",
+    "scenarios": "notebook.experiments",
     "seeded_random": "judging.verdicts.trials",
     "show_source": "notebook.program.source_listing",
     "simulate": "notebook.simulate",
@@ -172,12 +172,21 @@ _HOME = {
     "unwritten": "notebook.program.decorator",
     "use_answers": "notebook.program.earlier",
     "verify": "notebook.checking.verify",
-    "walks": "judging.seeded_runs.random_walks",
+    "walks": "notebook.experiments",
 }
 """The module that exports each public name, relative to ``labkit``. ``__getattr__`` imports it lazily."""
 
-_NEED_CELL_HISTORY = ("exercise", "check", "use_answers", "check_project", "load_project")
-"""These functions use the cells that a notebook has run, so importing one of them starts to record cells."""
+_NEED_CELL_HISTORY = (
+    "exercise",
+    "check",
+    "use_answers",
+    "check_project",
+    "load_project",
+    "simulate",
+    "Simulation",
+    "start_cluster",
+)
+"""These names use a notebook's cells or report below them, so importing one starts to record cells."""
 
 __all__ = sorted(_HOME)
 

@@ -38,8 +38,8 @@ class Staleness:
 
 
 def staleness(history: Iterable[Operation], *, initial: Any = None) -> list[Staleness]:
-    """Return the staleness of every successful read, in order of invocation."""
-    relation = reads_from(history, initial)
+    """Return the staleness of every successful read of a history or a run, in order of invocation."""
+    relation = reads_from(getattr(history, "history", history), initial)
     writes: dict[Any, list[Operation]] = {}
     for op in sorted(relation.operations, key=lambda op: op.invoked):
         if op.f not in READS:

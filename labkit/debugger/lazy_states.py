@@ -16,6 +16,7 @@ from typing import Any, NamedTuple
 from labkit.debugger.saved_definitions import SavedDefinitions
 from labkit.debugger.steps import NodeState
 from labkit.interpreter.garbage_collection import gc_disabled
+from labkit.nodes import stops
 from labkit.nodes.capture.node_state import snapshot_of
 from labkit.nodes.events import Effect
 from labkit.nodes.handle import LocalHandle
@@ -87,7 +88,13 @@ class LoggingHandle:
     def with_attributes(self, state: NodeState, count: int) -> NodeState:
         """Return `state` with the attributes after `count` calls. They are None if the node has diverged."""
         if count not in self._snapshots and not self._has_diverged:
-            with self._definitions.restored(), self._guard(), gc_disabled(), redirect_stdout(io.StringIO()):
+            with (
+                self._definitions.restored(),
+                self._guard(),
+                stops.muted(),
+                gc_disabled(),
+                redirect_stdout(io.StringIO()),
+            ):
                 self._recover(self._batch_around(count))
         if count not in self._snapshots:
             return state._replace(attributes=None)

@@ -22,6 +22,7 @@ from labkit.debugger.steps import LazyState, Step
 from labkit.debugger.timeline import Timeline, numbered_sends
 from labkit.debugger.trace_steps import split, with_logged_states
 from labkit.interpreter.garbage_collection import gc_disabled
+from labkit.nodes import stops
 from labkit.nodes.capture.node_state import snapshot_of
 from labkit.nodes.facts import Violation
 from labkit.nodes.handle import Handle, LocalHandle
@@ -71,7 +72,7 @@ def record(
     def note_divergence(node: NodeId) -> None:
         timeline.note += f" {DIVERGED.format(node)}"
 
-    with guard(), gc_disabled():
+    with guard(), stops.muted(), gc_disabled():
         steps, step_index_by_event = split(trace, getattr(source, "fault_details", {}))
         history = getattr(source, "history", None) or History()
 

@@ -22,6 +22,7 @@ from labkit.debugger.stepper import Stepper
 from labkit.debugger.steps import DebuggerError, Step
 from labkit.debugger.timeline import Timeline, numbered_sends
 from labkit.interpreter.garbage_collection import gc_disabled
+from labkit.nodes import stops
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
 from labkit.runs.disk import Damage
@@ -136,7 +137,7 @@ class Session(Cursor):
         stepper = self._stepper
         self._stepper = None  # an interrupted stepper must not be used again
         is_at_end = start == len(self.timeline.steps) - 1
-        with self._guard(), gc_disabled():
+        with self._guard(), stops.muted(), gc_disabled():
             if stepper is None or not is_at_end:
                 stepper = stepper_at(self.timeline, setup, start)
             steps = self.timeline.steps[: start + 1] + perform(stepper, action)
@@ -190,7 +191,7 @@ class Session(Cursor):
         if self._reload is None:
             raise DebuggerError("this debugger has no access to the code; open the run with debug(...)")
         setup, note = self._reload(self._setup(), classes)
-        with self._guard():
+        with self._guard(), stops.muted():
             timeline, difference = rerun(self.timeline, setup)
         timeline.note = f"{note} {timeline.note}".strip()
 

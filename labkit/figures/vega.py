@@ -6,6 +6,7 @@ chart's output therefore also includes an SVG image and a text table.
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
@@ -92,6 +93,7 @@ def rendered(
 
     JupyterLab hangs on the legend of an empty data set, so Vega-Lite is omitted for such a chart.
     """
+    spec = json.loads(json.dumps(spec, default=str))  # a run's frames hold messages and sets
     bundle: dict[str, Any] = {}
     # Matches inline data, 'values': [], and a named data set, such as 'data-4f53': [].
     has_empty_data = re.search(r"'(values|data-\w+)': \[\]", str(spec))

@@ -8,41 +8,60 @@ times. The call that found the counterexample then runs the saved steps instead 
 
 from __future__ import annotations
 
+import random
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from dataclasses import replace
 
+from labkit.judging.seeded_runs.experiments import begin_experiment, seeds_to_run
+from labkit.judging.seeded_runs.schedule_failure import fail
 from labkit.judging.verdicts.assertions import failure_of
-from labkit.judging.verdicts.check_types import CheckViolation
+from labkit.judging.verdicts.check_types import CheckViolation, Undecided
 from labkit.judging.verdicts.evidence import NO_LONGER_FAILS, search_skipped, searched
+from labkit.judging.verdicts.judges import checked_judge
 from labkit.judging.verdicts.replayed import Replayed
 from labkit.judging.verdicts.trials import trial
+from labkit.nodes import stops
 from labkit.nodes.facts import Violation
+from labkit.nodes.node import Node
 from labkit.nodes.program import LocalProgram, Program, Unwritten
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.system import System
 from labkit.reports.counterexample import Counterexample
 from labkit.runs.derived_facts import Derive
 from labkit.runs.model_checker.frozen import NotComparable
-from labkit.runs.model_checker.search import Bounds, PredicateError, Stage, search
-from labkit.runs.schedules.experiment import Experiment
+from labkit.runs.model_checker.search import Bounds, Found, PredicateError, Stage, search
+from labkit.runs.model_checker.states import REPEATABLE
+from labkit.runs.schedules.experiment import Experiment, Judge
 from labkit.runs.schedules.world import saved_duplicates
 from labkit.shrinking.shrink import counterexample
 
 SEED = "all orders"
 """The placeholder seed of a counterexample that model checking found."""
+OTHER_SEEDS = 8
+"""If nodes use ``self.random``, a search with a judge is repeated with this many other seeds."""
 
 
 def model_check(
-    program: Program,
+    program: Program | type[Node],
     system: System,
-    bounds: Bounds,
-    about: str,
+    bounds: Bounds | None = None,
+    about: str = "",
     *,
+    judge: Judge | None = None,
     derive: Iterable[Derive] = (),
     stages: Sequence[Stage] = (),
     unreached: str | None = "",  # "" reports that the search was skipped, and why
 ) -> None:
     """Model-check `system`: fail if any order of events within `bounds` violates an invariant.
+
+    Messages may be lost, reordered and duplicated; with `fifo`, they are only delayed. There is no clock, so
+    any pending timer may fire next. ``bounds=Bounds(restarts=1)`` adds a crash. Start with two or three
+    operations and no retries: a search is incomplete if it reaches ``Bounds.states_max``, and it cannot
+    enumerate the choices of ``self.random``.
+
+    `judge` sees only ``run.history``, for every prefix of every run, so it must test a safety property.
+    It may rely on the results, and on which operations returned before another began.
 
     The report lists the size of the search under the label `about`. With `stages`, the search proceeds
     from one goal to the next. If a goal is unreachable, the report shows the text `unreached`. Pass
@@ -51,10 +70,15 @@ def model_check(
     The search is skipped if the nodes' states cannot be compared, or if the nodes run in other processes (as
     in grading). Other checks must therefore cover the same property.
     """
+    if isinstance(program, type):
+        program = LocalProgram.of(program)
     if not isinstance(program, LocalProgram):
         return
     current = trial()
-    experiment = Experiment(program, system, tuple(derive))
+    experiment = Experiment(program, system, tuple(derive), checked_judge(judge))
+    bounds = bounds or Bounds()
+    if current.is_own_test and bounds.cuts and not bounds.restarts:
+        stops.notice("cuts=True crashes no node while restarts is 0. Use Bounds(restarts=1, cuts=True).")
 
     saved = current.replaying
     if saved and _was_found_in(system, saved):
@@ -65,24 +89,79 @@ def model_check(
         # for an unrelated bug.
         return
     # There is nothing to replay, or another part of this check will replay it, so search as usual.
+    _search(experiment, bounds, stages, about, unreached)
 
+
+def _search(
+    experiment: Experiment, bounds: Bounds, stages: Sequence[Stage], about: str, unreached: str | None
+) -> None:
+    """Fail the check at a violation. Otherwise, record how much the search has shown."""
+    current = trial()
+    judge = experiment.judge
+    random_state = random.getstate()
     try:
-        result = search(experiment, bounds, stages)
+        result = search(experiment, bounds, stages, judge=judge)
     except NotComparable as reason:
+        current.caveats.append(search_skipped(reason))
         current.evidence.append(search_skipped(reason))
         return
     except LookupError as reason:
+        if judge and isinstance(reason, KeyError | IndexError):  # a mistake in the judge
+            raise
         # A stage's goal is unreachable. This deliberately includes PredicateError: goals such as
         # ``views["n1"]["promised"]`` read attributes that a correct answer need not expose.
         must_reach_goals = unreached is None
         if must_reach_goals:
             raise CheckViolation(f"the scenario cannot make progress: {reason}") from reason
+        current.caveats.append(search_skipped(reason))
         was_searched = not isinstance(reason, PredicateError | KeyError | IndexError)
         current.evidence.append(unreached if unreached and was_searched else search_skipped(reason))
         return
-    current.evidence.append(searched(result, about))
     if result.violation:
+        _require_replay(experiment, result)
         _fail(experiment, result.schedule, result.violation)
+
+    current.completed = result.completed
+    current.has_facts = result.has_facts
+    if not result.is_complete:
+        current.caveats.append("the search reached its limit: shrink the system, or raise Bounds.states_max")
+    if judge and not any(calls for _, calls in experiment.system.workload):
+        current.caveats.append("the judge had no history to check: pass client= and workload=")
+    if result.has_drawn or random.getstate() != random_state:
+        source = "self.random" if result.has_drawn else "the random module"
+        current.caveats.append(f"the choices of {source} were sampled, not enumerated")
+        if judge:
+            result = replace(result, is_complete=False)
+    if judge and result.has_drawn:
+        _search_other_seeds(experiment, bounds, stages)
+    current.evidence.append(searched(result, about))
+
+
+def _search_other_seeds(experiment: Experiment, bounds: Bounds, stages: Sequence[Stage]) -> None:
+    """Look for a violation under other random choices. These searches share one budget of states."""
+    current = trial()
+    if not begin_experiment(current, experiment):
+        return
+    share = replace(bounds, states_max=bounds.states_max // OTHER_SEEDS)
+    for seeded in map(experiment.seeded, seeds_to_run(current, OTHER_SEEDS)):
+        with suppress(LookupError, NotComparable):  # the result is already reported as incomplete
+            found = search(seeded, share, stages, judge=seeded.judge)
+            if found.violation:
+                _require_replay(seeded, found)
+                fail(current, seeded, found.violation, found.schedule)
+
+
+def _require_replay(experiment: Experiment, found: Found) -> None:
+    """Raise Undecided if the violation may be a false alarm. Labs' searches without a judge are exempt."""
+    if not found.violation or found.violation.rule == REPEATABLE:
+        return
+    if experiment.judge or trial().is_own_test:
+        _, _, violation = experiment.replay(found.schedule)
+        if violation is None:
+            raise Undecided(
+                f"the search found a violation that did not occur in a replay: {found.violation.claim}\n"
+                "A search needs deterministic handlers, and gives operation.id other values than a run does."
+            )
 
 
 def _was_found_in(system: System, saved: Counterexample) -> bool:

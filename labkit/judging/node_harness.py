@@ -26,7 +26,8 @@ from labkit.nodes.capture.printing import printed_by
 from labkit.nodes.events import Effect, row_of
 from labkit.nodes.history import History, Operation
 from labkit.nodes.message import NodeId
-from labkit.nodes.program import Program, Unwritten
+from labkit.nodes.node import Node
+from labkit.nodes.program import LocalProgram, Program, Unwritten
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.system import Call
 from labkit.nodes.trace import ENDS, Trace, event_of, events_of
@@ -37,8 +38,8 @@ from labkit.state.declaration import Snapshot
 
 
 def node_harness(
-    program: Program,
-    role: str,
+    program: Program | type[Node],
+    role: str = "",
     id: NodeId = "n1",
     *,
     peers: Iterable[NodeId] = (),
@@ -50,7 +51,11 @@ def node_harness(
     After ``node = node_harness(program, "Raft", "n1", peers=("n2", "n3"))``, drive it with ``deliver``,
     ``fire``, ``invoke`` and ``restart``, and inspect it with ``sent_to``, ``observe`` and ``storage``.
     `storage` provides the node's initial stored values, as if they had been saved before a crash.
+    A class can replace `program` and `role`: ``node_harness(Raft, id="n1", peers=("n2", "n3"))``.
     """
+    if isinstance(program, type):
+        role = role or program.__name__
+        program = LocalProgram.of(program)
     return NodeHarness(program, role, id, tuple(peers), tuple(clients), storage or {})
 
 

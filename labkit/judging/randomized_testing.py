@@ -26,6 +26,7 @@ from labkit.judging.seeded_runs.timed import play_one
 from labkit.judging.seeded_runs.timed_scenario import Play
 from labkit.judging.verdicts.assertions import expect
 from labkit.judging.verdicts.evidence import search_skipped, searched
+from labkit.judging.verdicts.judges import checked_judge
 from labkit.judging.verdicts.trials import Trial, trial
 from labkit.mistakes import nondeterminism
 from labkit.nodes.message import NodeId
@@ -101,6 +102,7 @@ def portfolio(
     derivations = tuple(derive)
     if isinstance(program, LocalProgram):
         _note_unobservable_nondeterminism(program, system)
+    judge = checked_judge(judge)
     timed = Experiment(program, system, derivations, judge)
     earlier_evidence_count = len(current.evidence)
 

@@ -3,53 +3,33 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Any
 
 from labkit.consistency.linearizability import check_linearizable
-from labkit.consistency.linearizability.judgement import Judgement
 from labkit.consistency.models import Model
-from labkit.judging.verdicts.check_types import Undecided
+from labkit.judging.verdicts.judges import subjects_of as subjects_of
+from labkit.judging.verdicts.judges import violation_in
 from labkit.nodes.facts import Violation
 from labkit.nodes.history import History
 
 
 def linearizable(
-    model: Model, rule: str, *, of: Callable[[Any], History] | None = None
+    model: Model, rule: str = "the history is linearizable", *, of: Callable[[Any], History] | None = None
 ) -> Callable[[Any], Violation | None]:
-    """Return a `judge` for ``walks`` and ``scenarios`` that checks linearizability against `model`.
+    """Return a `judge` that checks linearizability against `model`, as in ``linearizable(Register())``.
 
     `rule` names the invariant. If the checker cannot decide, the verdict is "unknown", not a pass.
     `of` extracts the history from a run, for checks that need to leave out some operations.
     """
+    if isinstance(model, type) or not hasattr(model, "apply"):
+        raise TypeError(
+            "linearizable takes a model, such as Register() with its parentheses, and returns a judge. "
+            "To check one history, call check_linearizable(history, model)"
+        )
 
     def judge(run: Any) -> Violation | None:
-        judgement = check_linearizable(of(run) if of else run.history, model)
-        if judgement.verdict == "unknown":
-            raise Undecided(judgement.reason)
-        if judgement:  # the history is linearizable
-            return None
-        remarks = (judgement.violation.remark,) if judgement.violation else ()
-        return Violation(rule, str(judgement), about=subjects_of(judgement), safety=True, remarks=remarks)
+        violation = violation_in(check_linearizable(of(run) if of else run.history, model))
+        return violation and replace(violation, rule=rule, safety=True)
 
     return judge
-
-
-def subjects_of(judgement: Judgement) -> tuple[Any, ...]:
-    """Choose the operations and the value that the report of a linearizability violation should focus on.
-
-    The result contains up to three operations, starting with the one that cannot be linearized. If those
-    operations read or wrote any nonempty strings, the result ends with one of the strings.
-    """
-    violation = judgement.violation
-    if violation is None:
-        return ()
-
-    stuck_then_newest = sorted(
-        violation.shown, key=lambda operation: (operation != violation.stuck, -operation.invoked)
-    )
-    operations = stuck_then_newest[:3]
-    for operation in operations:
-        for value in (operation.result, operation.value):
-            if value and type(value) is str:
-                return (*operations, value)
-    return tuple(operations)

@@ -12,6 +12,7 @@ from __future__ import annotations
 from contextlib import closing
 from dataclasses import replace
 
+from labkit.judging.model_checking import SEED
 from labkit.judging.verdicts.replayed import Replayed
 from labkit.nodes.facts import STORM
 from labkit.nodes.program import Program
@@ -38,7 +39,8 @@ def replay_without_check(program: Program, example: Counterexample) -> Replayed:
             "this counterexample comes from a hidden check, and its file holds only the steps that are shown"
         )
     try:
-        experiment = Experiment(program, System.from_encoded(setup, program.classes), seed=example.seed)
+        seed = 0 if example.seed == SEED else example.seed  # a search runs with the default seed
+        experiment = Experiment(program, System.from_encoded(setup, program.classes), seed=seed)
         if "script" in setup:
             return _replay_script(program, experiment, example)
         return _replay_schedule(experiment, example)

@@ -19,7 +19,9 @@ from functools import lru_cache
 from typing import Any, Protocol
 
 from labkit.interpreter import running
+from labkit.nodes import stops
 from labkit.nodes.events import Effect
+from labkit.nodes.exception_text import exercise_id_in_stub_error
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Client, Node, make_node, own_attributes
@@ -132,8 +134,12 @@ class LocalHandle:
             raise
         except NotImplementedError as error:  # the learner has not done this exercise yet
             effects.append(("unwritten", self._describe_unwritten(error)))
+            if not stops.is_muted.get() and not exercise_id_in_stub_error(str(error)):
+                stops.report_failure(f"{self._id} raised {explain(error)}")
         except BaseException as error:  # report anything that a handler raises, even SystemExit
-            effects.append(("error", explain(error)))
+            description = explain(error)
+            effects.append(("error", description))
+            stops.report_failure(f"{self._id} raised {description}")
         finally:
             running.node = None
 

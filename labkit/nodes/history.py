@@ -20,9 +20,11 @@ from typing import Any, Literal
 
 from labkit.interpreter.fast_init import fast_init
 from labkit.nodes.plain_data.plain import is_message
-from labkit.nodes.plain_data.plain_text import words
+from labkit.nodes.plain_data.plain_text import counted, words
 
 Outcome = Literal["ok", "fail", "info"]
+SHOWN_MAX = 10
+"""The number of operations that a notebook lists when it displays a history."""
 
 
 @fast_init
@@ -95,6 +97,8 @@ class History:
     """The unwritten exercise that stopped the run, if any. If set, consistency checkers give no verdict."""
     is_cut_off: bool = field(default=False, repr=False, compare=False)
     """Whether the run stopped at its limit of events. If so, figures say that it is incomplete."""
+    stopped: str = field(default="", repr=False, compare=False)
+    """The failure that ended the run early, outside a check. If set, checkers do not report a pass."""
 
     def invoke(
         self,
@@ -152,8 +156,16 @@ class History:
     def __len__(self) -> int:
         return len(self.operations)
 
+    def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:
+        lines = [f"A history of {counted(len(self), 'operation')}", *map(str, self.operations[:SHOWN_MAX])]
+        if len(self) > SHOWN_MAX:
+            lines.append("... to_frame() lists them all")
+        if self.stopped:
+            lines.append(f"✗ Its run stopped early: {self.stopped}")
+        printer.text("\n".join(lines))
+
     def to_frame(self) -> Any:
-        """Return a pandas DataFrame with one row per operation. Times are in milliseconds."""
+        """Return a pandas DataFrame with one row per operation. Successful ones have a ``latency_ms``."""
         import pandas
 
         rows = [
@@ -170,7 +182,10 @@ class History:
             }
             for op in self.operations
         ]
-        return pandas.DataFrame(rows)
+        columns = ["client", "process", "f", "key", "value", "result", "outcome", "invoked_ms", "returned_ms"]
+        frame = pandas.DataFrame(rows, columns=columns)
+        waited_ms = frame.returned_ms.astype(float) - frame.invoked_ms.astype(float)
+        return frame.assign(latency_ms=waited_ms.round(3).where(frame.outcome == "ok"))
 
     def to_lines(self) -> str:
         """Return the history as JSON Lines, with one event per line, for ``labkit check-history``."""

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from labkit.nodes import stops
 from labkit.nodes.message import NodeId, decode, encode
 from labkit.nodes.plain_data.plain import plain
 
@@ -69,6 +70,8 @@ class System:
         else:
             node_roles = tuple((node_id, role) for node_id in nodes)
 
+        if workload and not hasattr(workload, "items"):
+            raise TypeError('a workload maps each client to its operations: {"c1": [("write", "x", 1)]}')
         client_roles = []
         client_calls = []
         for client_id, operations in (workload or {}).items():
@@ -135,7 +138,11 @@ class System:
 
 def _call(parts: Sequence[Any]) -> Call:
     """Pad an operation to (f, key, value), and validate it."""
-    prefix = (parts,) if isinstance(parts, str) else parts
+    prefix = tuple(parts) if isinstance(parts, Iterable) and not isinstance(parts, str) else (parts,)
+    if len(prefix) > 3:
+        stops.notice(
+            f"An operation is (f, key, value), so the rest of {parts!r} is ignored. Use a tuple as value."
+        )
     f, key, value = (*prefix, None, None)[:3]
     if not isinstance(f, str):
         raise TypeError(f"an operation is (f, key, value), where f is a string, but got {parts!r}")

@@ -41,6 +41,8 @@ from typing import Any, Final, NamedTuple, get_args
 from labkit.nodes.events import Effect, EffectKind, EndKind, FaultKind, HandlerKind, Kind, Row, row_of
 from labkit.nodes.message import NodeId, canonical, decode, encode
 from labkit.nodes.network_change import NetworkChange, read_network_change
+from labkit.nodes.plain_data.plain import is_message
+from labkit.nodes.plain_data.plain_text import counted
 from labkit.nodes.wording import log_line
 
 HANDLERS: tuple[HandlerKind, ...] = get_args(HandlerKind)
@@ -155,15 +157,21 @@ class Trace:
         except (KeyError, TypeError) as error:
             raise ValueError(f"not a trace: {error}") from error
 
+    def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:
+        printer.text(f"A trace of {counted(len(self), 'event')}, which to_frame() lists. It ends with:\n")
+        printer.text(self.text(last=10))
+
     def to_frame(self) -> Any:
-        """A pandas DataFrame with one row per event. Times are in milliseconds."""
+        """A pandas DataFrame with one row per event. ``message`` is the name of a message's class."""
         import pandas
 
         rows = []
         for time_us, *other_fields in self:
             time_ms = None if time_us is None else time_us / 1000
             rows.append((time_ms, *other_fields))
-        return pandas.DataFrame(rows, columns=["time_ms", *Event._fields[1:]])
+        frame = pandas.DataFrame(rows, columns=["time_ms", *Event._fields[1:]])
+        names = [type(event.data).__name__ if is_message(event.data) else None for event in self]
+        return frame.assign(message=names)
 
 
 def _row(

@@ -8,7 +8,9 @@ from numbers import Real
 from typing import Any
 
 from labkit.judging.verdicts.watchdog import watched
-from labkit.nodes.facts import STORM
+from labkit.mistakes.class_mistakes import misspelt_handlers
+from labkit.nodes import stops
+from labkit.nodes.facts import STORM, Violation
 from labkit.nodes.node import Client, Node
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
@@ -17,7 +19,12 @@ from labkit.runs.simulator.simulation import Simulation
 
 
 class NotebookSimulation(Simulation):
-    """A simulation that warns when it reaches its limit of events, since no check is there to report it."""
+    """A simulation that warns when it stops early, since no check is there to report it."""
+
+    def _end_at(self, violation: Violation) -> None:
+        super()._end_at(violation)
+        if self.history.stopped and stops.cell is None and violation.rule != STORM:
+            stops.notice(f"This run stopped early: {violation.what}")
 
     def _stop_at_event_limit(self) -> None:
         reason = f"stopped at {self.now_ms:,.0f} ms, at its limit of {self.events_max:,} events"
@@ -53,7 +60,9 @@ def simulate(
       ``lambda run: run.at(50, run.crash, "n1")``.
     - After `events_max` events (handler calls), the run stops early and prints a warning.
 
-    The same `seed` always gives the same run.
+    The same `seed` always gives the same run. An exception in a handler, or a conflict between
+    ``Node.facts``, stops it with a notice, and is kept in ``run.violation``. Examine the run with
+    ``check_linearizable(run, Register())``, ``spacetime(run)``, ``debug(run)`` or ``run.history.to_frame()``.
     """
     if not isinstance(events_max, Real) or not events_max >= 1:
         raise ValueError(f"events_max must be a positive number, such as 100_000, not {events_max!r}")
@@ -84,6 +93,8 @@ def assemble(
     for role in classes:
         if not (isinstance(role, type) and issubclass(role, Node)):
             raise TypeError(f"expected a subclass of Node, without quotes or parentheses, but got {role!r}")
+        for mistake in misspelt_handlers(role):
+            stops.notice(mistake)
     if workload and client is None:
         raise TypeError("a workload needs client=, the subclass of Client that invokes its operations")
 
@@ -99,15 +110,17 @@ def schedule_faults(
 ) -> None:
     """Apply these arguments of ``simulate`` to a new simulation or cluster, and point out doubtful times."""
     if until_ms < 0:
-        print(f"! until_ms={until_ms} is negative, so the run ends before anything happens.")
+        stops.notice(f"until_ms={until_ms} is negative, so the run ends before anything happens.")
     if partition_ms is not None:
         start_ms, end_ms = partition_ms
         if end_ms < start_ms:
-            print(
-                f"! partition_ms={partition_ms} ends before it starts, so it never heals. Use (start, end)."
+            stops.notice(
+                f"partition_ms={partition_ms} ends before it starts, so it never heals. Use (start, end)."
             )
         elif start_ms >= until_ms:
-            print(f"! partition_ms={partition_ms} has no effect on a run that ends at until_ms={until_ms}.")
+            stops.notice(
+                f"partition_ms={partition_ms} has no effect on a run that ends at until_ms={until_ms}."
+            )
         run.at(start_ms, run.isolate, run.system.node_ids[0]).at(end_ms, run.heal)
     if script is not None:
         script(run)

@@ -22,6 +22,7 @@ from dataclasses import dataclass, fields, replace
 from enum import Enum
 from functools import lru_cache
 from itertools import permutations, product
+from numbers import Real
 from typing import Any
 
 from labkit.interpreter.attribute_alias import attribute_alias
@@ -258,6 +259,9 @@ class Link:
     corruption: float = 0
 
     def __post_init__(self) -> None:
+        delay: object = self.delay_ms
+        if isinstance(delay, Real):  # a constant delay
+            object.__setattr__(self, "delay_ms", (delay, delay))
         least, most = self.delay_ms
         if not 0 <= least <= most:
             raise ValueError(f"delay_ms is {self.delay_ms}; pass (min, max) in ms, with 0 <= min <= max")

@@ -29,6 +29,7 @@ from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
 from labkit.nodes.network_change import LinkEnds
 from labkit.nodes.node import Node
+from labkit.nodes.plain_data.plain_text import counted
 from labkit.nodes.program import LocalProgram, Program
 from labkit.nodes.system import Members, System
 from labkit.nodes.trace import KIND, NODE, Trace, event_of
@@ -102,6 +103,17 @@ class Runtime:
     @events_max.setter
     def events_max(self, count: int) -> None:
         self._events_max = count
+
+    def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:
+        duration = "" if self.now_us is None else f" in {self.now_us / 1000:,.0f} ms"
+        printer.text(
+            f"A run of {counted(self.events, 'handler call')}{duration}. Faults: {self.faults.total():,}."
+        )
+        if planned := sum(len(member.calls) for member in self._members.values()):
+            completed = sum(operation.outcome == "ok" for operation in self.history)
+            printer.text(f" Operations completed: {completed:,} of {planned:,}.")
+        if self.violation:
+            printer.text(f"\n✗ It stopped early: {self.violation.what}")
 
     def observe(self, id: NodeId) -> dict[str, Any]:
         """Return the node's observable state, or an empty dict while it is down."""
@@ -324,15 +336,22 @@ class Runtime:
         """
         violation = self.facts.state(key, value, node, len(self._rows) - 1)
         if violation and self.violation is None:
-            self.violation = violation
+            self._end_at(violation)
 
     def _report_violation(self, rule: str, description: str) -> None:
         """Record a violation at the latest event, unless there already is one."""
         if self.violation is None:
-            self.violation = Violation(rule, description, len(self._rows) - 1)
-            if rule == UNWRITTEN:
-                self.history.unwritten = self.violation.exercise
-                stops.report(description)
+            self._end_at(Violation(rule, description, len(self._rows) - 1))
+
+    def _end_at(self, violation: Violation) -> None:
+        """End the run at its first violation."""
+        self.violation = violation
+        if violation.exercise:
+            self.history.unwritten = violation.exercise
+            stops.report(violation.what)
+        elif self.now_us is not None and not stops.is_muted.get():  # untimed runs look for violations
+            self.history.stopped = violation.what
+            stops.report_failure(violation.what, is_error=violation.rule in (RAISED, STORM, UNWRITTEN))
 
     def _clock_us(self, member: Member) -> int | None:
         return None if self.now_us is None else member.clock_us(self.now_us)

@@ -53,6 +53,7 @@ LinearizationPoint = tuple[int, int]
 def check_linearizable(history: Iterable[Operation], model: Model, budget: int = BUDGET) -> Judgement:
     """Check that every operation appears to take effect at one instant between its request and response.
 
+    `history` may also be a run or a cluster. One that a failure has stopped early never passes.
     `model` is the sequential specification, such as `Register()`. The result's `verdict` is "ok",
     "violation" or "unknown", and the result is truthy only for "ok". The verdict is "unknown" if the
     search would need more than `budget` states for the whole history. With `KeyValueWithLengths`, a

@@ -140,18 +140,30 @@ class Judgement:
     def __str__(self) -> str:
         return self.reason if self.violation is None else str(self.violation)
 
+    def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:
+        printer.text(str(self))
+
 
 def needs_complete_run(checker: Checker) -> Checker:
-    """Decorate a checker to return "unknown" if the run stopped at an exercise that is still a stub.
+    """Decorate a checker to accept a run or a cluster too, and never to pass one that stopped early.
 
-    The history of such a run names the student's unfinished exercise in its attribute `unwritten`.
+    A violation in such a history still counts, unless the run stopped at an unwritten exercise.
     """
 
     @wraps(checker)
     def guarded(history: Any, *args: Any, **kwargs: Any) -> Judgement:
+        for model in (*args, *kwargs.values()):
+            if isinstance(model, type):
+                raise TypeError(f"pass {model.__name__}(), with parentheses, and not the class itself")
+        violation = getattr(history, "violation", None)
+        history = getattr(history, "history", history)
         if exercise := getattr(history, "unwritten", ""):
             return Judgement("unknown", f"no verdict: exercise {exercise} is not written, so the run stopped")
-        return checker(history, *args, **kwargs)
+        judgement = checker(history, *args, **kwargs)
+        stopped = violation.what if violation else getattr(history, "stopped", "")
+        if judgement and stopped:
+            return Judgement("unknown", f"no verdict, because the run stopped early: {stopped}")
+        return judgement
 
     return cast(Checker, guarded)
 

@@ -78,7 +78,12 @@ def staleness(records: Any, source: Any = None, *, title: str = "Staleness over 
     """Plot staleness over time.
 
     Each record contains ``time_ms``, ``staleness_ms`` (0 for a fresh read) and optionally ``side``.
+    `records` may also be the result of ``labkit.consistency.staleness(run)``.
     """
+    if hasattr(records, "history") or hasattr(records, "operations"):
+        raise TypeError("measure the reads first: charts.staleness(labkit.consistency.staleness(run), run)")
+    if isinstance(records, list) and all(hasattr(record, "read") for record in records):
+        records = [{"time_ms": (one.read.invoked_us or 0) / 1000, "staleness_ms": one.ms} for one in records]
     rows = [{"side": "all", **row} for row in rows_of(records)]
     return _over_time(rows, "staleness_ms", "staleness (ms)", source, title)
 

@@ -9,10 +9,12 @@ from collections.abc import Callable, Iterable, Sequence
 from inspect import isasyncgen, iscoroutine, isgenerator
 from warnings import warn
 
+from labkit.consistency.linearizability.judgement import Judgement
 from labkit.interpreter.namespaces import namespaces_of
 from labkit.judging.verdicts.assertions import expect
 from labkit.judging.verdicts.check_types import NotExercised
 from labkit.judging.verdicts.goals import GoalMissed
+from labkit.judging.verdicts.judges import violation_in
 from labkit.judging.verdicts.trials import trial
 from labkit.nodes.facts import Violation
 from labkit.nodes.message import classes_of
@@ -114,6 +116,8 @@ def require_own_classes(classes: Iterable[type]) -> None:
 
 def violation_from(source: str, result: object) -> Violation | None:
     """Validate and return the result of a judge or a monitor. False must not count as a pass."""
+    if isinstance(result, Judgement):
+        return violation_in(result)
     if result is None or isinstance(result, Violation):
         return result
     raise TypeError(f"{source} must return None or a Violation(rule, what), but returned {result!r}")

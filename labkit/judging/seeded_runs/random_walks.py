@@ -10,6 +10,7 @@ from collections.abc import Iterable
 
 from labkit.judging.seeded_runs.experiments import begin_experiment, seeds_to_run
 from labkit.judging.seeded_runs.schedule_failure import fail
+from labkit.judging.verdicts.judges import checked_judge
 from labkit.judging.verdicts.trials import Trial, trial
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.nodes.program import Program
@@ -31,10 +32,12 @@ def walks(
     """Randomized testing: run `count` random schedules without a clock. A violation fails the check.
 
     Any pending timer may fire next, so a protocol whose safety depends on timing fails.
+    A schedule has at most 60 steps, and no faults but delays. To change that, pass
+    ``limits=Walk(steps_max=200, restarts=1, duplicates=True)``.
     The check's budget scales `count`, as in `scenarios`.
     """
     current = trial()
-    experiment = Experiment(program, system, tuple(derive), judge)
+    experiment = Experiment(program, system, tuple(derive), checked_judge(judge))
     run_walks(current, experiment, limits or Walk(), current.count(count))
 
 
@@ -47,6 +50,7 @@ def run_walks(current: Trial, experiment: Experiment, limits: Walk, count: int) 
     for seed in seeds_to_run(current, count):
         world, schedule = random_walk(experiment, seed, limits)
         violation = experiment.verdict(world)
+        current.note_coverage(world)
         world.close()
         events += len(schedule)
         if violation:

@@ -28,6 +28,7 @@ from labkit.judging.seeded_runs.experiments import (
 from labkit.judging.seeded_runs.timed import play_one
 from labkit.judging.seeded_runs.timed_scenario import Play
 from labkit.judging.verdicts.check_types import NotExercised
+from labkit.judging.verdicts.judges import checked_judge
 from labkit.judging.verdicts.trials import trial
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.nodes.program import Program
@@ -45,7 +46,7 @@ RUNS_FACTOR_MAX = 4
 def scenarios(
     program: Program,
     system: System,
-    play: Play,
+    play: Play | None = None,
     *,
     runs: int = 50,
     link: Link | None = None,
@@ -56,6 +57,9 @@ def scenarios(
 ) -> None:
     """Deterministic simulation testing: run `runs` seeded simulations of `system`, each driven by `play`.
 
+    `play` injects faults and advances the run: ``play=lambda run: run.at(50, run.crash, "n1").run(2_000)``.
+    By default, it only runs for 2,000 ms. `link` configures the network, as in ``Link(loss=0.1)``.
+
     The first violation fails the check. The "hidden" budget halves `runs`, and "small" quarters it.
 
     `needs` lists the faults that must occur, by their names in ``Simulation.faults``. Runs are added until
@@ -65,10 +69,11 @@ def scenarios(
     be minimized further.
     """
     current = trial()
-    experiment = Experiment(program, system, tuple(derive), judge)
+    experiment = Experiment(program, system, tuple(derive), checked_judge(judge))
     if not begin_experiment(current, experiment, is_timed=True):
         return
 
+    play = play or _without_faults
     run_count = current.count(runs)
     faults: Counter[str] = Counter()
     for seed in seeds_to_run(current, run_count):
@@ -84,6 +89,10 @@ def scenarios(
         faults += play_one(current, extra, play, link, reducible=reducible).faults
         run_count += 1
     current.evidence.append(_summary_of_runs(run_count, faults))
+
+
+def _without_faults(run: Simulation) -> None:
+    run.run(2_000)
 
 
 def _summary_of_runs(run_count: int, faults: Counter[str]) -> str:
@@ -104,7 +113,7 @@ def numbered_scenarios(
 ) -> None:
     """Like ``scenarios``, but call ``play(run, number)`` once for each of the `numbers`, in any budget."""
     current = trial()
-    experiment = Experiment(program, system, judge=judge)
+    experiment = Experiment(program, system, judge=checked_judge(judge))
     if not begin_experiment(current, experiment, is_timed=True):
         return
 

@@ -62,6 +62,7 @@ def play_one(
         )
 
         raise reduced_failure(scenario, run, violation, signature)  # searches for a small counterexample
+    current.note_coverage(run)
     current.goals.update(run.goals)
     if not run.events:
         raise NotExercised("the scenario ran no events: advance time with run.run(until_ms)")

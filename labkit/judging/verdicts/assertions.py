@@ -15,6 +15,7 @@ from typing import Any
 
 from labkit.judging.verdicts.check_types import Check, CheckViolation, Requirement
 from labkit.judging.verdicts.trials import trial
+from labkit.nodes import stops
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import Program
 from labkit.reports.counterexample import Counterexample
@@ -69,6 +70,11 @@ def expect(
     shows their steps. To shorten a failed run, the kit repeats it without some faults and operations.
     `safety` declares that the condition must hold regardless of which are omitted.
     """
+    if callable(condition):
+        mistake = f"expect(..., {what!r}) got a function, which is always true: pass its result"
+        if not trial().is_own_test:
+            stops.notice(mistake)
+        trial().caveats.append(mistake)
     if not condition:
         violation = CheckViolation(what, look_at=look_at, rule=rule)
         violation.about = tuple(about)

@@ -20,9 +20,11 @@ from dataclasses import dataclass, field
 from labkit.judging.verdicts.cases import RecordedCall
 from labkit.judging.verdicts.check_types import Check
 from labkit.judging.verdicts.replayed import Replayed
+from labkit.nodes import stops
 from labkit.nodes.handle import Handle
 from labkit.nodes.program import Program
 from labkit.reports.counterexample import Counterexample
+from labkit.runs.runtime import Runtime
 
 BUDGETS = {"soak": 0.02, "small": 0.25, "public": 1.0, "hidden": 0.5}
 """The factor by which each budget scales a check's number of runs. Budgets are never measured in time.
@@ -61,6 +63,10 @@ class Trial:
     ranks: dict[int, float] = field(default_factory=dict)  # by experiment number; see ``Check.order``
     running_rank: float | None = None  # the rank whose experiments run now; None while they are only listed
     shrinks_fully: bool = True  # False if shrinking a schedule has only a small budget
+    # Only a learner's own test reports these.
+    caveats: list[str] = field(default_factory=list)  # the reasons why a pass would be inconclusive
+    completed: int = 0  # the most operations that succeeded in one run
+    has_facts: bool = False  # whether any run stated a fact
 
     @property
     def seed(self) -> str:
@@ -71,6 +77,12 @@ class Trial:
     def count(self, wanted: int) -> int:
         """Scale a number of runs to the budget. The result is at least 1."""
         return max(1, round(wanted * BUDGETS[self.budget]))
+
+    def note_coverage(self, run: Runtime) -> None:
+        """Record whether a run of a learner's own test had anything to check."""
+        if self.is_own_test:
+            self.completed = max(self.completed, sum(op.outcome == "ok" for op in run.history))
+            self.has_facts |= bool(run.facts)
 
     def end_steps_at(self, count: int) -> None:
         """Report only the first `count` steps in ``taken``. Call it before failing for an earlier step."""
@@ -83,6 +95,11 @@ _trial: ContextVar[Trial] = ContextVar("trial")
 def trial() -> Trial:
     """Return the state of the running check, or a new ``Trial`` if called outside a check."""
     return _trial.get(None) or Trial(Check(exercise="", title="by hand", function=_no_check))
+
+
+def is_checking() -> bool:
+    """Whether a check is running."""
+    return _trial.get(None) is not None
 
 
 def _no_check(program: Program) -> None:
@@ -105,7 +122,8 @@ def activated(trial: Trial) -> Iterator[Trial]:
     random_state = random.getstate()
     random.seed(f"{trial.base_seed}/{trial.check.name}")
     try:
-        yield trial
+        with stops.muted():
+            yield trial
     finally:
         _trial.reset(token)
         random.setstate(random_state)

@@ -34,6 +34,7 @@ from labkit.judging.saved_runs import NotReproducible
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.watchdog import watched
 from labkit.loading.bundle import Bundle
+from labkit.nodes import stops
 from labkit.nodes.node import Client, Node
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.checking import failures, saved_tests
@@ -56,6 +57,7 @@ UNCHECKED_WARNING = (
 )
 
 
+@stops.muted()
 def debug(source: Any = None, name: str = "", *, file: str | Path | None = None) -> Debugger:
     """Open the debugger. ``check.debug`` documents the arguments."""
     if source is None and file is not None and not name:

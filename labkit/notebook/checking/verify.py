@@ -64,7 +64,7 @@ def verify(check: Callable[[Program], object], *classes: type[Node] | ModuleType
     title = getattr(check, "__name__", "check").replace("<lambda>", "check")
     wrapped_check = Check(exercise="", title=title, function=own_check.as_lab_check())
     verdict = run_check(wrapped_check, saved_tests.program_of(classes), seed=str(seed))
-    for warning in _warnings(verdict):
+    for warning in (*_warnings(verdict), *own_check.caveats):
         warn(warning, stacklevel=2)
     if verdict.passed:
         return verdict.evidence
@@ -72,7 +72,7 @@ def verify(check: Callable[[Program], object], *classes: type[Node] | ModuleType
     first_error = own_check.first_error
     is_bug_in_test = Cause.MALFORMED_RESULT in verdict.causes or Cause.CHECK_CRASHED in verdict.causes
     if first_error is not None and is_bug_in_test:
-        raise _without_kit_frames(first_error)  # its traceback is more useful than a report
+        raise without_kit_frames(first_error)  # its traceback is more useful than a report
     if isinstance(first_error, Unwritten):
         raise _NotWritten(f"the test needs code that is not written yet ({first_error})")
 
@@ -117,7 +117,7 @@ def _save_and_describe(
     return [f"{example.rule}: {verdict.status}", verdict.what, example.text(), debug_advice]
 
 
-def _without_kit_frames(error: Exception) -> Exception:
+def without_kit_frames(error: Exception) -> Exception:
     """Remove kit and library frames from a traceback, unless the error may be a bug in the kit."""
     entries = []
     traceback = error.__traceback__
@@ -147,6 +147,7 @@ class OwnCheck:
     def __init__(self, check: Callable[[Program], object]) -> None:
         self._check = check
         self.first_error: Exception | None = None
+        self.caveats: list[str] = []
 
     def as_lab_check(self) -> Callable[[Program], None]:
         """Return a function with the check's name that runs it, and fails if it has tested nothing."""
@@ -166,6 +167,7 @@ class OwnCheck:
                     raise CheckViolation(assertion_text(error)) from None
                 raise
             _require_exploration()
+            self.caveats = list(dict.fromkeys(trial().caveats))
 
         return run
 

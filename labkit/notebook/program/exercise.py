@@ -4,6 +4,7 @@ Importing ``exercise`` or ``check`` from labkit calls ``record_cells``, which ho
 
 - Each cell that runs is recorded, so that a check can collect the learner's program.
 - A cell whose output depends on an unwritten exercise shows a notice instead.
+- A cell in which a run failed, for example with an exception, says so below its output.
 - A type annotation that would raise, such as an undefined name, becomes a string, as it does in a check.
 
 ``current_bundle`` is re-exported for compatibility.
@@ -44,9 +45,8 @@ def record_cells() -> None:
     for source in shell.history_manager.input_hist_raw[1:-1]:
         recorder.note(source, id=None)
     pending = Pending(_is_not_run)
-    # ``stops`` collects the unwritten exercises that runs have reached. Empty it before each cell, so that
-    # the cell is not blamed for one that a widget's callback reached.
-    shell.events.register("pre_run_cell", lambda _info: stops.take())
+    stops.cell = stops.CellFailures()  # for the cell that is running now
+    shell.events.register("pre_run_cell", lambda info: pending.before_cell(_as_python(shell, info.raw_cell)))
     shell.events.register("post_run_cell", lambda result: _after_cell(result, shell, pending))
 
 
@@ -61,17 +61,28 @@ def _is_not_run(exercise_id: str) -> bool:
         return False
 
 
+def _as_python(shell: Any, source: str) -> str:
+    """Translate a cell's magics to Python. Return "" if its indentation is invalid, which IPython reports."""
+    try:
+        return str(shell.transform_cell(source))
+    except SyntaxError:
+        return ""
+
+
 def _after_cell(result: Any, shell: Any, pending: Pending) -> None:
     """Record an executed cell. If its output depends on an unwritten exercise, show a notice instead."""
     source = result.info.raw_cell
     original_id = recorder.note(source, getattr(result.info, "cell_id", None) or cell_id(shell))
-    notice = pending.after_cell(shell.transform_cell(source), original_id, shell.user_ns)
+    notice = pending.after_cell(_as_python(shell, source), original_id, shell.user_ns)
     if not notice and isinstance(error := result.error_in_exec, NameError):
         notice = advice_on_undefined(error.name or "", source)
     if notice and result.success:
         replace_output(notice)
     elif notice:  # keep the traceback: the error may have another cause
         print(notice)
+    if failure := pending.failure_notice(original_id, result.result):
+        print(failure)
+    stops.cell = None
 
 
 class _SafeAnnotations(ast.NodeTransformer):

@@ -4,6 +4,8 @@ A run stops when it reaches an unwritten exercise, so any chart, table or verdic
 wrong. A cell is affected if one of its runs stopped, or if it reads a variable that an affected cell
 computed. Only cells that came with the notebook have their output replaced, never cells that the learner
 added.
+
+An exception in a handler is tracked in the same way. Its notice follows the output of any kind of cell.
 """
 
 from __future__ import annotations
@@ -18,6 +20,7 @@ from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import lab_of
 from labkit.notebook.program.dataflow import Dataflow
 from labkit.notebook.program.not_run import RUN_ABOVE
+from labkit.runs.runtime import Runtime
 
 RESULT_KINDS = ("run", "chart", "cluster")
 """The kinds of cell that show results. The id of a cell that came with the notebook starts with its kind."""
@@ -32,6 +35,30 @@ class Pending:
     def __init__(self, is_not_run: Callable[[str], bool] = lambda _exercise: False) -> None:
         self._is_not_run = is_not_run
         self._unwritten_by_variable: dict[str, list[str]] = {}
+        self._error_by_variable: dict[str, str] = {}
+        self._input_with_error = ""  # of the running cell
+
+    def before_cell(self, source: str) -> None:
+        """Start to collect the failures of a cell."""
+        stops.take()  # the cell is not to blame for an exercise that a widget's callback reached
+        inputs = Dataflow(source).inputs if self._error_by_variable else []
+        self._input_with_error = next((name for name in inputs if name in self._error_by_variable), "")
+        stops.cell = stops.CellFailures(inherited=self._error_by_variable.get(self._input_with_error, ""))
+
+    def failure_notice(self, cell_id: str, value: Any) -> str:
+        """Return the notice about the failed runs of the cell that has just displayed `value`, or ""."""
+        failures = stops.cell or stops.CellFailures()
+        is_demonstration = kind_of(cell_id) in RESULT_KINDS  # it may violate an invariant on purpose
+        if failure := failures.error or ("" if is_demonstration else failures.violation):
+            if isinstance(value, Runtime) and value.violation and failure.endswith(value.violation.what):
+                return ""  # the run's summary has shown it
+            return f"✗ A run in this cell stopped early, so its results are incomplete: {failure}"
+        if failures.inherited and is_demonstration:
+            return (
+                f"✗ `{self._input_with_error}` comes from a cell with a run that stopped early: "
+                f"{failures.inherited}\nOnce you have fixed that, rerun that cell and then this one."
+            )
+        return ""
 
     def after_cell(self, source: str, cell_id: str, variables: dict[str, Any]) -> str:
         """Record a cell that has just run. Returns the notice that replaces its output, or ""."""
@@ -42,6 +69,7 @@ class Pending:
         unwritten = list(dict.fromkeys([*stopped, *inherited]))
 
         self._taint_assigned(flow, unwritten)
+        self._taint_with_error(flow, variables)
         if stopped:
             self._taint_stopped_runs(flow, stopped, variables)
 
@@ -55,6 +83,15 @@ class Pending:
             self._unwritten_by_variable.pop(name, None)
             if exercises and is_computed:  # not a constant, a definition or an import
                 self._unwritten_by_variable[name] = exercises
+
+    def _taint_with_error(self, flow: Dataflow, variables: dict[str, Any]) -> None:
+        error = stops.cell and (stops.cell.error or stops.cell.inherited)
+        for name in (*flow.inputs, *flow.assigned):
+            value = variables.get(name)
+            if error and (flow.assigned.get(name) or (isinstance(value, Runtime) and value.violation)):
+                self._error_by_variable[name] = error
+            elif name in flow.assigned:
+                self._error_by_variable.pop(name, None)
 
     def _taint_stopped_runs(self, flow: Dataflow, exercises: list[str], variables: dict[str, Any]) -> None:
         """Taint each simulation of an earlier cell that this cell has advanced until it hit a stub."""

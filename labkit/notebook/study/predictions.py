@@ -12,6 +12,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from labkit.nodes import stops
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import lab_of, load_lab
 from labkit.notebook.course.strict import is_strict
@@ -60,6 +61,7 @@ def reveal(key: str, outcome: Any, detail: str = "") -> Any:
 
     Compute `outcome` from the run: an option's key, or any value if the question has no options.
     `detail` is a sentence with the evidence, such as "5 of 8 reads were stale."
+    The outcome is withheld if an exception or the limit of events has stopped a run that it may depend on.
     """
     question = _asked.get(key)
     if question is None:
@@ -68,6 +70,8 @@ def reveal(key: str, outcome: Any, detail: str = "") -> Any:
             raise CourseError(f"no question above has key={key!r}; known keys: {known_keys}")
         return VerbatimText(f"Run the cell with the question ({key}) first, then run this cell again.")
 
+    if stops.cell and (stops.cell.error or stops.cell.inherited):
+        return VerbatimText("No outcome yet: a run stopped with an error. Fix it, and rerun the experiment.")
     outcome = question.option(outcome)
     return RevealedOutcome(question, outcome, detail)
 

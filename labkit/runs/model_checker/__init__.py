@@ -10,4 +10,5 @@
 
 Read ``search``, ``breadth_first`` and ``states``. Below them, ``member_graph`` stores the edges, ``actor``
 runs the handlers, and ``frozen`` makes a node's state hashable. ``fifo`` adapts the search to FIFO links.
+``histories`` adds the clients' history to the state, and ``operation_ids`` prepares a schedule for replay.
 """

@@ -7,7 +7,7 @@ new snapshot with the handler's effects. No node state carries over between call
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from types import CodeType, FunctionType
 from typing import Any, NamedTuple
@@ -67,6 +67,7 @@ class Actor:
             raise TypeError(f"{id} runs in another process; model checking needs it in this one")
         self.id = id
         self.calls = system.calls(id)  # a client's operations, in order
+        self.operation_ids: Sequence[int] = range(1, len(self.calls) + 1)
         self.handle = handle  # it holds the node and calls its handlers
         self.may_crash = id in system.node_ids
         self._uses_random = may_use_random(handle.role)
@@ -134,9 +135,9 @@ class Actor:
             return _without_prints(handle.fire(step.data, NO_CLOCK))
 
         function, key, value = step.data
+        operation = Operation(self.operation_ids[draft.next_call], self.id, self.id, function, key, value)
         draft.next_call += 1
         draft.can_invoke = False
-        operation = Operation(draft.next_call, self.id, self.id, function, key, value)
         return _without_prints(handle.invoke(operation, NO_CLOCK))
 
 
@@ -192,6 +193,11 @@ def may_use_random(role: type) -> bool:
     it uses ``self.random``, and can merge them otherwise. A false positive only makes a search larger.
     ``trace_report`` counts as a use, because it reads the incarnation from the generator's seed.
     """
+    return not {"random", "trace_report"}.isdisjoint(names_used_by(role))
+
+
+def names_used_by(role: type) -> Iterator[str]:
+    """Yield the global and attribute names in a class, and in the functions and classes that it refers to."""
     pending: list[Any] = [role]
     seen: set[Any] = set()
     while pending:
@@ -202,11 +208,9 @@ def may_use_random(role: type) -> bool:
 
         if isinstance(value, type):
             pending += [*value.__bases__, *vars(value).values()]
-        elif not {"random", "trace_report"}.isdisjoint(_names_in(value.__code__)):
-            return True
         else:
+            yield from _names_in(value.__code__)
             pending += _references_of(value)
-    return False
 
 
 def _underlying_function(value: Any) -> Any:

@@ -97,7 +97,7 @@ class Search:
             parent, edge = self._parents[parent]
         return self._path + tuple(reversed(steps))
 
-    def _expand(
+    def _expand(  # noqa: C901
         self, index: int, state: GlobalState, active_members: list[int], goal: StatePredicate | None
     ) -> bool:
         """Explore the successors of a state. Return True if one is a violation or a goal.
@@ -135,6 +135,8 @@ class Search:
                     continue
                 draft[member_index] = edge.after
                 locals_after = tuple(draft)
+                if edge.client_events:
+                    locals_after = self.space.with_history(locals_after, edge)
                 emitted_after = edge.emitted | (after_restart if edge.restarts_used else emitted)
 
                 seen = seen_by_locals[locals_after]
@@ -158,6 +160,8 @@ class Search:
             _, emitted_after = state
             new_facts = edge.facts & ~emitted_before
             self.violation = edge.violation or self.space.bits.contradiction(new_facts, emitted_after)
+        if edge.client_events and self.violation is None:
+            self.violation = self.space.history_in(state[0]).violation
 
         if self.violation is not None:
             return True

@@ -134,6 +134,8 @@ class FifoSearch(Search):
                     *locals_and_queues[member_index + 1 : -1],
                     next_queues,
                 )
+                if edge.client_events:
+                    locals_after = self.space.with_history(locals_after, edge)
                 emitted_after = edge.emitted | (after_restart if edge.restarts_used else emitted)
                 # The state is not new if an earlier one has the same `locals_after` and all of these bits.
                 earlier_bit_sets = self._seen_by_locals[locals_after]

@@ -19,6 +19,7 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.network_change import LinkEnds
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.runs.model_checker.actor import ActorState
+from labkit.runs.model_checker.histories import ClientEvents
 
 SentMessages = Sequence[tuple[LinkEnds, Any]]
 """A ((source, destination), message) pair for each send of a step, in order."""
@@ -52,6 +53,8 @@ class Edge:
     """The messages that it appends to FIFO links. Only ``FifoSpace`` has any."""
     violation: Violation | None = None
     """Set if the handler raised an exception or was nondeterministic."""
+    client_events: ClientEvents = ()
+    """Its invocation and responses, if the search judges histories."""
 
 
 EdgesAndLoops = tuple[list[Edge], list[Edge]]
@@ -89,7 +92,8 @@ class LocalState:
         for edge in edges:
             # The search always takes a loop, without trying alternatives, because a loop costs nothing.
             # A restart costs budget, so it is never treated as a loop.
-            if edge.after is not self or edge.violation or (edge.restarts_used and edge.emitted):
+            changes_state = edge.after is not self or edge.client_events
+            if changes_state or edge.violation or (edge.restarts_used and edge.emitted):
                 self._edges.append(edge)
             elif edge.emitted:
                 self._loops.append(edge)

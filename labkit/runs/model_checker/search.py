@@ -13,7 +13,7 @@ A ``Space`` is the graph of states, and a ``Search`` traverses it breadth first.
 the set of all messages ever sent, which covers loss, delay, reordering and duplication. With FIFO links it is
 a queue per link instead, which gives many more states.
 
-The search checks invariants (see ``nodes.facts``), but not properties of client histories such as
+The search checks invariants (see ``nodes.facts``) and, given a judge, properties of client histories such as
 linearizability. It uses neither symmetry nor partial-order reduction.
 """
 
@@ -21,7 +21,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextlib import closing
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from labkit.interpreter.garbage_collection import gc_disabled
@@ -32,8 +32,9 @@ from labkit.nodes.schedule_step import ScheduleStep
 from labkit.runs.model_checker.breadth_first import Search, StatePredicate
 from labkit.runs.model_checker.fifo import FifoSearch, FifoSpace
 from labkit.runs.model_checker.member_graph import LocalState
+from labkit.runs.model_checker.operation_ids import with_ids_of_run
 from labkit.runs.model_checker.states import GlobalState, Space, Within
-from labkit.runs.schedules.experiment import Experiment
+from labkit.runs.schedules.experiment import Experiment, Judge
 
 Goal = StatePredicate
 """A predicate on a global state. It receives each node's and client's observable state, by id."""
@@ -82,6 +83,9 @@ class Found:
     handlers: int
     is_complete: bool
     bounded: int = 0
+    has_drawn: bool = field(default=False, repr=False)  # whether a node used ``self.random``
+    has_facts: bool = field(default=False, repr=False)
+    completed: int = field(default=0, repr=False)  # the number of operations that succeed in some state
 
     def __str__(self) -> str:
         size = f"{self.states:,} states explored with {self.handlers:,} handler calls"
@@ -111,10 +115,10 @@ def _named(predicate: Callable[..., bool], name: str) -> Callable[..., bool]:
     return call
 
 
-def _space(experiment: Experiment, bounds: Bounds) -> Space:
+def _space(experiment: Experiment, bounds: Bounds, judge: Judge | None = None) -> Space:
     space_class = FifoSpace if experiment.system.fifo else Space
     within = _named(bounds.within, "Bounds.within") if bounds.within else None
-    return space_class(experiment, restarts=bounds.restarts, cuts=bounds.cuts, within=within)
+    return space_class(experiment, restarts=bounds.restarts, cuts=bounds.cuts, within=within, judge=judge)
 
 
 def _search_from(
@@ -127,14 +131,24 @@ def _search_from(
 
 
 @gc_disabled()
-def search(experiment: Experiment, bounds: Bounds | None = None, stages: Sequence[Stage] = ()) -> Found:
+def search(
+    experiment: Experiment,
+    bounds: Bounds | None = None,
+    stages: Sequence[Stage] = (),
+    *,
+    judge: Judge | None = None,
+) -> Found:
     """Explore every state within `bounds`, after reaching the goal of each stage in turn.
 
+    `judge` checks each distinct history. ``experiment.judge`` is not used, as it may need a whole run.
     Raise NotComparable if a node's state cannot be compared, and LookupError if a goal is not reached.
     """
     bounds = bounds or Bounds()
-    with closing(_space(experiment, bounds)) as space:
-        return _search_in_stages(space, bounds, stages)
+    with closing(_space(experiment, bounds, judge)) as space:
+        found = _search_in_stages(space, bounds, stages)
+        if judge and found.violation:
+            return replace(found, schedule=tuple(with_ids_of_run(space.members, found.schedule)))
+        return found
 
 
 def _search_in_stages(space: Space, bounds: Bounds, stages: Sequence[Stage]) -> Found:
@@ -184,6 +198,9 @@ def _result(last: Search, totals: _Totals) -> Found:
         handlers=last.space.handlers,
         is_complete=last.is_complete,
         bounded=totals.edges_out_of_bounds,
+        has_drawn=last.space.has_drawn,
+        has_facts=bool(last.space.bits.fact_mask),
+        completed=len(last.space.completed),
     )
 
 

@@ -36,6 +36,7 @@ from labkit.nodes.trace import ENDS, event_of
 from labkit.runs.derived_facts import Derive, by_kind
 from labkit.runs.model_checker.actor import Actor, ActorState, StepResult
 from labkit.runs.model_checker.frozen import NotComparable
+from labkit.runs.model_checker.histories import ClientEvents, Histories, HistoryState
 from labkit.runs.model_checker.member_graph import (
     RESTART_BIT,
     BitSet,
@@ -45,7 +46,7 @@ from labkit.runs.model_checker.member_graph import (
     LocalState,
     SentMessages,
 )
-from labkit.runs.schedules.experiment import Experiment
+from labkit.runs.schedules.experiment import Experiment, Judge
 
 NO_MESSAGE = 0
 """The empty bit set, for a step that receives no message."""
@@ -63,10 +64,17 @@ class Space:
     """The local states, messages and facts of one experiment that have been discovered so far.
 
     A schedule may have up to `restarts` restarts. If `cuts` is true, a node may also crash inside a handler.
+    With a `judge`, each global state also has a ``HistoryState``, which follows the members' local states.
     """
 
     def __init__(
-        self, experiment: Experiment, *, restarts: int = 0, cuts: bool = False, within: Within | None = None
+        self,
+        experiment: Experiment,
+        *,
+        restarts: int = 0,
+        cuts: bool = False,
+        within: Within | None = None,
+        judge: Judge | None = None,
     ) -> None:
         program = experiment.program
         self._program = LocalProgram.of(program) if isinstance(program, type) else program
@@ -83,6 +91,13 @@ class Space:
         ]
         self._locals: dict[tuple[int, ActorState], LocalState] = {}  # by index in ``members`` and snapshot
         self._repeatability = RepeatabilityCheck()
+        self.completed: set[tuple[NodeId, int]] = set()  # the operations that succeed in some step
+        self._histories = Histories(judge) if judge else None
+        if judge:  # make the ids unique across clients, as they are in a run
+            next_id = 0
+            for member in self.members:
+                member.operation_ids = range(next_id, next_id + len(member.calls))
+                next_id += len(member.calls)
 
         self.bits = BitTable([member.id for member in self.members], restarts)
         self._encoder = StepEncoder(self.bits, experiment.derive)
@@ -111,7 +126,25 @@ class Space:
         emitted = self.restart_mask
         for edge in boots:
             emitted |= edge.emitted
-        return tuple(edge.after for edge in boots), emitted
+        history: Any = (HistoryState(),) if self._histories else ()
+        return (*(edge.after for edge in boots), *history), emitted
+
+    def history_in(self, local_states: tuple[Any, ...]) -> HistoryState:
+        """Return the history of a global state, in a search with a judge."""
+        history: HistoryState = local_states[len(self.members)]
+        return history
+
+    def with_history(self, local_states: tuple[Any, ...], edge: Edge) -> tuple[Any, ...]:
+        """Return `local_states` with the client events of `edge` added to the history."""
+        assert self._histories is not None
+        history = self._histories.after(self.history_in(local_states), edge.client_events)
+        position = len(self.members)
+        return *local_states[:position], history, *local_states[position + 1 :]
+
+    @property
+    def has_drawn(self) -> bool:
+        """Whether a handler has used ``self.random``. The search follows only one outcome of each draw."""
+        return any(snapshot.draws for _, snapshot in self._locals)
 
     def enabled_edges(self, member_index: int, local: LocalState, emitted: BitSet) -> EdgesAndLoops:
         """Return the (edges, self-loops) of a member's state `local` that `emitted` enables.
@@ -207,7 +240,12 @@ class Space:
         else:
             after = self._intern(member_index, result.state)
         required = (message_bit | RESTART_BIT) if restarts_used else message_bit
-        return Edge(required, after, emitted, facts, restarts_used, step, effect_count, queued, violation)
+        edge = Edge(required, after, emitted, facts, restarts_used, step, effect_count, queued, violation)
+        if member.calls:
+            self.completed.update((member.id, effect[1]) for effect in result.effects if effect[0] == "ok")
+        if self._histories:
+            edge.client_events = _client_events(member, step, result)
+        return edge
 
     def _emit(
         self, member_id: NodeId, step: ScheduleStep, effects: list[Effect]
@@ -228,6 +266,14 @@ class Space:
             local = LocalState(snapshot, view, is_in_bounds)
             self._locals[member_index, snapshot] = local
         return local
+
+
+def _client_events(member: Actor, step: ScheduleStep, result: StepResult) -> ClientEvents:
+    responses = tuple((member.id, *effect) for effect in result.effects if effect[0] in ENDS)
+    if step.kind != "invoke":
+        return responses
+    operation_id = member.operation_ids[result.state.next_call - 1]
+    return (member.id, "invoke", operation_id, *step.data), *responses
 
 
 def _exception_violation(last_effect: Effect) -> Violation | None:

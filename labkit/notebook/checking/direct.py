@@ -1,0 +1,103 @@
+"""Run a direct call of ``model_check``, ``walks`` or ``scenarios`` as a check, and show its report."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass, replace
+
+from labkit.interpreter.loading_guard import refuse_while_loading
+from labkit.judging.verdict import run_check
+from labkit.judging.verdicts.check_types import Check, CheckViolation, Undecided
+from labkit.judging.verdicts.evidence import Cause
+from labkit.judging.verdicts.trials import trial
+from labkit.nodes.facts import RAISED
+from labkit.nodes.program import LocalProgram, Program
+from labkit.nodes.system import System
+from labkit.notebook.checking import import_source, saved_tests
+from labkit.notebook.checking.verify import without_kit_frames
+from labkit.notebook.display.report import Report
+from labkit.notebook.display.shell import notebook_shell
+from labkit.notebook.display.verdict_fields import ReportField
+
+
+@dataclass(frozen=True, repr=False)
+class DirectReport(Report):
+    """A report without an exercise. It is shown at once, and not again as the value of the same cell."""
+
+    file: str = ""  # the saved counterexample
+    shown_in: int | None = None  # the cell's execution count
+
+    def __bool__(self) -> bool:
+        return self.passed
+
+    def __repr__(self) -> str:
+        return f"{self.mark} {self.result}"
+
+    @property
+    def result(self) -> str:
+        return f"{self.exercise}: {self.verdicts[0].evidence if self.passed else self._result_summary()}"
+
+    @property
+    def commands(self) -> list[ReportField]:
+        command = f"from labkit import debug; debug(file={self.file!r})"
+        return [ReportField("debug", command)] if self.file else []
+
+    def _ipython_display_(self) -> None:
+        from IPython.display import display
+
+        if notebook_shell().execution_count != self.shown_in:
+            display(self._repr_mimebundle_(), raw=True)
+
+
+def report_on(
+    test: Callable[[Program], None],
+    program: LocalProgram,
+    system: System,
+    name: str,
+    *,
+    raises_like_check: bool,
+) -> DirectReport:
+    """Run `test` and show the result. Outside a notebook, anything but a pass also raises.
+
+    With `raises_like_check`, exactly the exceptions of `test` are raised instead, in a notebook too.
+    """
+    __tracebackhide__ = True  # hide this frame from pytest's tracebacks
+    refuse_while_loading()
+    errors: list[Exception] = []
+
+    def expect(tested: Program) -> None:  # a check's name is part of its seeds: see ``trials._no_check``
+        current = trial()
+        current.is_own_test = True
+        try:
+            test(tested)
+        except Exception as error:
+            errors.append(error)
+            raise
+        if current.caveats:
+            raise Undecided("\n".join(dict.fromkeys([*current.caveats, *current.evidence])))
+
+    classes = [program.role(role) for role in dict.fromkeys(role for _, role in system.members)]
+    check = Check(exercise=name, title="no run violates an invariant", function=expect)
+    verdict = run_check(check, program)
+    if errors and {Cause.MALFORMED_RESULT, Cause.CHECK_CRASHED} & verdict.causes.keys():
+        raise without_kit_frames(errors[0])  # a mistake in the arguments, the judge or the scenario
+
+    file = ""
+    if example := verdict.counterexample:
+        title = "the nodes run without errors" if example.rule == RAISED else example.rule
+        verdict = replace(verdict, check=replace(verdict.check, title=title))
+        with suppress(import_source.NotSaved):
+            file = str(saved_tests.save(example, check, classes))
+    report = DirectReport(f"{name}({', '.join(role.__name__ for role in classes)})", (verdict,), file=file)
+    if shell := notebook_shell():
+        report._ipython_display_()
+        report = replace(report, shown_in=shell.execution_count)
+    else:
+        print(report)
+
+    if errors and (raises_like_check or not shell):
+        raise errors[0].with_traceback(None)
+    if not (report or shell or raises_like_check):
+        raise CheckViolation(verdict.what) if verdict.status == "failed" else Undecided(verdict.what)
+    return report

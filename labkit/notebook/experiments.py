@@ -1,0 +1,84 @@
+"""The public ``model_check``, ``walks`` and ``scenarios``, which also take classes, as ``simulate`` does."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import wraps
+from inspect import getdoc, signature
+from typing import Any
+
+from labkit.judging import model_checking
+from labkit.judging.seeded_runs import random_walks, simulation_testing
+from labkit.judging.verdicts.trials import is_checking, trial
+from labkit.nodes.program import LocalProgram
+from labkit.nodes.system import System
+from labkit.notebook.simulate import assemble
+
+SETUP = signature(assemble).parameters
+USAGE = """
+In place of a check's `program` and `system`, pass a node class and the `nodes`, `client`, `workload`,
+`gap_ms` and `fifo` of ``simulate``::
+
+    {name}(Server, 3, client=User, judge=linearizable(Register()),
+        workload={{"c1": [("write", "x", 1)], "c2": [("read", "x")]}})
+
+A run fails if a handler raises, if ``Node.facts`` conflict, or if ``judge(run)`` objects. A judge returns
+None, a ``Violation``, or a checker's result, such as ``check_linearizable(run, Register())``.
+
+Outside a check, this shows and returns a report, which is truthy only for a pass. In a script or in
+pytest, a failed or inconclusive result raises an exception.
+"""
+
+
+def _accepting_classes(explore: Callable[..., None]) -> Callable[..., Any]:
+    """Extend a function that tests a check's program and system."""
+
+    @wraps(explore)
+    def call(program: Any = None, system: Any = 3, *arguments: Any, **options: Any) -> Any:
+        __tracebackhide__ = True  # hide this frame from pytest's tracebacks
+        setup = {name: options.pop(name) for name in SETUP if name in options}
+        has_system = isinstance(system, System)
+        if has_system and setup:
+            raise TypeError(f"pass either a System or {', '.join(setup)}, not both")
+        if isinstance(program, type) or not hasattr(program, "handle"):
+            classes, assembled = assemble(**{"node": program, "nodes": 1 if has_system else system, **setup})
+            program = LocalProgram.of(*classes)
+            system = system if has_system else assembled
+
+        def test(tested: Any) -> None:
+            trial().completed = 0
+            trial().has_facts = False
+            explore(tested, system, *arguments, **options)
+            if trial().is_own_test and not trial().caveats:
+                may_assert = explore is simulation_testing.scenarios and (arguments or options.get("play"))
+                if options.get("judge") or not may_assert:
+                    _note_coverage(system, has_judge=bool(options.get("judge")))
+
+        if is_checking() or not isinstance(program, LocalProgram) or not isinstance(system, System):
+            return test(program)
+        from labkit.notebook.checking.direct import report_on  # imported late: a check does not need it
+
+        return report_on(test, program, system, explore.__name__, raises_like_check=has_system)
+
+    call.__doc__ = f"{getdoc(explore)}\n{USAGE.format(name=explore.__name__)}"
+    return call
+
+
+def _note_coverage(system: System, *, has_judge: bool) -> None:
+    """Record why a test that found no violation may have been unable to find one."""
+    current = trial()
+    planned = sum(len(calls) for _, calls in system.workload)
+    if not has_judge and not current.has_facts:
+        current.caveats.append("no invariant was checked: pass judge=, or return some from facts()")
+    elif planned and not current.completed:
+        current.caveats.append("no operation ever completed: see whether the client calls self.complete")
+    elif current.completed < planned:
+        current.evidence.append(f"at most {current.completed} of {planned} operations completed in a run")
+
+
+model_check = _accepting_classes(model_checking.model_check)
+walks = _accepting_classes(random_walks.walks)
+scenarios = _accepting_classes(simulation_testing.scenarios)
+
+# An alias that earlier releases of the labs import.
+all_orders = model_check
