@@ -22,8 +22,7 @@ from labkit.interpreter.namespaces import is_learners, namespaces_of
 from labkit.interpreter.source_files import label_of
 from labkit.mistakes.lint import syntax_tree
 from labkit.nodes.node import Client, Node
-from labkit.nodes.node_class_rules import HANDLERS, why_it_never_runs
-from labkit.nodes.tracebacks import is_given, similar_name
+from labkit.nodes.node_class_rules import why_it_never_runs
 
 ACTIONS = ("send", "broadcast", "set_timer", "cancel_timer", "complete", "fail", "give_up")
 """The kit's methods that a node calls."""
@@ -50,20 +49,6 @@ def class_mistakes(namespace: Mapping[str, Any]) -> Iterator[str]:
                 file = label_of(function.__code__.co_filename)
                 line = first_line + mistake.line - 1
                 yield f"{cls.__name__}.{name} {mistake.problem} ({file}, line {line}). {mistake.advice}"
-
-
-def misspelt_handlers(cls: type[Node]) -> Iterator[str]:
-    """Yield a message for each method that is named almost like a handler, and that no method mentions."""
-    members = [(owner, name, member) for owner in cls.__mro__ for name, member in vars(owner).items()]
-    mentioned = {
-        name for *_, member in members for one in functions_in(member) for name in one.__code__.co_names
-    }
-    for owner, name, member in members:
-        is_known = name in mentioned or hasattr(Client, name) or is_given(owner.__module__)
-        if isinstance(member, FunctionType) and not is_known:
-            missing = [handler for handler in (*HANDLERS, *QUERIES) if handler not in vars(owner)]
-            if meant := similar_name(name, missing):
-                yield f"The kit never calls {owner.__name__}.{name}. Did you mean {meant}?"
 
 
 def _node_classes(namespace: Mapping[str, Any]) -> list[type[Node]]:

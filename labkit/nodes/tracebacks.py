@@ -55,7 +55,7 @@ def explain(error: BaseException) -> str:
         label = label_of(frame.filename)
         if label.startswith(NON_LEARNER_PREFIXES):
             continue
-        line = f"  {label}, line {frame.lineno}, in {frame.name}: {frame.line}"
+        line = f"  {_cell_name(label) or label}, line {frame.lineno}, in {frame.name}: {frame.line}"
         module_name = label.partition(".py")[0]
         if is_given(module_name):
             given_lines.append(line)
@@ -79,6 +79,12 @@ def explain(error: BaseException) -> str:
         elif shows_source and (meant := _intended_name(error, frames)):
             headline += f". Did you mean {meant}?"
     return "\n".join([headline, *lines])
+
+
+def _cell_name(file: str) -> str:
+    """Return a name such as "Cell In[3]" if `file` is a kernel's temporary file for a cell, or else ""."""
+    shell = sys.modules["IPython"].get_ipython() if "IPython" in sys.modules else None
+    return " ".join(shell.compile.format_code_name(file) or ()) if shell else ""
 
 
 def _call_text(frame: FrameType) -> str:

@@ -8,12 +8,14 @@ from numbers import Real
 from typing import Any
 
 from labkit.judging.verdicts.watchdog import watched
-from labkit.mistakes.class_mistakes import misspelt_handlers
 from labkit.nodes import stops
 from labkit.nodes.facts import STORM, Violation
 from labkit.nodes.node import Client, Node
+from labkit.nodes.node_class_rules import HANDLERS
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
+from labkit.nodes.tracebacks import is_given, similar_name
+from labkit.runs.model_checker.actor import names_used_by
 from labkit.runs.network import Link
 from labkit.runs.simulator.simulation import Simulation
 
@@ -93,8 +95,7 @@ def assemble(
     for role in classes:
         if not (isinstance(role, type) and issubclass(role, Node)):
             raise TypeError(f"expected a subclass of Node, without quotes or parentheses, but got {role!r}")
-        for mistake in misspelt_handlers(role):
-            stops.notice(mistake)
+        _point_out_misspelt_handlers(role)
     if workload and client is None:
         raise TypeError("a workload needs client=, the subclass of Client that invokes its operations")
 
@@ -103,6 +104,18 @@ def assemble(
         members, node.__name__, client=client_role, workload=workload, gap_ms=gap_ms, fifo=fifo
     )
     return classes, system
+
+
+def _point_out_misspelt_handlers(role: type[Node]) -> None:
+    """Give a notice for each unused method that is named almost like a handler."""
+    for owner in role.__mro__:
+        missing = [handler for handler in (*HANDLERS, "facts") if handler not in vars(owner)]
+        for name, member in vars(owner).items():
+            if not callable(member) or hasattr(Client, name) or is_given(owner.__module__):
+                continue
+            meant = similar_name(name, missing)
+            if meant and name not in names_used_by(role):
+                stops.notice(f"The kit never calls {owner.__name__}.{name}. Did you mean {meant}?")
 
 
 def schedule_faults(

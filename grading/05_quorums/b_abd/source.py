@@ -541,6 +541,46 @@ atomic = simulate(Replica, client=RegisterClient, **alone)
 assert [op.result for op in atomic.history if op.client == "ana"] == ["platform 4"] * 2
 
 # %% [markdown]
+# We wrote that schedule by hand.
+# A **model checker** finds such a schedule by itself: it tries every order of events in a small system, including lost and duplicated messages, and checks each history.
+# The bounds here are three replicas, one write, one reader who reads twice, and no restarts.
+# Retries would multiply the states, so `NoRetries` turns them off.
+# These two searches carry no points.
+
+# %% run
+from labkit import linearizable, model_check
+
+class NoRetries(RegisterClient):
+    def set_timer(self, *args, **kwargs):
+        pass  # without its timer, the client neither retries nor gives up
+
+class NoWriteBackOrRetries(NoWriteBack, NoRetries):
+    pass
+
+two_reads = {"box": [("write", None, "platform 4")],
+             "ana": [("read",), ("read",)]}
+broken = model_check(Replica, 3, client=NoWriteBackOrRetries,
+                     workload=two_reads, judge=linearizable(Register()))
+
+# %% claim solved
+assert not broken and "not linearizable: read() = None by ana" in broken.example.what, broken.example.what
+
+# %% [markdown]
+# This search fails on purpose, with another new-old inversion: Ana reads platform 4 and then the initial value.
+# Now search your own client, which writes back, within the same bounds.
+
+# %% run
+searched = model_check(Replica, 3, client=NoRetries, workload=two_reads,
+                       judge=linearizable(Register()))
+
+# %% claim solved
+assert searched and "search complete" in output
+
+# %% [markdown]
+# A complete search without a violation proves that every history within these bounds is linearizable.
+# It says nothing about a second writer, retries or restarts.
+
+# %% [markdown]
 # ## 7. On real processes
 # Now three of your replicas and three of your clients each run in their own process.
 # In this tour, a write is interrupted halfway, and Ana and Ben read from different majorities.

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
+from copy import copy
 from dataclasses import dataclass, replace
 
 from labkit.interpreter.loading_guard import refuse_while_loading
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Check, CheckViolation, Undecided
 from labkit.judging.verdicts.evidence import Cause
+from labkit.judging.verdicts.explanation import broken_rule
 from labkit.judging.verdicts.trials import trial
 from labkit.nodes.facts import RAISED
 from labkit.nodes.program import LocalProgram, Program
@@ -19,6 +21,7 @@ from labkit.notebook.checking.verify import without_kit_frames
 from labkit.notebook.display.report import Report
 from labkit.notebook.display.shell import notebook_shell
 from labkit.notebook.display.verdict_fields import ReportField
+from labkit.runs.model_checker.actor import names_used_by
 
 
 @dataclass(frozen=True, repr=False)
@@ -78,17 +81,18 @@ def report_on(
             raise Undecided("\n".join(dict.fromkeys([*current.caveats, *current.evidence])))
 
     classes = [program.role(role) for role in dict.fromkeys(role for _, role in system.members)]
-    check = Check(exercise=name, title="no run violates an invariant", function=expect)
-    verdict = run_check(check, program)
+    check = Check(exercise=name, title="every run is correct", function=expect)
+    verdict = run_check(check, _without_unused_globals(program, classes))
     if errors and {Cause.MALFORMED_RESULT, Cause.CHECK_CRASHED} & verdict.causes.keys():
         raise without_kit_frames(errors[0])  # a mistake in the arguments, the judge or the scenario
 
     file = ""
+    title = broken_rule(verdict)
     if example := verdict.counterexample:
         title = "the nodes run without errors" if example.rule == RAISED else example.rule
-        verdict = replace(verdict, check=replace(verdict.check, title=title))
         with suppress(import_source.NotSaved):
             file = str(saved_tests.save(example, check, classes))
+    verdict = replace(verdict, check=replace(verdict.check, title=title))
     report = DirectReport(f"{name}({', '.join(role.__name__ for role in classes)})", (verdict,), file=file)
     if shell := notebook_shell():
         report._ipython_display_()
@@ -101,3 +105,15 @@ def report_on(
     if not (report or shell or raises_like_check):
         raise CheckViolation(verdict.what) if verdict.status == "failed" else Undecided(verdict.what)
     return report
+
+
+def _without_unused_globals(program: LocalProgram, classes: Sequence[type]) -> LocalProgram:
+    """Leave out the variables that only a judge or a scenario uses, so that no node is blamed for them."""
+    used = {name for role in classes for name in names_used_by(role)}
+    narrowed = copy(program)
+    narrowed.namespace = {
+        name: value
+        for name, value in program.namespace.items()
+        if name in used or name.startswith("__") or isinstance(value, type)
+    }
+    return narrowed

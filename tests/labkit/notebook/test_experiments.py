@@ -1,0 +1,377 @@
+"""A learner's own experiments: a failure, or a test that checked nothing, never looks like a pass."""
+
+from __future__ import annotations
+
+import json
+import random
+
+import pytest
+
+from labkit import (
+    Bounds,
+    CheckViolation,
+    Client,
+    History,
+    Node,
+    Register,
+    Stage,
+    System,
+    check_linearizable,
+    debug,
+    drive,
+    expect,
+    linearizable,
+    message,
+    model_check,
+    node_harness,
+    scenarios,
+    simulate,
+    verify,
+    walks,
+)
+from labkit.consistency import check_causal, check_sequential, staleness
+from labkit.judging.verdicts.check_types import Undecided
+from labkit.nodes.program import LocalProgram
+from labkit.notebook.checking import saved_tests
+from tests.labkit.notebook.first_lab import course as course
+from tests.labkit.notebook.shells import shell as shell
+
+
+@message
+class Call:
+    value: int | None
+
+
+class Store(Node):
+    value = None
+
+    def on_message(self, source, call):
+        self.value = call.value or self.value
+        self.send(source, Call(self.value))
+
+
+class User(Client):
+    def on_invoke(self, operation):
+        self.operation = operation
+        self.send(self.server(), Call(operation.value))
+
+    def server(self):
+        return "n1"
+
+    def on_message(self, source, reply):
+        self.complete(self.operation, reply.value)
+
+
+class Forgetful(Store):
+    def on_message(self, source, call):
+        self.send(source, call)
+
+
+class Raising(Store):
+    def on_message(self, source, call):
+        return {}["missing"]
+
+
+class Unfinished(Store):
+    def on_message(self, source, call):
+        raise NotImplementedError
+
+
+class Silent(Store):
+    def on_message(self, source, call):
+        pass
+
+
+class TwoLeaders(Store):
+    def facts(self):
+        return [("leader", self.id)]
+
+
+class Gambler(User):
+    def server(self):
+        return self.random.choice(self.peers)
+
+
+class Unseeded(User):
+    def server(self):
+        return random.choice(self.peers)
+
+
+SETUP = {"client": User, "workload": {"c1": [("write", "x", 1), ("read", "x")]}, "fifo": True}
+JUDGED = {**SETUP, "judge": lambda run: check_linearizable(run, Register())}
+SYSTEM = System.of(1, "Store", client="User", workload=SETUP["workload"], fifo=True)
+IMPORTS = f"""
+from labkit import check, predict, reveal, Simulation
+from {__name__} import *
+predict("1.1", "Is it correct?", ["yes", "no"], key="correct");
+"""
+collected = []
+each_method = pytest.mark.parametrize("explore", [model_check, walks, scenarios])
+
+
+@pytest.fixture(autouse=True)
+def counterexample_folder(tmp_path, monkeypatch):
+    monkeypatch.setattr(saved_tests, "_folder", lambda: tmp_path)
+
+
+@pytest.fixture
+def cell(shell, capsys):
+    """``cell(source, id)`` runs a notebook's cell, and returns its output."""
+
+    def run(source, id="mine"):
+        capsys.readouterr()
+        shell.id = id
+        shell.ipython.run_cell(source, store_history=True)
+        return "".join(capsys.readouterr())
+
+    shell.run(IMPORTS)
+    return run
+
+
+class TestInScripts:
+    @each_method
+    def test_a_checkers_result_is_the_verdict(self, explore):
+        assert explore(node=Store, nodes=1, **JUDGED)
+        with pytest.raises(CheckViolation, match="not linearizable"):
+            explore(Forgetful, 1, **JUDGED)
+
+    def test_drive_accepts_a_checkers_result(self):
+        def check(program):
+            drive(program, SYSTEM, lambda driver: driver.finish(), judge=JUDGED["judge"])
+
+        assert verify(check, Store, User)
+        with pytest.raises(AssertionError, match="not linearizable"):
+            verify(check, type("Store", (Forgetful,), {}), User)
+
+    @each_method
+    def test_a_judge_may_return_false_but_not_true(self, explore):
+        assert explore(Store, 1, **SETUP, judge=lambda run: False)
+        with pytest.raises(TypeError, match="the judge returned True"):
+            explore(Store, 1, **SETUP, judge=lambda run: True)
+
+    @each_method
+    def test_a_judges_exception_is_raised(self, explore):
+        with pytest.raises(IndexError):
+            explore(Store, 1, **SETUP, judge=lambda run: run.history.operations[9])
+
+    @each_method
+    def test_checking_nothing_is_inconclusive(self, explore):
+        with pytest.raises(Undecided, match="no invariant was checked"):
+            explore(Store, 1, **SETUP)
+        with pytest.raises(Undecided, match="no operation ever completed"):
+            explore(Silent, 1, **JUDGED)
+        assert explore(TwoLeaders, 1, **SETUP)
+
+    @pytest.mark.parametrize(
+        ("options", "reason"),
+        [
+            ({"bounds": Bounds(states_max=3)}, "reached its limit"),
+            ({"stages": [Stage(lambda states: False)], "unreached": "fine"}, "did not reach its goal"),
+            ({"client": Gambler}, "self.random were sampled"),
+            ({"client": Unseeded}, "random module were sampled"),
+            ({"workload": None}, "no history to check"),
+        ],
+    )
+    def test_a_partial_search_is_inconclusive(self, options, reason):
+        with pytest.raises(Undecided, match=reason):
+            model_check(Store, 1, **JUDGED | options)
+
+    @pytest.mark.parametrize("name", ["a", "b", "c", "d", "e"])
+    def test_a_bug_that_depends_on_random_choices_is_found_and_replays(self, name, tmp_path):
+        with pytest.raises(CheckViolation, match="not linearizable"):
+            model_check(Store, 2, **JUDGED | {"client": Gambler, "workload": {name: SYSTEM.calls("c1")}})
+        (file,) = tmp_path.glob("*.json")
+        assert check_linearizable(debug(file=file).history, Register()).verdict == "violation"
+
+    def test_a_response_that_leaves_the_client_unchanged_is_searched(self):
+        with pytest.raises(CheckViolation, match="has already ended"):
+            model_check(Store, 1, **JUDGED | {"fifo": False, "workload": {"c1": [("read", "x")]}})
+
+    def test_a_violation_that_does_not_replay_is_inconclusive(self):
+        class Numbered(User):
+            def facts(self):
+                return [(("owner", self.operation.id), self.id)] if vars(self) else []
+
+        with pytest.raises(Undecided, match="did not occur in a replay"):
+            model_check(Store, 1, client=Numbered, workload={"a": ["read"], "b": ["read"]}, fifo=True)
+
+    def test_only_nodes_are_blamed_for_shared_state(self):
+        class Sharing(Store):
+            def on_start(self):
+                collected.append(self.id)
+
+        assert walks(Store, 1, **SETUP, count=2, judge=lambda run: collected.append(run.events))
+        with pytest.raises(CheckViolation, match="a node modified collected"):
+            walks(Sharing, 1, **JUDGED, count=2)
+
+    def test_a_call_with_a_system_raises_only_for_a_failure(self, capsys):
+        assert not model_check(LocalProgram.of(Store, User), SYSTEM, Bounds(states_max=3), "small")
+        assert "inconclusive" in capsys.readouterr().out
+        with pytest.raises(CheckViolation) as raised:
+            walks(TwoLeaders, System.of(2, "TwoLeaders"))
+        assert raised.value.counterexample.seed == "public/1/0"
+
+    def test_verify_warns_about_an_inconclusive_pass(self):
+        with pytest.warns(UserWarning, match="no operation ever completed"):
+            verify(lambda program: walks(Silent, 1, **JUDGED), Silent)
+
+    def test_a_function_is_not_a_condition(self):
+        with pytest.raises(Undecided, match="got a function"):
+            scenarios(Store, 1, lambda run: expect(run.run(10).is_up, "n1 is up"))
+
+    @pytest.mark.parametrize(
+        ("call", "advice"),
+        [
+            (lambda: model_check(None), "subclass of Node"),
+            (lambda: model_check(None, SYSTEM, Bounds(), ""), "subclass of Node"),
+            (lambda: model_check(Store, 1, **SETUP, judge=lambda run: run.trace), "only run.history"),
+            (lambda: walks(Store, SYSTEM, fifo=True), "either a System or fifo"),
+            (lambda: walks(Store, judge=Register()), "a function of a run"),
+            (lambda: simulate("Store"), "without quotes"),
+            (lambda: simulate(Store, workload={"c1": []}), "needs client="),
+            (lambda: simulate(Store, client=User, workload=[("read", "x")]), "maps each client"),
+            (lambda: simulate(Store, client=User, workload={"c1": ("write", "x", 1)}), "an operation is"),
+            (lambda: linearizable(History(), Register()), "check_linearizable"),
+            (lambda: linearizable(Register), "parentheses"),
+            (lambda: check_linearizable(History(), Register), "parentheses"),
+        ],
+    )
+    def test_a_wrong_argument_is_explained(self, call, advice):
+        with pytest.raises(TypeError, match=advice):
+            call()
+
+    @pytest.mark.parametrize(
+        ("call", "notice"),
+        [
+            (lambda: simulate(Store, partition_ms=(800, 300)), "ends before it starts"),
+            (lambda: simulate(Store, partition_ms=(3_000, 4_000)), "has no effect"),
+            (lambda: simulate(Store, until_ms=-1), "is negative"),
+            (lambda: simulate(Store, client=User, workload={"c1": [("cas", "x", 1, 2)]}), "is ignored"),
+            (lambda: simulate(type("Typo", (Node,), {"on_strat": lambda self: 0})), "mean on_start?"),
+            (lambda: simulate(type("Typo", (Node,), {"fact": lambda self: 0})), "mean facts?"),
+            (lambda: simulate(Raising, **SETUP), 'return {}["missing"]'),
+            (lambda: model_check(Store, 1, Bounds(cuts=True), **JUDGED), "restarts is 0"),
+            (lambda: expect(lambda: False, "wrong"), "always true"),
+        ],
+    )
+    def test_a_doubtful_call_gets_a_notice(self, call, notice, capsys):
+        call()
+        assert notice in capsys.readouterr().err
+
+    def test_a_helper_with_a_handlers_name_gets_no_notice(self, capsys):
+        class Helped(Node):
+            def on_start(self):
+                self.votes = [self.on_timeout() for _ in self.peers]
+
+            def on_timeout(self):
+                pass
+
+        simulate(Helped)
+        assert capsys.readouterr().err == ""
+
+    def test_a_harness_takes_a_class(self):
+        assert node_harness(Store, clients=["c1"]).deliver("c1", Call(7)) == [Call(7)]
+
+
+class TestRuns:
+    @pytest.mark.parametrize(
+        ("node", "events_max"), [(Raising, 99), (Unfinished, 99), (TwoLeaders, 99), (Store, 6)]
+    )
+    def test_a_stopped_run_has_no_verdict(self, node, events_max):
+        run = simulate(node, **SETUP, events_max=events_max)
+        results = (
+            check_linearizable(run.history, Register()),
+            check_sequential(run, Register()),
+            check_causal(run),
+        )
+        assert {result.verdict for result in results} == {"unknown"}
+
+    def test_a_violation_in_a_stopped_run_counts(self):
+        run = simulate(Forgetful, 1, **SETUP, events_max=8)
+        assert run.violation
+        assert check_linearizable(run, Register()).verdict == "violation"
+
+    def test_a_check_judges_a_stopped_history_as_it_is(self):
+        def check(program):
+            node_harness(Store)
+            assert check_linearizable(simulate(Raising, **SETUP).history, Register())
+
+        verify(check, Store)
+
+    @pytest.mark.slow
+    def test_frames_can_be_charted(self):
+        import altair
+
+        from labkit.figures import charts
+        from labkit.figures.vega import offline_bundle
+
+        run = simulate(Forgetful, **SETUP, delay_ms=5, gap_ms=20)
+        assert run.history.to_frame().latency_ms.tolist() == [10, 10]
+        assert History().to_frame().latency_ms.tolist() == []
+        bundle, _ = offline_bundle(
+            altair.Chart(run.trace.to_frame()).mark_bar().encode(x="message", y="count()")
+        )
+        assert ">Call<" in json.loads(json.dumps(bundle))["image/svg+xml"]
+        assert '"staleness_ms": 20' in charts.staleness(staleness(run), run).to_json()
+
+
+@pytest.mark.slow
+class TestInNotebooks:
+    def test_a_report_is_shown_once_and_raises_nothing(self, cell):
+        output = cell("report = model_check(Forgetful, 1, **JUDGED)\nreport")
+        assert output.count("✗") == 1
+        assert "counterexample: 6 steps" in output
+        assert "Traceback" not in output
+        assert "counterexample: 6 steps" in cell("report")
+        assert "False" in cell("bool(report)")
+
+    def test_an_exception_is_shown_once_with_its_line(self, cell):
+        cell("class Mine(Node):\n    def on_start(self):\n        1 / 0")
+        for source in ("runs = [simulate(Mine) for _ in range(5)]", "simulate(Mine)", "walks(Mine)"):
+            assert cell(source).count("Cell In[2], line 3, in on_start: 1 / 0") == 1
+        assert "raise NotImplementedError" in cell("run = simulate(Unfinished, **SETUP)")
+        assert "n1 raised KeyError" in cell("simulate(Raising, **SETUP).history.operations[1]")
+        assert cell("run = simulate(Store, **SETUP)") == ""
+
+    def test_checks_and_the_debugger_add_no_notice(self, cell):
+        cell("run = simulate(Raising, **SETUP)")
+        assert cell("again = debug(run).rerun()") == ""
+        cell("from labkit import exercise\nfrom given import *", "setup-01-1")
+        cell('@exercise("1.1", into=EchoServer)\ndef on_echo(self, source, request):\n    1 / 0', "ex-01-1")
+        for source in ('check("1.1")', 'debug("1.1")', 'from labkit import replay; replay("1.1")'):
+            output = cell(source)
+            assert "ZeroDivisionError" in output
+            assert "stopped early" not in output
+
+    def test_only_a_demonstration_may_violate_an_invariant_silently(self, cell):
+        source = "run = simulate(TwoLeaders)\nreveal('correct', 'no')"
+        assert "leader is n1 according to n1" in cell(source)
+        output = cell(source, "run-01-a")
+        assert "Outcome:" in output
+        assert "stopped early" not in output
+
+    def test_an_outcome_is_withheld_until_the_experiment_is_rerun(self, cell):
+        experiment = "count = len(simulate({}, **SETUP).history)\n"
+        outcome = "reveal('correct', 'yes' if count == 2 else 'no')"
+        for source in (experiment.format("Raising") + outcome, outcome):
+            output = cell(source, "run-01-a")
+            assert "Outcome:" not in output
+            assert 'return {}["missing"]' in output
+        assert "Outcome:" in cell("reveal('correct', 'yes')", "run-01-b")
+        cell(experiment.format("Store"), "run-01-a")
+        assert "Outcome:    yes" in cell(outcome, "run-01-a_outcome")
+
+    def test_results_display_as_summaries(self, cell):
+        cell("run = simulate(Store, client=User, workload={'c1': ['read'] * 50})")
+        for source, summary in {
+            "run": "Operations completed: 50 of 50",
+            "run.history": "A history of 50 operations",
+            "run.trace": "A trace of 304 events",
+            "check_linearizable(run, Register())": ": linearizable: 50 operations",
+        }.items():
+            output = cell(source)
+            assert summary in output
+            assert output.count("\n") < 15
+
+    def test_bad_indentation_is_reported_once(self, cell):
+        assert cell("if True:\n    a\n  b").count("IndentationError") == 1
