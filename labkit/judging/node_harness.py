@@ -56,6 +56,8 @@ def node_harness(
     if isinstance(program, type):
         role = role or program.__name__
         program = LocalProgram.of(program)
+    if not role:
+        raise TypeError("node_harness() missing 1 required argument: role, the name of the node's class")
     return NodeHarness(program, role, id, tuple(peers), tuple(clients), storage or {})
 
 

@@ -74,11 +74,10 @@ def muted() -> Iterator[None]:
 
 @contextmanager
 def ignored() -> Iterator[None]:
-    """Like ``muted``, but also discard the unwritten exercises that are recorded within the block."""
+    """Discard the exercises recorded within the block, for callers that report them in another way."""
     before = dict(_exercises)
     try:
-        with muted():
-            yield
+        yield
     finally:
         _exercises.clear()
         _exercises.update(before)

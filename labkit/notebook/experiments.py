@@ -26,7 +26,7 @@ A run fails if a handler raises, if ``Node.facts`` conflict, or if ``judge(run)`
 None, a ``Violation``, or a checker's result, such as ``check_linearizable(run, Register())``.
 
 Outside a check, this shows and returns a report, which is truthy only for a pass. In a script or in
-pytest, a failed or inconclusive result raises an exception.
+pytest, a failed or inconclusive result raises an exception. With a ``System``, only a failure does.
 """
 
 
@@ -45,6 +45,8 @@ def _accepting_classes(explore: Callable[..., None]) -> Callable[..., Any]:
             program = LocalProgram.of(*classes)
             system = system if has_system else assembled
 
+        is_direct = not is_checking()  # a test under ``verify`` may look only for exceptions
+
         def test(tested: Any) -> None:
             trial().completed = 0
             trial().has_facts = False
@@ -52,9 +54,9 @@ def _accepting_classes(explore: Callable[..., None]) -> Callable[..., Any]:
             if trial().is_own_test and not trial().caveats:
                 may_assert = explore is simulation_testing.scenarios and (arguments or options.get("play"))
                 if options.get("judge") or not may_assert:
-                    _note_coverage(system, has_judge=bool(options.get("judge")))
+                    _note_coverage(system, needs_facts=is_direct and not options.get("judge"))
 
-        if is_checking() or not isinstance(program, LocalProgram) or not isinstance(system, System):
+        if not is_direct or not isinstance(program, LocalProgram) or not isinstance(system, System):
             return test(program)
         from labkit.notebook.checking.direct import report_on  # imported late: a check does not need it
 
@@ -64,11 +66,11 @@ def _accepting_classes(explore: Callable[..., None]) -> Callable[..., Any]:
     return call
 
 
-def _note_coverage(system: System, *, has_judge: bool) -> None:
+def _note_coverage(system: System, *, needs_facts: bool) -> None:
     """Record why a test that found no violation may have been unable to find one."""
     current = trial()
     planned = sum(len(calls) for _, calls in system.workload)
-    if not has_judge and not current.has_facts:
+    if needs_facts and not current.has_facts:
         current.caveats.append("no invariant was checked: pass judge=, or return some from facts()")
     elif planned and not current.completed:
         current.caveats.append("no operation ever completed: see whether the client calls self.complete")

@@ -361,6 +361,10 @@ class TestInNotebooks:
         cell(experiment.format("Store"), "run-01-a")
         assert "Outcome:    yes" in cell(outcome, "run-01-a_outcome")
 
+    def test_an_exception_is_shown_where_a_lab_falls_back_on_a_recording(self, cell):
+        source = "from labkit.nodes import stops\nwith stops.ignored():\n    simulate(Raising, **SETUP)"
+        assert "n1 raised KeyError" in cell(source, "run-07-a")
+
     def test_results_display_as_summaries(self, cell):
         cell("run = simulate(Store, client=User, workload={'c1': ['read'] * 50})")
         for source, summary in {
