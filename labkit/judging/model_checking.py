@@ -77,6 +77,8 @@ def model_check(
     current = trial()
     experiment = Experiment(program, system, tuple(derive), checked_judge(judge))
     bounds = bounds or Bounds()
+    if not isinstance(bounds, Bounds):
+        raise TypeError(f"expected Bounds(...), but got {bounds!r}. Pass client= and workload= by name")
     if current.is_own_test and bounds.cuts and not bounds.restarts:
         stops.notice("cuts=True crashes no node while restarts is 0. Use Bounds(restarts=1, cuts=True).")
 

@@ -13,6 +13,7 @@ from labkit.judging.verdicts.check_types import Check, CheckViolation, Undecided
 from labkit.judging.verdicts.evidence import Cause
 from labkit.judging.verdicts.explanation import broken_rule
 from labkit.judging.verdicts.trials import trial
+from labkit.nodes import stops
 from labkit.nodes.facts import RAISED
 from labkit.nodes.program import LocalProgram, Program
 from labkit.nodes.system import System
@@ -90,7 +91,7 @@ def report_on(
     title = broken_rule(verdict)
     if example := verdict.counterexample:
         title = "the nodes run without errors" if example.rule == RAISED else example.rule
-        with suppress(import_source.NotSaved):
+        with suppress(import_source.NotSaved), stops.muted():  # saving may repeat the run
             file = str(saved_tests.save(example, check, classes))
     verdict = replace(verdict, check=replace(verdict.check, title=title))
     report = DirectReport(f"{name}({', '.join(role.__name__ for role in classes)})", (verdict,), file=file)

@@ -113,7 +113,7 @@ class StepRunner:
                 self.require_healthy()
             self._finish_successful(text, notes + revealed(reveals))
         except Exception as error:  # after a click, no cell is running that could show the exception
-            violation = self._panel.cluster.violation
+            violation = self._panel.known_violation
             if violation and violation.rule in FATAL_RULES:  # a run with an exception has no outcome
                 reveals.clear()
             with suppress(ValueError):  # a wrong program's outcome may be none of the question's options

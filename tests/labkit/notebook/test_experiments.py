@@ -225,6 +225,7 @@ class TestInScripts:
             (lambda: model_check(None), "subclass of Node"),
             (lambda: model_check(None, SYSTEM, Bounds(), ""), "subclass of Node"),
             (lambda: model_check(Store, 1, **SETUP, judge=lambda run: run.trace), "only run.history"),
+            (lambda: model_check(Store, 1, User), "by name"),
             (lambda: walks(Store, SYSTEM, fifo=True), "either a System or fifo"),
             (lambda: walks(Store, judge=Register()), "a function of a run"),
             (lambda: simulate("Store"), "without quotes"),
@@ -329,6 +330,8 @@ class TestInNotebooks:
         cell("class Mine(Node):\n    def on_start(self):\n        1 / 0")
         for source in ("runs = [simulate(Mine) for _ in range(5)]", "simulate(Mine)", "walks(Mine)"):
             assert cell(source).count("Cell In[2], line 3, in on_start: 1 / 0") == 1
+        cell("class Timed(Node):\n    def on_start(self):\n        self.now_ms")
+        assert cell("model_check(Timed)").count("read now_ms") == 1
         assert "raise NotImplementedError" in cell("run = simulate(Unfinished, **SETUP)")
         assert "n1 raised KeyError" in cell("simulate(Raising, **SETUP).history.operations[1]")
         assert cell("run = simulate(Store, **SETUP)") == ""
