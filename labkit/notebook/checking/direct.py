@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from copy import copy
@@ -44,8 +45,10 @@ class DirectReport(Report):
 
     @property
     def commands(self) -> list[ReportField]:
-        command = f"from labkit import debug; debug(file={self.file!r})"
-        return [ReportField("debug", command)] if self.file else []
+        if not self.file:
+            return []
+        file = os.path.relpath(self.file) if notebook_shell() else self.file  # a notebook may be published
+        return [ReportField("debug", f"from labkit import debug; debug(file={file!r})")]
 
     def _ipython_display_(self) -> None:
         from IPython.display import display
@@ -82,7 +85,7 @@ def report_on(
             raise Undecided("\n".join(dict.fromkeys([*current.caveats, *current.evidence])))
 
     classes = [program.role(role) for role in dict.fromkeys(role for _, role in system.members)]
-    check = Check(exercise=name, title="every run is correct", function=expect)
+    check = Check(exercise=name, title="the invariants of this protocol", function=expect)
     verdict = run_check(check, _without_unused_globals(program, classes))
     if errors and {Cause.MALFORMED_RESULT, Cause.CHECK_CRASHED} & verdict.causes.keys():
         raise without_kit_frames(errors[0])  # a mistake in the arguments, the judge or the scenario
