@@ -19,8 +19,9 @@ from __future__ import annotations
 import asyncio
 import heapq
 import itertools
+import math
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -49,6 +50,8 @@ from labkit.runs.network import Link
 
 PAUSE_MAX_S = 1.0
 POLL_INTERVAL_S = 0.05
+LATE_MS = 500
+"""An action or a deadline that is missed by more than this gets a notice."""
 
 
 class _ScheduledAction(NamedTuple):
@@ -87,7 +90,9 @@ class Cluster:
         self.bundle, program_classes = program_of(program, system)
         self.system = system
         self.time_scale = time_scale
+        self.seed = seed
         self._derive = tuple(derive)
+        self._stepped_ms = 0.0  # the scheduled actions have run up to this time
         self._schedule: list[_ScheduledAction] = []  # a heap
         self._sequence_numbers = itertools.count()
 
@@ -113,7 +118,7 @@ class Cluster:
 
     @property
     def now_ms(self) -> float:
-        """Scenario time since the cluster started, in milliseconds."""
+        """Scenario time since the nodes first started, in milliseconds."""
         return self._fleet.clock.now_us() / 1000 / self.time_scale
 
     @property
@@ -252,17 +257,27 @@ class Cluster:
     @waiting
     async def run(self, until_ms: float) -> Cluster:
         """Wait until scenario time `until_ms` or the first violation, and return self. Use with ``await``."""
-        while self.now_ms < until_ms:
-            self._step()
-            if self._watch.invariants.has_violation:
-                break
-            remaining_s = max(0, until_ms - self.now_ms) / 1000 * self.time_scale
-            await asyncio.sleep(min(POLL_INTERVAL_S, remaining_s))
+        if self.now_ms > until_ms + LATE_MS:
+            print(
+                f"! run({until_ms:.0f}) did not wait: the time is already {self.now_ms:,.0f} ms. "
+                "To wait for a duration, add it to cluster.now_ms."
+            )
+        for delay_s in self._steps(until_ms):
+            await asyncio.sleep(delay_s)
         return self
+
+    def _steps(self, until_ms: float) -> Iterator[float]:
+        """Run the actions up to `until_ms` or the first violation. Yield the seconds to sleep in between."""
+        self._step(until_ms)
+        while self._stepped_ms < until_ms and not self._watch.invariants.has_violation:
+            next_action_ms = self._schedule[0].time_us / 1000 if self._schedule else math.inf
+            remaining_ms = max(0, min(until_ms, next_action_ms) - self.now_ms)
+            yield min(POLL_INTERVAL_S, remaining_ms / 1000 * self.time_scale)
+            self._step(until_ms)
 
     def at(self, time_ms: float, action: Callable[..., Any], *given: Any) -> Cluster:
         """Schedule ``action(*given)`` for `time_ms`. It runs only while ``run`` or ``until`` is waiting."""
-        if time_ms < self.now_ms:
+        if time_ms < self._stepped_ms:
             raise ValueError(
                 f"at({time_ms} ms) is in the past: the time is now {self.now_ms:.0f} ms. Use a later time."
             )
@@ -270,12 +285,16 @@ class Cluster:
         heapq.heappush(self._schedule, scheduled)
         return self
 
-    def _step(self) -> None:
-        """Run the actions that are due, and read the logs."""
+    def _step(self, until_ms: float = math.inf) -> None:
+        """Run the actions that are due, but none after `until_ms`, and read the logs."""
         self.used_at = time.monotonic()
-        while self._schedule and self._schedule[0].time_us <= self.now_ms * 1000:
+        reached_ms = min(self.now_ms, until_ms)
+        while self._schedule and self._schedule[0].time_us <= round(reached_ms * 1000):
             due = heapq.heappop(self._schedule)
+            if self.now_ms > due.time_us / 1000 + LATE_MS:
+                print(f"! The action for {due.time_us / 1000:,.0f} ms ran late, at {self.now_ms:,.0f} ms.")
             due.action(*due.args)
+        self._stepped_ms = max(self._stepped_ms, reached_ms)
         self._watch.poll()
 
     # -- faults ---------------------------------------------------------------------------------

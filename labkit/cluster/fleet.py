@@ -150,7 +150,10 @@ class Fleet:
             self._load_program(starting, machine_names)
 
         self._connect(starting)
-        self._call_starting(starting, "start", timeout_s=ON_START_TIMEOUT_S, advice=SLOW_ON_START)
+        is_restart = any(member.incarnation > 1 for member in starting.values())
+        startup_us = 0 if is_restart else self.clock.now_us()
+        self.clock.epoch_us += startup_us  # time starts with the nodes, as in a simulation
+        self._call_starting(starting, "start", startup_us, timeout_s=ON_START_TIMEOUT_S, advice=SLOW_ON_START)
         for member in starting.values():
             member.up = True
 
