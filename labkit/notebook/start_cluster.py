@@ -11,6 +11,7 @@ from __future__ import annotations
 import json
 import os
 import sys
+import time
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -24,18 +25,24 @@ from labkit.notebook.course.lab import current_lab_id, load_lab
 from labkit.notebook.program.current import current_bundle
 from labkit.notebook.program.projects.project_code import ProjectError
 from labkit.notebook.recorded_cluster import Recorded
+from labkit.notebook.simulate import assemble, schedule_faults
 from labkit.runs.network import Link
+
+DEFAULT_UNTIL_MS = 2_000
 
 
 @interruptible()
 def start_cluster(
     node: type[Node],
-    nodes: int | Mapping[str, str] = 5,
+    nodes: int | Mapping[str, str | type[Node]] = 5,
     *,
     client: type[Client] | None = None,
     workload: Mapping[str, Sequence[Sequence[Any]]] | None = None,
     gap_ms: float = 5,
     seed: int = 0,
+    until_ms: float | None = None,
+    partition_ms: tuple[float, float] | None = None,
+    script: Callable[[Any], None] | None = None,
     time_scale: float = 1.0,
     recorded: str = "",
     launcher: str = "",
@@ -43,23 +50,32 @@ def start_cluster(
     fifo: bool = False,
     **link: Any,
 ) -> Any:
-    """Start a real process for each node and each client, and return the running cluster.
+    """Start a real process for each node and each client, and return the cluster.
 
-    `link` and `fifo` configure the links, as in ``simulate``. The cluster runs until you ``close`` it or
-    start another one. `recorded` names a recording, which is shown if processes are not available.
+    The arguments are those of ``simulate``. With `until_ms`, `partition_ms` or `script`, the call runs the
+    cluster for `until_ms` (by default 2,000) or until the first violation, and then closes it. Otherwise the
+    cluster runs until you ``close`` it or start another one.
+
+    The processes load the source of your classes, with the current values of their constants. A notice names
+    the code and values that differ there.
+
+    `recorded` names a recording, which is shown if processes are not available.
     ``launcher="subprocess"`` starts the processes without Ray. `address`, as in ``"10.0.0.1:6379"``, spreads
     the nodes over the machines of an existing Ray cluster.
     """
     if address and launcher == "subprocess":
         raise ValueError('address= needs Ray, but launcher="subprocess" runs without it. Remove one of them.')
-    client_role = "" if client is None else client.__name__
-    system = System.of(nodes, node.__name__, client=client_role, workload=workload, gap_ms=gap_ms, fifo=fifo)
+    classes, system = assemble(node, nodes, client=client, workload=workload, gap_ms=gap_ms, fifo=fifo)
     recording_path = Path("recorded") / f"{recorded}.json"
     if not has_processes():
         return _load_recorded_cluster(recording_path)
+    from labkit.notebook.program.live_program import live_program
+
+    bundle, message_classes = live_program(classes, system, _lab_program())
     cluster = replace_cluster(
-        _program(node),
+        bundle,
         system,
+        classes=message_classes,
         seed=seed,
         time_scale=time_scale,
         link=Link(**link),
@@ -68,6 +84,12 @@ def start_cluster(
     )
     if recorded and os.environ.get("LABKIT_RECORD") == "1":
         _save_at_end(cluster, recording_path)
+    if (until_ms, partition_ms, script) != (None, None, None):
+        end_ms = DEFAULT_UNTIL_MS if until_ms is None else until_ms
+        with cluster:
+            schedule_faults(cluster, end_ms, partition_ms, script)
+            for delay_s in cluster._steps(end_ms):
+                time.sleep(delay_s)
     return cluster
 
 
@@ -101,14 +123,14 @@ def close_cluster() -> None:
         _closers.pop()()
 
 
-def _program(node: type[Node]) -> Bundle | type[Node]:
-    """Return the notebook's current program or, outside a lab, the node class itself."""
+def _lab_program() -> Bundle | None:
+    """Return the notebook's current program or, outside a lab, None."""
     try:
         return current_bundle(load_lab(current_lab_id()))
     except ProjectError:
         raise
     except CourseError:
-        return node
+        return None
 
 
 def _save_at_end(cluster: Any, path: Path) -> None:

@@ -34,7 +34,7 @@ from labkit.cluster.host.untraced import UntracedServer
 from labkit.cluster.host.wire import Incoming
 from labkit.loading.bundle import Bundle
 from labkit.nodes.message import NodeId
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.program import LocalProgram, ProgramError
 from labkit.nodes.system import System
 from labkit.nodes.views import within_size_limit
 from labkit.runs.network import Link, Network
@@ -99,8 +99,11 @@ class Host:
 
     async def _prepare(self, request: PrepareRequest) -> tuple[str, int]:
         """Load the member without starting it, and return the address at which it listens."""
-        program = LocalProgram(Bundle.from_encoded(request["bundle"]).load().namespace)
+        loaded = Bundle.from_encoded(request["bundle"]).load()
+        program = LocalProgram(loaded.namespace)
         system = System.from_encoded(request["system"], program.classes)
+        if loaded.problems and any(role not in loaded.namespace for _, role in system.members):
+            raise ProgramError("; ".join(loaded.problems))  # such as an import that fails only here
         settings = IncarnationConfig(**request["incarnation"])
         link = Link(**_restore_tuples(request["link"]))
         network_seed = f"{settings.seed}/{settings.id}/{settings.number}"
