@@ -18,13 +18,14 @@ The constructor sets the fields and then checks their types. It has two builders
 
 from __future__ import annotations
 
+import copyreg
 import typing
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import MISSING, Field, dataclass, fields
 from enum import Enum
 from functools import lru_cache
-from types import CodeType, MemberDescriptorType
+from types import CodeType, MemberDescriptorType, MethodWrapperType
 from typing import Any, ClassVar
 
 from labkit.interpreter.frozen_dataclass import OPTIONS, Frozen, frozen_dataclass, is_generated, template_for
@@ -394,3 +395,20 @@ def _inline_condition(name: str, fits: Fits | None, annotation: Any) -> str:
 @lru_cache(maxsize=1024)
 def _compile_cached(source: str) -> CodeType:
     return compile(source, "<string>", "exec")
+
+
+# -- Pickling ------------------------------------------------------------------------------------------------
+
+
+def _global_named(name: str) -> Any:
+    return globals()[name]
+
+
+def _reduce_method(method: Any) -> Any:
+    return (_global_named, ("replace_attributes",)) if method is replace_attributes else method.__reduce__()
+
+
+# Ray pickles a notebook's classes by value, with their fields and the globals of their constructors. These
+# refer to two objects that must be pickled by name: one cannot be copied, and one is compared by identity.
+copyreg.pickle(MethodWrapperType, _reduce_method)
+copyreg.pickle(type(MISSING), lambda _: (_global_named, ("MISSING",)))
