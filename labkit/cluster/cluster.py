@@ -28,6 +28,7 @@ from typing import Any, NamedTuple
 from labkit.cluster.fleet import Fleet
 from labkit.cluster.host.codec import pack
 from labkit.cluster.host.lag import lag_ms
+from labkit.cluster.invariants import FAILURE_KINDS
 from labkit.cluster.links import Links
 from labkit.cluster.merge import ENDS, Decoder, history_of
 from labkit.cluster.processes.process import ClusterError
@@ -37,7 +38,7 @@ from labkit.cluster.recording import load_recording as load_recording
 from labkit.cluster.waiting import text_of, waiting
 from labkit.cluster.watch import Watch
 from labkit.loading.bundle import Bundle
-from labkit.nodes import network_change
+from labkit.nodes import network_change, stops
 from labkit.nodes.facts import Violation
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
@@ -92,6 +93,8 @@ class Cluster:
         self.time_scale = time_scale
         self.seed = seed
         self._derive = tuple(derive)
+        self._is_muted = stops.is_muted.get()  # a check reports failures itself, perhaps in another thread
+        self._has_warned = False
         self._stepped_ms = 0.0  # the scheduled actions have run up to this time
         self._schedule: list[_ScheduledAction] = []  # a heap
         self._sequence_numbers = itertools.count()
@@ -147,7 +150,10 @@ class Cluster:
     @property
     def history(self) -> History:
         """The client operations so far."""
-        return history_of(self._watch.client_events(), self._watch.invariants.unwritten_exercise)
+        history = history_of(self._watch.client_events(), self._watch.invariants.unwritten_exercise)
+        if self._failure:
+            history.stopped = self._failure.what
+        return history
 
     @property
     def violation(self) -> Violation | None:
@@ -252,6 +258,7 @@ class Cluster:
                     "Inspect the cluster's trace, or pass a larger timeout_s."
                 )
             await asyncio.sleep(POLL_INTERVAL_S)
+        self._report_failure()
         return True
 
     @waiting
@@ -286,7 +293,7 @@ class Cluster:
         return self
 
     def _step(self, until_ms: float = math.inf) -> None:
-        """Run the actions that are due, but none after `until_ms`, and read the logs."""
+        """Run the actions that are due, but none after `until_ms`, and look for a failure."""
         self.used_at = time.monotonic()
         reached_ms = min(self.now_ms, until_ms)
         while self._schedule and self._schedule[0].time_us <= round(reached_ms * 1000):
@@ -295,7 +302,7 @@ class Cluster:
                 print(f"! The action for {due.time_us / 1000:,.0f} ms ran late, at {self.now_ms:,.0f} ms.")
             due.action(*due.args)
         self._stepped_ms = max(self._stepped_ms, reached_ms)
-        self._watch.poll()
+        self._report_failure()
 
     # -- faults ---------------------------------------------------------------------------------
 
@@ -390,6 +397,7 @@ class Cluster:
             self._fleet.observe(self._fleet.members)  # caches each member's final state
             unread_rows = self._fleet.close()
             self._watch.close(unread_rows)
+            self._report_failure()
 
     def __enter__(self) -> Cluster:
         return self
@@ -398,6 +406,30 @@ class Cluster:
         self.close()
 
     # -- helpers --------------------------------------------------------------------------------
+
+    @property
+    def _failure(self) -> Violation | None:
+        return None if self._is_muted else self._watch.invariants.failure
+
+    def _report_failure(self) -> None:
+        """Read the logs, and show a failure below the running cell or else, once, on stderr."""
+        self._watch.poll()
+        if self._failure is None or stops.is_muted.get():
+            return
+        stops.report_failure(self._failure.what, is_error=self._failure.rule in FAILURE_KINDS.values())
+        if stops.cell is None and not self._has_warned:
+            stops.notice(f"This cluster has failed: {self._failure.what}")
+        self._has_warned = True
+
+    def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:
+        state = "closed" if self.is_closed else "running"
+        runtime = "Ray" if self.is_on_ray else "plain processes"
+        outcomes = [operation.outcome for operation in self.history]
+        printer.text(f"A {state} cluster on {runtime}. Faults: {self.faults.total():,}.")
+        if outcomes:
+            printer.text(f" Operations completed: {outcomes.count('ok'):,} of {len(outcomes):,} invoked.")
+        if violation := self.violation:
+            printer.text(f"\n✗ It has failed: {violation.what}")
 
     def _use_fleet(self) -> Fleet:
         """Record that the cluster is in use, and return its fleet. Raises ClusterError if it is closed."""

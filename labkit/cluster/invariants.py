@@ -60,6 +60,8 @@ class InvariantMonitor:
         self._derive = derive
         self.facts = FactBook()
         self.has_violation = False
+        self.failure: Violation | None = None
+        """The first violation that was noticed, unless it is an unwritten exercise."""
         self.unwritten_exercise = ""
         """The id of an exercise, if the first violation was that the student has not written it yet."""
 
@@ -76,4 +78,6 @@ class InvariantMonitor:
         if first.exercise:
             self.unwritten_exercise = first.exercise
             stops.report(first.what)  # record which exercise stopped the run
+        else:
+            self.failure = first
         self.has_violation = True

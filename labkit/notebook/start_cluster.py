@@ -18,6 +18,7 @@ from typing import Any
 
 from labkit.cluster.processes.interrupts import interruptible
 from labkit.loading.bundle import Bundle
+from labkit.nodes import stops
 from labkit.nodes.node import Client, Node
 from labkit.nodes.system import System
 from labkit.notebook.course.errors import CourseError
@@ -90,6 +91,8 @@ def start_cluster(
             schedule_faults(cluster, end_ms, partition_ms, script)
             for delay_s in cluster._steps(end_ms):
                 time.sleep(delay_s)
+    else:
+        cluster._report_failure()  # of on_start
     return cluster
 
 
@@ -119,8 +122,9 @@ def on_next_cluster(close: Callable[[], None]) -> None:
 
 def close_cluster() -> None:
     """Close the notebook's cluster, if it has one."""
-    while _closers:
-        _closers.pop()()
+    with stops.muted():  # the running cell is not to blame for that cluster's failure
+        while _closers:
+            _closers.pop()()
 
 
 def _lab_program() -> Bundle | None:

@@ -3,5 +3,5 @@
 Read ``decorator``, ``exercise``, ``cell_recorder`` and ``current``, which lead from an executed cell to a
 bundle. ``progress_file``, ``answers`` and ``earlier`` save and reuse answers. ``warnings``, ``run_order`` and
 ``python_versions`` cover the differences between the kernel and the grader. ``projects`` finds a project's
-program.
+program. ``live_program`` and ``live_source`` build the program that ``start_cluster`` runs.
 """

@@ -28,7 +28,7 @@ def executed_sections() -> list[Section]:
         sources = shell.history_manager.input_hist_raw[1:]
         if not sources:  # nbval turns the history off
             sources = [_text_of(file) for file in getattr(shell.compile, "_filename_map", ())]
-        cells = [Section(f"In [{number}]", source) for number, source in enumerate(sources, 1)]
+        cells = [Section(f"Cell In[{number}]", source) for number, source in enumerate(sources, 1)]
     else:
         file = main.get("__file__", "")
         cells = [Section(Path(file).stem, _text_of(file))]

@@ -352,6 +352,7 @@ class LiveTour(TourPanel):
         return "\n".join(filter(None, [self._script.title, introduction, self._guide.text()]))
 
 
+@stops.muted()  # a tour explains its cluster's failures itself
 def _start_cluster(script: Script, bundle: Bundle) -> Cluster:
     """Close the notebook's previous cluster, and start one on either Ray or plain processes."""
     cluster: Cluster = replace_cluster(

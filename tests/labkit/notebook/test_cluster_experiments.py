@@ -1,0 +1,102 @@
+"""``start_cluster`` takes the experiments of ``simulate``, and does not hide their failures."""
+
+import asyncio
+
+import pytest
+
+from labkit import start_cluster
+from labkit.cluster.fleet import Fleet
+from labkit.cluster.host.clock import monotonic_ns
+from labkit.runs.simulator.nemesis import Nemesis
+from tests.labkit.notebook.tiny_kernel import kernel, tiny  # noqa: F401
+from tests.testkit.cluster_programs import Beat
+
+pytestmark = pytest.mark.slow
+
+FAULTY = """
+from labkit import Client, Node, Register, check_linearizable, start_cluster
+class User(Client):
+    def on_invoke(self, op):
+        self.complete(op, {"x": None}[op.key])
+def start(key, **options):
+    workload = {"c1": [("read", key)]}
+    return start_cluster(Node, 1, client=User, workload=workload, launcher="subprocess", **options)
+"""
+
+
+def start(**options):
+    return start_cluster(Beat, 2, launcher="subprocess", **options)
+
+
+def test_time_starts_with_the_nodes_and_continues_across_a_restart(monkeypatch):
+    connect, connected_us = Fleet._connect, []
+
+    def record(fleet, starting):
+        connect(fleet, starting)
+        connected_us.append(monotonic_ns() // 1000)
+
+    monkeypatch.setattr(Fleet, "_connect", record)
+    with start() as cluster:
+        starts = [event.time_us for event in cluster.trace.of_kind("start")]
+        assert len(starts) == 2
+        assert 0 <= min(starts) <= cluster.now_ms * 1000 <= monotonic_ns() // 1000 - connected_us[0]
+        cluster.crash("n1")
+        crashed_ms = cluster.now_ms
+        cluster.restart("n1")
+        assert crashed_ms < list(cluster.trace.of_kind("start"))[-1].time_us / 1000 < cluster.now_ms
+
+
+def test_a_wait_runs_exactly_the_actions_up_to_its_end():
+    done = []
+    with start() as cluster:
+        for time_ms in (0, 1, 100.0006, 101):
+            cluster.at(time_ms, done.append, time_ms)
+        asyncio.run(cluster.run(100.0006))
+    assert done == [0, 1, 100.0006]
+
+
+def test_a_past_deadline_and_a_late_action_get_notices(capsys):
+    with start() as cluster:
+        cluster._fleet.clock.epoch_us -= 1_000_000
+        asyncio.run(cluster.at(5, list).run(10))
+    output = capsys.readouterr().out
+    assert "run(10) did not wait" in output
+    assert "The action for 5 ms ran late" in output
+
+
+def test_a_partition_is_made_and_healed():
+    cluster = start(partition_ms=(10, 200), until_ms=200)
+    assert cluster.is_closed
+    assert [method for method, *_ in cluster.link_changes] == ["partition", "heal"]
+
+
+def test_a_nemesis_injects_faults():
+    def script(run):
+        Nemesis(run, ["isolate"], until_ms=1e9, every_ms=(50, 50))
+
+    assert start(script=script).faults["partition"]
+
+
+def test_a_script_that_raises_leaves_nothing_running():
+    clusters = []
+    with pytest.raises(ZeroDivisionError):
+        start(script=lambda run: clusters.append(run) or 1 / 0)
+    assert clusters[0].is_closed
+
+
+@pytest.mark.parametrize(
+    "cell",
+    ["run = start('y', until_ms=60_000)", "run = start('y')\nimport asyncio\nasyncio.run(run.until(bool))"],
+)
+def test_a_handlers_exception_is_shown_and_prevents_a_pass(kernel, capsys, cell):
+    kernel.run(FAULTY)
+    kernel.run(cell)
+    output = capsys.readouterr().out
+    assert "KeyError" in output
+    assert "line 5, in on_invoke" in output
+    for checked in ("run", "run.history", "run.recording()"):
+        assert kernel.run(f"check_linearizable({checked}, Register()).verdict") == "unknown"
+    kernel.run("start('x', until_ms=10)")
+    output = capsys.readouterr().out
+    assert "A closed cluster on plain processes" in output
+    assert "KeyError" not in output
