@@ -24,7 +24,9 @@ from labkit import (
 )
 from labkit.runs.random_stream import Stream
 
-PAGE = (Path(__file__).resolve().parents[2] / "docs" / "own_protocol.md").read_text(encoding="utf-8")
+ROOT = Path(__file__).resolve().parents[2]
+PYTHON = re.compile(r"(?s)```python\n(.*?)```")
+PAGE = (ROOT / "docs" / "own_protocol.md").read_text(encoding="utf-8")
 FILES = dict(re.findall(r"(?s)Save this as `(\w+\.py)`[^\n]*\n\n```python\n(.*?)```", PAGE))
 ((BUG, FIX),) = re.findall(r"```diff\n-(.*)\n\+(.*)\n```", PAGE)
 PYTEST = "-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider"
@@ -78,6 +80,51 @@ def test_the_protocol_runs_on_ray(tmp_path):
     assert run(tmp_path, "run_chain.py", edits=[(BUG, FIX)]).endswith("\nlinearizable: 40 operations\n")
     command = "-m", "labkit", "check-history", "history.jsonl", "--model", "register"
     assert run(tmp_path, *command) == "yes: linearizable: 40 operations\n"
+
+
+def run_notebook(folder, cells):
+    """Return the text that each cell shows in a new kernel."""
+    import nbformat
+    from nbclient import NotebookClient
+
+    notebook = nbformat.v4.new_notebook(cells=list(map(nbformat.v4.new_code_cell, cells)))
+    NotebookClient(notebook, timeout=300, resources={"metadata": {"path": str(folder)}}).execute()
+    return [
+        "\n".join(output.get("text") or output.data.get("text/plain", "") for output in cell.outputs)
+        for cell in notebook.cells
+    ]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("launcher", ["subprocess", pytest.param("ray", marks=pytest.mark.ray)])
+def test_the_readmes_example_finds_its_bug_and_runs_the_fix(tmp_path, monkeypatch, launcher):
+    monkeypatch.setenv("LABKIT_CLUSTER", launcher)
+    (example,) = PYTHON.findall((ROOT / "README.md").read_text(encoding="utf-8"))
+    assert len(example.splitlines()) <= 40
+    again = (
+        "run = start_cluster(Replica, **setup, until_ms=2_000)\n"
+        "run.is_on_ray, [send.peer for send in run.trace.of_kind('send') if send.node == 'c2']"
+    )
+    output, routes = run_notebook(tmp_path, [example, again])
+    assert re.search(r"(?s)not linearizable.*None by c3.*search complete", output)
+    assert output.count("linearizable: 3 operations") == 2
+    assert "! " not in output
+    assert routes == str((launcher == "ray", ["n2"]))
+
+
+@pytest.mark.ray
+@pytest.mark.slow
+def test_the_notebook_route_and_the_random_faults(tmp_path, monkeypatch):
+    monkeypatch.setenv("LABKIT_CLUSTER", "ray")
+    nodes, search, on_ray, *_, faults = PYTHON.findall(PAGE)
+    simulated = faults.replace("start_cluster", "simulate")
+    cells = [nodes, search, nodes.replace(BUG, FIX), search, on_ray, simulated, faults + "assert run.faults"]
+    _, wrong, _, right, real, *under_faults = run_notebook(tmp_path, cells)
+    assert wrong.startswith("linearizable: 3 operations")
+    assert "not linearizable" in wrong
+    assert "search complete" in right
+    assert "linearizable: 3 operations" in real
+    assert all(re.search(r"(?m)^linearizable: ", output) for output in under_faults)
 
 
 @pytest.mark.parametrize("classes", [(), ("Replica",), (Node, dict)])
