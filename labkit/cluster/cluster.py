@@ -19,14 +19,16 @@ from __future__ import annotations
 import asyncio
 import heapq
 import itertools
+import math
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from labkit.cluster.fleet import Fleet
 from labkit.cluster.host.codec import pack
 from labkit.cluster.host.lag import lag_ms
+from labkit.cluster.invariants import FAILURE_KINDS
 from labkit.cluster.links import Links
 from labkit.cluster.merge import ENDS, Decoder, history_of
 from labkit.cluster.processes.process import ClusterError
@@ -36,7 +38,7 @@ from labkit.cluster.recording import load_recording as load_recording
 from labkit.cluster.waiting import text_of, waiting
 from labkit.cluster.watch import Watch
 from labkit.loading.bundle import Bundle
-from labkit.nodes import network_change
+from labkit.nodes import network_change, stops
 from labkit.nodes.facts import Violation
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
@@ -49,6 +51,8 @@ from labkit.runs.network import Link
 
 PAUSE_MAX_S = 1.0
 POLL_INTERVAL_S = 0.05
+LATE_MS = 500
+"""An action or a deadline that is missed by more than this gets a notice."""
 
 
 class _ScheduledAction(NamedTuple):
@@ -87,7 +91,11 @@ class Cluster:
         self.bundle, program_classes = program_of(program, system)
         self.system = system
         self.time_scale = time_scale
+        self.seed = seed
         self._derive = tuple(derive)
+        self._is_muted = stops.is_muted.get()  # a check reports failures itself, perhaps in another thread
+        self._has_warned = False
+        self._stepped_ms = 0.0  # the scheduled actions have run up to this time
         self._schedule: list[_ScheduledAction] = []  # a heap
         self._sequence_numbers = itertools.count()
 
@@ -113,7 +121,7 @@ class Cluster:
 
     @property
     def now_ms(self) -> float:
-        """Scenario time since the cluster started, in milliseconds."""
+        """Scenario time since the nodes first started, in milliseconds."""
         return self._fleet.clock.now_us() / 1000 / self.time_scale
 
     @property
@@ -142,7 +150,10 @@ class Cluster:
     @property
     def history(self) -> History:
         """The client operations so far."""
-        return history_of(self._watch.client_events(), self._watch.invariants.unwritten_exercise)
+        history = history_of(self._watch.client_events(), self._watch.invariants.unwritten_exercise)
+        if self._failure:
+            history.stopped = self._failure.what
+        return history
 
     @property
     def violation(self) -> Violation | None:
@@ -247,22 +258,33 @@ class Cluster:
                     "Inspect the cluster's trace, or pass a larger timeout_s."
                 )
             await asyncio.sleep(POLL_INTERVAL_S)
+        self._report_failure()
         return True
 
     @waiting
     async def run(self, until_ms: float) -> Cluster:
         """Wait until scenario time `until_ms` or the first violation, and return self. Use with ``await``."""
-        while self.now_ms < until_ms:
-            self._step()
-            if self._watch.invariants.has_violation:
-                break
-            remaining_s = max(0, until_ms - self.now_ms) / 1000 * self.time_scale
-            await asyncio.sleep(min(POLL_INTERVAL_S, remaining_s))
+        if self.now_ms > until_ms + LATE_MS:
+            print(
+                f"! run({until_ms:.0f}) did not wait: the time is already {self.now_ms:,.0f} ms. "
+                "To wait for a duration, add it to cluster.now_ms."
+            )
+        for delay_s in self._steps(until_ms):
+            await asyncio.sleep(delay_s)
         return self
+
+    def _steps(self, until_ms: float) -> Iterator[float]:
+        """Run the actions up to `until_ms` or the first violation. Yield the seconds to sleep in between."""
+        self._step(until_ms)
+        while self._stepped_ms < until_ms and not self._watch.invariants.has_violation:
+            next_action_ms = self._schedule[0].time_us / 1000 if self._schedule else math.inf
+            remaining_ms = max(0, min(until_ms, next_action_ms) - self.now_ms)
+            yield min(POLL_INTERVAL_S, remaining_ms / 1000 * self.time_scale)
+            self._step(until_ms)
 
     def at(self, time_ms: float, action: Callable[..., Any], *given: Any) -> Cluster:
         """Schedule ``action(*given)`` for `time_ms`. It runs only while ``run`` or ``until`` is waiting."""
-        if time_ms < self.now_ms:
+        if time_ms < self._stepped_ms:
             raise ValueError(
                 f"at({time_ms} ms) is in the past: the time is now {self.now_ms:.0f} ms. Use a later time."
             )
@@ -270,13 +292,17 @@ class Cluster:
         heapq.heappush(self._schedule, scheduled)
         return self
 
-    def _step(self) -> None:
-        """Run the actions that are due, and read the logs."""
+    def _step(self, until_ms: float = math.inf) -> None:
+        """Run the actions that are due, but none after `until_ms`, and look for a failure."""
         self.used_at = time.monotonic()
-        while self._schedule and self._schedule[0].time_us <= self.now_ms * 1000:
+        reached_ms = min(self.now_ms, until_ms)
+        while self._schedule and self._schedule[0].time_us <= round(reached_ms * 1000):
             due = heapq.heappop(self._schedule)
+            if self.now_ms > due.time_us / 1000 + LATE_MS:
+                print(f"! The action for {due.time_us / 1000:,.0f} ms ran late, at {self.now_ms:,.0f} ms.")
             due.action(*due.args)
-        self._watch.poll()
+        self._stepped_ms = max(self._stepped_ms, reached_ms)
+        self._report_failure()
 
     # -- faults ---------------------------------------------------------------------------------
 
@@ -371,6 +397,7 @@ class Cluster:
             self._fleet.observe(self._fleet.members)  # caches each member's final state
             unread_rows = self._fleet.close()
             self._watch.close(unread_rows)
+            self._report_failure()
 
     def __enter__(self) -> Cluster:
         return self
@@ -379,6 +406,30 @@ class Cluster:
         self.close()
 
     # -- helpers --------------------------------------------------------------------------------
+
+    @property
+    def _failure(self) -> Violation | None:
+        return None if self._is_muted else self._watch.invariants.failure
+
+    def _report_failure(self) -> None:
+        """Read the logs, and show a failure below the running cell or else, once, on stderr."""
+        self._watch.poll()
+        if self._failure is None or stops.is_muted.get():
+            return
+        stops.report_failure(self._failure.what, is_error=self._failure.rule in FAILURE_KINDS.values())
+        if stops.cell is None and not self._has_warned:
+            stops.notice(f"This cluster has failed: {self._failure.what}")
+        self._has_warned = True
+
+    def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:
+        state = "closed" if self.is_closed else "running"
+        runtime = "Ray" if self.is_on_ray else "plain processes"
+        outcomes = [operation.outcome for operation in self.history]
+        printer.text(f"A {state} cluster on {runtime}. Faults: {self.faults.total():,}.")
+        if outcomes:
+            printer.text(f" Operations completed: {outcomes.count('ok'):,} of {len(outcomes):,} invoked.")
+        if violation := self.violation:
+            printer.text(f"\n✗ It has failed: {violation.what}")
 
     def _use_fleet(self) -> Fleet:
         """Record that the cluster is in use, and return its fleet. Raises ClusterError if it is closed."""
