@@ -79,6 +79,7 @@ def timeline_of(stepper: Stepper, steps: list[Step], prefix: Timeline | None = N
         note=note,
         prefix=prefix,
         rows=list(stepper.step_rows),
+        has_judge_raised=bool(note),
     )
 
 

@@ -54,6 +54,8 @@ class Timeline:
         note: str = "",
         prefix: Timeline | None = None,
         rows: Sequence[int] = (),
+        *,
+        has_judge_raised: bool = False,
     ) -> None:
         if not steps:
             raise DebuggerError("this run has no steps yet; advance it first, as in run.run(1_000)")
@@ -65,6 +67,7 @@ class Timeline:
         self.failed_at = failed_at
         self.note = note
         self.rows = rows
+        self._has_judge_raised = has_judge_raised
 
         known = prefix._lookup if prefix else StepLookup()
         new_steps = steps[known.count :]
@@ -88,7 +91,8 @@ class Timeline:
         """Whether the run can be re-executed, and has a check's invariants or the nodes' own facts."""
         if self.setup is None:
             return False
-        return bool(self.setup.judge or self.setup.derive or self.trace.of_kind("fact"))
+        is_judged = self.setup.judge and not self._has_judge_raised
+        return bool(is_judged or self.setup.derive or self.trace.of_kind("fact"))
 
     @cached_property
     def servers(self) -> Sequence[NodeId]:

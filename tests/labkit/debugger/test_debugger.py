@@ -8,6 +8,8 @@ import random
 import pytest
 
 from labkit import Node, Simulation, System, debug, simulate
+from labkit.debugger.recording import record
+from labkit.debugger.session import Session
 from labkit.debugger.steps import DebuggerError
 from labkit.debugger.view import ViewState
 from labkit.nodes.trace import Trace
@@ -254,3 +256,17 @@ def test_a_real_cluster_opens_read_only():
 def test_the_debugger_vouches_only_for_invariants_that_it_checked():
     assert debug(election(DurableVoter)).verdict == "No invariant is violated on this run."
     assert debug(election().trace).verdict == "The debugger checked no invariant on this run."
+
+
+@pytest.mark.parametrize(
+    ("judge", "verdict"),
+    [
+        (lambda _run: None, "No invariant is violated on this branch."),
+        (lambda run: run.history.operations[0], "The debugger checked no invariant on this branch."),
+    ],
+)
+def test_a_judge_that_raises_has_checked_nothing(judge, verdict):
+    class Idle(Node):
+        pass
+
+    assert Session(record(simulate(Idle, until_ms=10), judge)).crash("n1").verdict == verdict
