@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from labkit.nodes.events import Kind, Row
+from labkit.nodes.exception_text import exception_type, exercise_id_in_stub_error
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain import is_message
 from labkit.nodes.plain_data.plain_text import counted, words
@@ -103,6 +104,8 @@ class Wording:
                 return crashes_after(effects_done) if data == "within" else "crashes"
             case "note":
                 return _note(str(data))
+            case "error" if exercise := exercise_id_in_stub_error(exception_type(data)):
+                return f"stops at exercise {exercise}, which is not written yet"
         return _TEMPLATES.get(kind, "{}").format(data)
 
     def firing(self, timer: Any) -> str:

@@ -17,6 +17,7 @@ from labkit.notebook.display.report import Report
 from labkit.notebook.program import answers, progress_file
 from labkit.notebook.program.check_history import Standing, awaited_by_pass, standing
 from tests.labkit.notebook.checking.seeded_slips import edited
+from tests.testkit.cards import first_screen_of, text_of
 from tests.testkit.course_files import ROOT
 from tests.testkit.in_order import Student, named_in, one_of
 from tests.testkit.released_data import RELEASED, unpack
@@ -169,3 +170,18 @@ def test_a_correct_provisional_answer_is_named_only_in_a_group_after_the_checks_
     failure = student_at(wrong, stored(wrong, name)).check(wrong).first
     assert (failure.blame, failure.aside) == ("", aside)
     assert look_at(failure).startswith(failure.check.look_at)
+
+
+@pytest.mark.parametrize(
+    ("condition", "effect"),
+    [
+        ("if True", "stops at exercise 9.9, which is not written yet"),
+        ("if {}['Exercise 9.9']", "raises KeyError"),
+    ],
+)
+def test_the_last_step_tells_an_unwritten_exercise_from_an_exception(condition, effect):
+    student = Student("09")
+    for number in range(1, 8):
+        student.write(f"9.{number}")
+    student.write("9.8", cell("9.8", ("if is_current", condition)))
+    assert effect in text_of(first_screen_of(as_html(student.check("9.8")))).split("Last step")[1]
