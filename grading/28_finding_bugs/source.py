@@ -150,7 +150,7 @@ reveal("correct_read",
 assert result is None
 
 # %% [markdown]
-# <details><summary>Explanation</summary>
+# <details><summary>Explanation (open it after you predict)</summary>
 #
 # The correct n1 also believes that it is the primary, but it cannot commit the read. A timeout is not a safety violation, and neither are two primaries in different views.
 #
