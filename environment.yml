@@ -30,6 +30,7 @@ dependencies:
       - nbclient>=0.11,<1
       - nbformat>=5.11,<6
       - nbval>=0.11,<1
+      - packaging>=26,<27
       - pytest-xdist>=3.9,<4
       - pyyaml>=6,<7
       - tqdm>=4.67,<5
