@@ -16,18 +16,22 @@ from labkit.notebook.program.projects.project import project_of
 
 REFERENCE_PROGRAM = "programs/reference.py"
 """The path of a project's reference solution, relative to the lab's solution folder."""
+_CELL_HEAD = r"\[.+|[\w \t]+=[\w. \t]+|setup|given|predict|run|chart|claim.*"
+_CELL_MARKER = re.compile(rf"^# %%.*|^[ \t]*#+[ \t]*%%+[ \t]*(?:{_CELL_HEAD})[ \t]*$", re.MULTILINE)
+"""Matches ``# %%``, and spellings such as ``#%% run``, but not a comment such as ``#%%time``."""
 
 
 def course_answer(lab: Lab, exercise: str) -> str | None:
     """Return the source of an exercise's reference solution, or None if it is not available."""
     if (project := project_of(lab)) and exercise in project.milestones:
         files = (folder / REFERENCE_PROGRAM for folder in _solution_folders(lab))
-        return next((path.read_text(encoding="utf-8").strip() for path in files if path.exists()), None)
+        return next((path.read_text(encoding="utf-8-sig").strip() for path in files if path.exists()), None)
 
-    # In a lab's source, "# %%" starts a cell, and BEGIN, END and STUB comments mark up the solution.
+    # In a lab's source, BEGIN, END and STUB comments mark up the solution.
+    decorator = re.compile(rf"""^@exercise\(\s*["']{re.escape(exercise)}["']""", re.MULTILINE)
     for source in course_sources(lab):
-        for cell in re.split(r"^# %%.*$", source, flags=re.MULTILINE):
-            if re.search(rf'^@exercise\("{re.escape(exercise)}"', cell, flags=re.MULTILINE):
+        for cell in _CELL_MARKER.split(source):
+            if decorator.search(cell):
                 lines = cell.strip().splitlines()
                 return "\n".join(line for line in lines if not re.match(r"\s*# (BEGIN|END|STUB)\b", line))
     return None
@@ -40,7 +44,7 @@ def course_sources(lab: Lab) -> list[str]:
     """
     for folder in _solution_folders(lab):
         if paths := files_of(folder, "source"):
-            return [path.read_text(encoding="utf-8") for path in paths]
+            return [path.read_text(encoding="utf-8-sig") for path in paths]
     return []
 
 

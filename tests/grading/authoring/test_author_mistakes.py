@@ -17,6 +17,7 @@ from grading.authoring.build import stale_files
 from grading.classroom.reading.fingerprints import of_checks
 from grading.content.course import ROOT, open_lab
 from grading.untrusted import sandbox
+from labkit.notebook.program.reference_solutions import course_answer
 from tests.testkit.tiny import ADD, DOUBLE, copy_course, hand_in
 
 SOURCE = "grading/90_tiny/source.py"
@@ -354,6 +355,8 @@ def test_build_warns_of_packages_that_students_lack(course):
 
 def test_the_spelling_of_markers_does_not_change_the_notebook(course):
     lines = course.read(SOURCE).splitlines()
+    solution = course_answer(course.lab.lab, "90.2")
+    assert solution.startswith('@exercise("90.2"')
     draw = random.Random(0)
 
     def respelled(line):
@@ -364,6 +367,18 @@ def test_the_spelling_of_markers_does_not_change_the_notebook(course):
         text = draw.choice(["\n", "\r\n"]).join(respelled(line) if "%%" in line else line for line in lines)
         (course.root / SOURCE).write_bytes(text.encode(draw.choice(["utf-8", "utf-8-sig"])))
         assert stale_files(course.lab) == []
+        assert course_answer(course.lab.lab, "90.2") == solution
+
+
+@pytest.mark.parametrize(
+    "start",
+    ["@exercise('90.2'", '@exercise(\n    "90.2"', '#%%time\n#%%%%%%\n@exercise("90.2"'],
+)
+def test_the_kit_finds_a_whole_solution_as_it_was_typed(course, start):
+    solution = course_answer(course.lab.lab, "90.2")
+    course.edit(SOURCE, '@exercise("90.2"', start)
+    course.run("build", "90", "--reworded", "90.2")
+    assert course_answer(course.lab.lab, "90.2") == solution.replace('@exercise("90.2"', start)
 
 
 @pytest.mark.parametrize("text", ["# ```python\n# # a comment\n# ```", "# ~~~\n# # a comment\n# ~~~", "   "])
