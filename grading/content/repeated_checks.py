@@ -33,6 +33,11 @@ def repetitions(checks: Iterable[Check], files: Sequence[Path]) -> Iterator[str]
                 f"the check {name} at {_label(path)}:{line} does not count, "
                 f"because line {later_line} defines that name again"
             )
+        for function in _declared_repeatedly(path.read_bytes()):
+            yield (
+                f"the check {function.name} at {_label(path)}:{function.lineno} is declared in a loop or "
+                "with several @checks, so not all of them count; give each its own function"
+            )
 
 
 def place_of(check: Check) -> str:
@@ -57,6 +62,23 @@ def _redefinitions(source: bytes) -> list[tuple[str, int, int]]:
         if isinstance(statement, ast.FunctionDef) and any(map(_declares_check, statement.decorator_list)):
             check_lines[statement.name] = statement.lineno
     return found
+
+
+@lru_cache(maxsize=256)
+def _declared_repeatedly(source: bytes) -> list[ast.FunctionDef]:
+    """Return the functions that have several ``@checks``, or that a top-level loop declares as checks."""
+    found = []
+    for statement in ast.parse(source).body:
+        if isinstance(statement, ast.For):
+            functions = [child for child in statement.body if isinstance(child, ast.FunctionDef)]
+            found += filter(_declaration_count, functions)
+        elif isinstance(statement, ast.FunctionDef) and _declaration_count(statement) > 1:
+            found.append(statement)
+    return found
+
+
+def _declaration_count(function: ast.FunctionDef) -> int:
+    return sum(ast.unparse(decorator).startswith("checks(") for decorator in function.decorator_list)
 
 
 def _declares_check(decorator: ast.expr) -> bool:

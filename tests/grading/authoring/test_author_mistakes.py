@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import sys
 import zipfile
+from textwrap import indent
 
 import pytest
 
@@ -228,6 +229,8 @@ def test_untracked_notes_and_released_solutions_are_not_leaks(course):
         (CHECKS, PASSING_CHECK.format("doubles"), "the check doubles at 90_tiny/checks.py:21", 8),
         (HIDDEN, PASSING_CHECK.format("doubles"), "two checks are named doubles", 6),
         (HIDDEN, "def adds_up_any(): pass", "the check adds_up_any at", 5),
+        (HIDDEN, "for n in (1, 2):" + indent(PASSING_CHECK.format("each"), "    "), "the check each at", 9),
+        (HIDDEN, '@checks("90.1", "sums", points=1)' + PASSING_CHECK.format("both"), "the check both at", 6),
         (CHECKS, "again = doubles", "two checks are named doubles", 6),
         ("grading/90_tiny/hidden_old.py", None, "90_tiny/hidden_old.py:13", 6),
         ("grading/90_tiny/a_sums/hidden.py", None, "replaces a_sums/hidden.py", 6),
