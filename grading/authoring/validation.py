@@ -21,8 +21,10 @@ from grading.content.source import HEADS, LOOSE_MARKER, numbered_lines, read_sou
 from grading.content.source_cells import SourceCell
 from labkit.command.update.course_files import UNWANTED
 
-CHECK_CALL = re.compile(r"""^[^#\n]*?\bcheck\(\s*(?:\w+\s*=\s*)?["']([\w.]+)["']""", re.MULTILINE)
-"""Captures the id in ``check("9.1")``, unless the call is in a comment."""
+CHECK_CALL = re.compile(
+    r"""^[^#\n]*?(?<![\w.])(?:labkit\.)?check\(\s*(?:\w+\s*=\s*)?["']([\w.]+)["']""", re.MULTILINE
+)
+"""Captures the id in ``check("9.1")``, unless the call is in a comment or is a method's."""
 
 
 def require_valid_sources(labs: Iterable[CourseLab]) -> None:
@@ -67,9 +69,10 @@ def _misplaced_lines(path: Path) -> Iterator[str]:
 
 
 def _is_ordinary_comment(cell: SourceCell, line: str) -> bool:
-    """Whether a line that resembles a marker is a magic that is commented out, or a row of percent signs."""
+    """Whether a line that resembles a marker is a disabled magic, an indented example or a divider."""
     is_magic = cell.is_code and cell.kind != "hints" and re.search(r"%%(?!markdown)\w+( |$)", line)
-    return bool(is_magic) or "%%%" in line
+    is_example = cell.kind == "markdown" and line.startswith("#   ")
+    return bool(is_magic) or is_example or "%%%" in line
 
 
 def _code_files(lab: CourseLab) -> list[Path]:

@@ -360,7 +360,8 @@ class CourseLab:
 def open_lab(id: str, root: Path = ROOT) -> CourseLab:
     """Return the lab with this number. Raises CourseError if a folder is missing, or two labs have it."""
     lab = load_lab(id, root)
-    names = sorted(path.name for path in sources_of(root).glob(f"{lab.id}_*") if files_of(path, "source"))
+    folders = lab.folder.parent.glob(f"{lab.id}_*")
+    names = sorted(path.name for path in folders if files_of(sources_of(root) / path.name, "source"))
     if len(names) > 1:
         raise CourseError(
             f"The labs {' and '.join(names)} have the same number. Keep the one that your students have, and "
@@ -375,7 +376,8 @@ def open_lab(id: str, root: Path = ROOT) -> CourseLab:
 
 def all_labs(root: Path = ROOT) -> list[str]:
     """Return the sorted numbers of all labs that have a source file."""
-    return sorted(path.name[:2] for path in sources_of(root).glob("[0-9][0-9]_*") if files_of(path, "source"))
+    folders = sources_of(root).glob("[0-9][0-9]_*")
+    return sorted({path.name[:2] for path in folders if files_of(path, "source")})
 
 
 def sources_of(root: Path) -> Path:

@@ -42,7 +42,10 @@ def require_replaceable(path: Path, is_earlier_output: Callable[[Path], bool]) -
 def has_headings(path: Path, headings: Sequence[str]) -> bool:
     """Whether the file is a CSV table whose first columns have these headings."""
     with path.open(encoding="utf-8-sig", errors="replace", newline="") as file:
-        return next(csv.reader(file), [])[: len(headings)] == list(headings)
+        line = file.readline()
+    # A spreadsheet may have saved the table with another separator.
+    headers = (next(csv.reader([line], delimiter=separator)) for separator in ",;\t")
+    return any(header[: len(headings)] == list(headings) for header in headers)
 
 
 def as_text(value: Any) -> Any:

@@ -173,6 +173,19 @@ def test_an_edited_export_is_backed_up(course):
     assert "out.old-1.csv" in course.run(*command)
     assert course.read("out.old-1.csv") == course.read("out.csv") + "my own row\n"
 
+    with_semicolons = course.read("out.csv").replace(",", ";")
+    (course.root / "out.csv").write_text(with_semicolons, encoding="utf-8-sig")
+    course.run(*command)
+    assert course.read("out.old-2.csv") == "\ufeff" + with_semicolons
+
+
+@pytest.mark.parametrize("tree", ["labs", "grading"])
+def test_a_backup_of_one_folder_is_not_a_second_lab(course, tree):
+    course.submit()
+    shutil.copytree(course.root / tree / "90_tiny", course.root / tree / "90_tiny_backup")
+    assert course.run("build").count("90_tiny.ipynb") == 1
+    assert course.grade()["score"] == 6
+
 
 # -- Secrets ---------------------------------------------------------------------------------------
 
@@ -354,6 +367,15 @@ def test_build_warns_of_packages_that_students_lack(course):
 
 
 # -- Sources as people type them -------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    ("after", "line"), [('check("90.2")', 'store.check("x")'), ("# ## All together", "#     %%time")]
+)
+def test_a_line_that_only_resembles_a_mistake_is_built(course, after, line):
+    course.edit(SOURCE, after, f"{after}\n{line}")
+    course.run("build")
+    assert any(line.lstrip("# ") in text for text in course.lab.released.values())
 
 
 def test_the_spelling_of_markers_does_not_change_the_notebook(course):
