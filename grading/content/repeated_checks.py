@@ -67,7 +67,7 @@ def _redefinitions(source: bytes) -> list[tuple[str, int, int]]:
 @lru_cache(maxsize=256)
 def _declared_repeatedly(source: bytes) -> list[ast.FunctionDef]:
     """Return the functions that have several ``@checks``, or that a top-level loop declares as checks."""
-    found = []
+    found: list[ast.FunctionDef] = []
     for statement in ast.parse(source).body:
         if isinstance(statement, ast.For):
             functions = [child for child in statement.body if isinstance(child, ast.FunctionDef)]
