@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import sys
 import zipfile
+from textwrap import indent
 
 import pytest
 
@@ -17,6 +18,7 @@ from grading.authoring.build import stale_files
 from grading.classroom.reading.fingerprints import of_checks
 from grading.content.course import ROOT, open_lab
 from grading.untrusted import sandbox
+from labkit.notebook.program.reference_solutions import course_answer
 from tests.testkit.tiny import ADD, DOUBLE, copy_course, hand_in
 
 SOURCE = "grading/90_tiny/source.py"
@@ -171,6 +173,19 @@ def test_an_edited_export_is_backed_up(course):
     assert "out.old-1.csv" in course.run(*command)
     assert course.read("out.old-1.csv") == course.read("out.csv") + "my own row\n"
 
+    with_semicolons = course.read("out.csv").replace(",", ";")
+    (course.root / "out.csv").write_text(with_semicolons, encoding="utf-8-sig")
+    course.run(*command)
+    assert course.read("out.old-2.csv") == "\ufeff" + with_semicolons
+
+
+@pytest.mark.parametrize("tree", ["labs", "grading"])
+def test_a_backup_of_one_folder_is_not_a_second_lab(course, tree):
+    course.submit()
+    shutil.copytree(course.root / tree / "90_tiny", course.root / tree / "90_tiny_backup")
+    assert course.run("build").count("90_tiny.ipynb") == 1
+    assert course.grade()["score"] == 6
+
 
 # -- Secrets ---------------------------------------------------------------------------------------
 
@@ -227,6 +242,8 @@ def test_untracked_notes_and_released_solutions_are_not_leaks(course):
         (CHECKS, PASSING_CHECK.format("doubles"), "the check doubles at 90_tiny/checks.py:21", 8),
         (HIDDEN, PASSING_CHECK.format("doubles"), "two checks are named doubles", 6),
         (HIDDEN, "def adds_up_any(): pass", "the check adds_up_any at", 5),
+        (HIDDEN, "for n in (1, 2):" + indent(PASSING_CHECK.format("each"), "    "), "the check each at", 9),
+        (HIDDEN, '@checks("90.1", "sums", points=1)' + PASSING_CHECK.format("both"), "the check both at", 6),
         (CHECKS, "again = doubles", "two checks are named doubles", 6),
         ("grading/90_tiny/hidden_old.py", None, "90_tiny/hidden_old.py:13", 6),
         ("grading/90_tiny/a_sums/hidden.py", None, "replaces a_sums/hidden.py", 6),
@@ -352,8 +369,19 @@ def test_build_warns_of_packages_that_students_lack(course):
 # -- Sources as people type them -------------------------------------------------------------------
 
 
+@pytest.mark.parametrize(
+    ("after", "line"), [('check("90.2")', 'store.check("x")'), ("# ## All together", "#     %%time")]
+)
+def test_a_line_that_only_resembles_a_mistake_is_built(course, after, line):
+    course.edit(SOURCE, after, f"{after}\n{line}")
+    course.run("build")
+    assert any(line.lstrip("# ") in text for text in course.lab.released.values())
+
+
 def test_the_spelling_of_markers_does_not_change_the_notebook(course):
     lines = course.read(SOURCE).splitlines()
+    solution = course_answer(course.lab.lab, "90.2")
+    assert solution.startswith('@exercise("90.2"')
     draw = random.Random(0)
 
     def respelled(line):
@@ -364,6 +392,18 @@ def test_the_spelling_of_markers_does_not_change_the_notebook(course):
         text = draw.choice(["\n", "\r\n"]).join(respelled(line) if "%%" in line else line for line in lines)
         (course.root / SOURCE).write_bytes(text.encode(draw.choice(["utf-8", "utf-8-sig"])))
         assert stale_files(course.lab) == []
+        assert course_answer(course.lab.lab, "90.2") == solution
+
+
+@pytest.mark.parametrize(
+    "start",
+    ["@exercise('90.2'", '@exercise(\n    "90.2"', '#%%time\n#%%%%%%\n@exercise("90.2"'],
+)
+def test_the_kit_finds_a_whole_solution_as_it_was_typed(course, start):
+    solution = course_answer(course.lab.lab, "90.2")
+    course.edit(SOURCE, '@exercise("90.2"', start)
+    course.run("build", "90", "--reworded", "90.2")
+    assert course_answer(course.lab.lab, "90.2") == solution.replace('@exercise("90.2"', start)
 
 
 @pytest.mark.parametrize("text", ["# ```python\n# # a comment\n# ```", "# ~~~\n# # a comment\n# ~~~", "   "])
