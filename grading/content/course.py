@@ -13,6 +13,7 @@ For example::
 from __future__ import annotations
 
 import json
+import traceback
 import types
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
@@ -312,8 +313,16 @@ class CourseLab:
                 "not be used. Move each checks*.py that you still need into that folder, and delete the rest."
             )
         public = self.lab.load_checks_modules(given)
-        hidden = load_modules(self.files("hidden"), given, public, moved_modules(self.lab.folder))
-        return checks_in([*public.values(), *hidden.values()])
+        hidden_files = self.files("hidden")
+        moved = moved_modules(self.lab.folder)
+        try:
+            hidden = load_modules(hidden_files, given, public, moved)
+        except Exception as error:
+            raise CourseError(
+                f"The hidden checks of lab {self.id} cannot be loaded. Correct this, and try again:\n"
+                f"{_load_failure(error, hidden_files)}"
+            ) from error
+        return checks_in([*_originals_first(public.values()), *_originals_first(hidden.values())])
 
     @cached_property
     def public(self) -> frozenset[str]:
@@ -383,6 +392,25 @@ def all_labs(root: Path = ROOT) -> list[str]:
 def sources_of(root: Path) -> Path:
     """Return the folder that contains the sources, hidden checks and settings for the course at `root`."""
     return GRADING if root == PACKED else root / "grading"
+
+
+def _load_failure(error: Exception, files: Collection[Path]) -> str:
+    """Describe an error from loading `files`, with its file and line if they are known."""
+    if isinstance(error, SyntaxError):
+        if (error.text or "").startswith("\ufeff"):
+            return f"{error.filename}:1: the file begins with a byte-order mark; save it as UTF-8 without one"
+        return f"{error.filename}:{error.lineno}: {error.msg}"
+
+    cause = f"{type(error).__name__}: {error}"
+    for frame in reversed(traceback.extract_tb(error.__traceback__)):
+        if Path(frame.filename) in files:
+            return f"{frame.filename}:{frame.lineno}: {cause}"
+    return cause
+
+
+def _originals_first(modules: Iterable[types.ModuleType]) -> list[types.ModuleType]:
+    """Sort by path without the suffix, so that ``hidden.py`` precedes a backup such as ``hidden-old.py``."""
+    return sorted(modules, key=lambda module: Path(str(module.__file__)).with_suffix(""))
 
 
 def _graded(checks: Iterable[Check]) -> list[Check]:

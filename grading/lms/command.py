@@ -24,7 +24,7 @@ from grading.lms.autograder_archive import TIMEOUT, TIMEOUT_MAX, write_autograde
 from grading.lms.exporting import gradebooks
 from grading.lms.exporting.export import Export
 from grading.lms.exporting.export_selection import select_item, select_labs
-from grading.lms.exporting.gradescope import write_results
+from grading.lms.exporting.gradescope import is_results_file, write_results
 from grading.lms.exporting.similarity import write_code
 from grading.lms.rosters.roster import Roster
 from labkit.judging.verdicts.trials import BUDGETS
@@ -141,8 +141,14 @@ def _default_roster_warning(args: argparse.Namespace) -> str:
 
 def _export_gradescope(args: argparse.Namespace) -> int:
     records, export = _start_export(args)
-    for record in export.without_roster(records):
-        write_results(record, args.to / record["student"] / record["assignment"] / "results.json")
+    by_path = {
+        args.to / record["student"] / record["assignment"] / "results.json": record
+        for record in export.without_roster(records)
+    }
+    for path in by_path:
+        require_replaceable(path, is_results_file)
+    for path, record in by_path.items():
+        write_results(record, path)
     return _report(export, args.to)
 
 

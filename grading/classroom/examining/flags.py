@@ -32,6 +32,9 @@ from labkit.notebook.program.python_versions.portability import obstacles_in
 REVIEW = ("not exercised", "unknown")
 """Statuses that are neither a pass nor a proven failure."""
 
+CHECK_CRASHED = "the check itself crashed"
+"""The start of a verdict's message if the bug is in the check, and not in the answer."""
+
 EDITED_GIVEN = (
     "the student may have edited the given code, such as an import in given.py, which is not handed in"
 )
@@ -131,6 +134,8 @@ def cause_of(verdict: Verdict, interrupted: Sequence[str] = ()) -> str:
         return verdict.what  # the notice that says why the details are hidden from the student
     if verdict.passed:
         return ""
+    if verdict.status == "unknown" and verdict.what.startswith(CHECK_CRASHED):
+        return f"the instructor must correct this lab: {_first_line(verdict)}"
 
     for cause in CAUSES:
         if isinstance(cause, ErrorPattern):

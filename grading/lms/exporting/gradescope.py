@@ -44,6 +44,12 @@ def write_results(record: Record, path: Path) -> None:
         json.dump(results(record), file, indent=1)
 
 
+def is_results_file(path: Path) -> bool:
+    """Whether the file looks like the output of ``write_results``. Raises ValueError if it is not JSON."""
+    content = json.loads(path.read_bytes())
+    return isinstance(content, dict) and {"score", "output", "test_name_format", "tests"} <= content.keys()
+
+
 def _explanation(check: CheckResult) -> Iterator[str]:
     if "rule" in check:
         yield f"Broken rule: {check['rule']}"

@@ -164,6 +164,19 @@ def test_nbval_does_not_replace_a_roster(course):
     assert course.read("roster.csv") == "student,name\nada,Ada\n"
 
 
+@pytest.mark.parametrize("text", ["My notes", "[1]", '{"score": 80, "tests": []}'])
+def test_the_gradescope_export_replaces_only_its_own_results(course, text):
+    course.submit()
+    course.grade()
+    command = "export", "gradescope", "grades", "--to", "out"
+    course.run(*command)
+    course.run(*command)
+    path = course.folder / "out/ada/90_tiny/results.json"
+    path.write_text(text)
+    assert "results.json already exists" in course.run(*command, status=2)
+    assert path.read_text() == text
+
+
 def test_an_edited_export_is_backed_up(course):
     course.submit()
     course.grade()
@@ -256,6 +269,58 @@ def test_a_repeated_check_stops_the_build_and_flags_the_grade(course, name, text
     record = course.grade()
     assert record["score"] == record["max_score"] == points
     assert message in record["flags"][0]
+
+
+@pytest.mark.parametrize("name", [HIDDEN, CHECKS])
+@pytest.mark.parametrize("ending", ["-old.py", ".old.py", " old.py"])
+def test_a_backup_does_not_override_the_current_checks(course, name, ending):
+    course.submit()
+    course.append(name.replace(".py", ending), course.read(name).replace("points=", "points=1"))
+    record = course.grade()
+    assert record["score"] == record["max_score"] == 6
+    assert "two checks are named" in record["flags"][0]
+
+
+@pytest.mark.parametrize(
+    ("text", "cause"),
+    [
+        ("CASES = json.loads('[]')", "NameError: name 'json'"),
+        ("import my_helpers", "ModuleNotFoundError"),
+        ("open('absent.csv')", "FileNotFoundError"),
+        ("\ufeffimport json", "the file begins with a byte-order mark"),
+        ("def", "invalid syntax"),
+    ],
+)
+def test_hidden_checks_that_cannot_be_loaded_are_named_with_the_cause(course, text, cause):
+    course.submit()
+    (course.root / HIDDEN).write_text(text, encoding="utf-8")
+    for command in ("build", "handout handout", "grade submitted --out grades --host local --jobs 1"):
+        assert f"hidden.py:1: {cause}" in course.run(*command.split(), status=2)
+
+
+def test_a_missing_import_in_a_check_is_not_blamed_on_the_student(course):
+    course.append(HIDDEN, READS_CASES.replace("import json, ", "import "))
+    course.submit()
+    (flag,) = course.grade()["flags"]
+    assert flag.startswith("90.2: the instructor must correct this lab: the check itself crashed in hidden")
+
+
+@pytest.mark.parametrize(
+    "name", ["labs/90_tiny/cases.json", "labs/90_tiny/days/1.csv", "datasets/days/1.csv"]
+)
+def test_a_handout_needs_the_data_of_its_public_checks(course, name):
+    course.append(CHECKS, READS_CASES + 'FOLDER = "days"')
+    course.run("build")
+    subprocess.run(["git", "init", "-q"], cwd=course.root, check=True)
+    subprocess.run(["git", "add", "."], cwd=course.root, check=True)
+    course.append(name, "[2, 4]")
+    assert f"checks.py names {name.removesuffix('/1.csv')}," in course.run("handout", "handout", status=2)
+    assert not (course.folder / "handout").exists()
+
+    subprocess.run(["git", "add", name], cwd=course.root, check=True)
+    course.append((course.root / name).with_name("mine.txt"), "My notes")
+    course.run("handout", "handout")
+    assert course.read(f"../handout/{name}") == "[2, 4]"
 
 
 def test_checks_with_one_title_add_up_in_their_column(course):
