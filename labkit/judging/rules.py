@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import Any
 
 from labkit.consistency.linearizability import check_linearizable
+from labkit.consistency.linearizability.judgement import require_instance
 from labkit.consistency.models import Model
 from labkit.judging.verdicts.judges import subjects_of as subjects_of
 from labkit.judging.verdicts.judges import violation_in
@@ -22,9 +23,10 @@ def linearizable(
     `rule` names the invariant. If the checker cannot decide, the verdict is "unknown", not a pass.
     `of` extracts the history from a run, for checks that need to leave out some operations.
     """
-    if isinstance(model, type) or not hasattr(model, "apply"):
+    require_instance(model)
+    if not hasattr(model, "apply"):
         raise TypeError(
-            "linearizable takes a model, such as Register() with its parentheses, and returns a judge. "
+            "linearizable takes a model, such as Register(), and returns a judge. "
             "To check one history, call check_linearizable(history, model)"
         )
 

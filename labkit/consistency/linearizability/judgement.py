@@ -14,6 +14,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from functools import cache, wraps
+from inspect import signature
 from typing import Any, Literal, TypeVar, cast
 
 from labkit.nodes.history import Operation
@@ -144,6 +145,12 @@ class Judgement:
         printer.text(str(self))
 
 
+def require_instance(model: object) -> None:
+    """Reject a model's class in place of the model. A class with static methods needs no instance."""
+    if isinstance(model, type) and hasattr(model, "apply") and "self" in signature(model.apply).parameters:
+        raise TypeError(f"pass {model.__name__}(), with parentheses, and not the class itself")
+
+
 def needs_complete_run(checker: Checker) -> Checker:
     """Decorate a checker to accept a run or a cluster too, and never to pass one that stopped early.
 
@@ -153,8 +160,7 @@ def needs_complete_run(checker: Checker) -> Checker:
     @wraps(checker)
     def guarded(history: Any, *args: Any, **kwargs: Any) -> Judgement:
         for model in (*args, *kwargs.values()):
-            if isinstance(model, type):
-                raise TypeError(f"pass {model.__name__}(), with parentheses, and not the class itself")
+            require_instance(model)
         violation = getattr(history, "violation", None)
         history = getattr(history, "history", history)
         if exercise := getattr(history, "unwritten", ""):

@@ -270,6 +270,14 @@ class TestInScripts:
         simulate(Helped)
         assert capsys.readouterr().err == ""
 
+    def test_a_class_that_needs_no_instance_is_accepted(self):
+        methods = ("apply", "initial_for", "is_read", "seen")
+        static = type("Static", (Register,), {name: getattr(Register(), name) for name in methods})
+        run = simulate(Store, **SETUP)
+        assert check_linearizable(run, static)
+        assert linearizable(static)(simulate(Forgetful, **SETUP))
+        assert check_causal(run, initial=object)
+
     def test_a_harness_takes_a_class(self):
         assert node_harness(Store, clients=["c1"]).deliver("c1", Call(7)) == [Call(7)]
 
