@@ -125,10 +125,9 @@ def _search(
 
     current.completed = result.completed
     current.has_facts = result.has_facts
+    current.needs_operations = judge is not None
     if not result.is_complete:
         current.caveats.append("the search reached its limit: shrink the system, or raise Bounds.states_max")
-    if judge and not any(calls for _, calls in experiment.system.workload):
-        current.caveats.append("the judge had no history to check: pass client= and workload=")
     if result.has_drawn or random.getstate() != random_state:
         source = "self.random" if result.has_drawn else "the random module"
         current.caveats.append(f"the choices of {source} were sampled, not enumerated")

@@ -9,6 +9,7 @@ from typing import Any
 from labkit.consistency.linearizability import check_linearizable
 from labkit.consistency.linearizability.judgement import require_instance
 from labkit.consistency.models import Model
+from labkit.judging.verdicts.check_types import Undecided
 from labkit.judging.verdicts.judges import subjects_of as subjects_of
 from labkit.judging.verdicts.judges import violation_in
 from labkit.nodes.facts import Violation
@@ -32,6 +33,8 @@ def linearizable(
 
     def judge(run: Any) -> Violation | None:
         violation = violation_in(check_linearizable(of(run) if of else run.history, model))
+        if not violation and (stopped := getattr(getattr(run, "history", None), "stopped", "")):
+            raise Undecided(f"no verdict, because the run stopped early: {stopped}")  # `of` has hidden that
         return violation and replace(violation, rule=rule, safety=True)
 
     return judge

@@ -50,11 +50,14 @@ def _accepting_classes(explore: Callable[..., None]) -> Callable[..., Any]:
         def test(tested: Any) -> None:
             trial().completed = 0
             trial().has_facts = False
+            trial().needs_operations = False
             explore(tested, system, *arguments, **options)
             if trial().is_own_test and not trial().caveats:
                 may_assert = explore is simulation_testing.scenarios and (arguments or options.get("play"))
                 if options.get("judge") or not may_assert:
                     _note_coverage(system, needs_facts=is_direct and not options.get("judge"))
+                elif is_direct and not trial().has_facts:
+                    trial().evidence.append("no judge or facts: only exceptions and assertions were checked")
 
         if not is_direct or not isinstance(program, LocalProgram) or not isinstance(system, System):
             return test(program)
@@ -74,6 +77,8 @@ def _note_coverage(system: System, *, needs_facts: bool) -> None:
         current.caveats.append("no invariant was checked: pass judge=, or return some from facts()")
     elif planned and not current.completed:
         current.caveats.append("no operation ever completed: see whether the client calls self.complete")
+    elif current.needs_operations and not current.completed:
+        current.caveats.append("the judge had no history to check: pass client= and workload=")
     elif current.completed < planned:
         current.evidence.append(f"at most {current.completed} of {planned} operations completed in a run")
 

@@ -12,12 +12,12 @@ Figures use the ``core``, ``possible``, ``order`` and ``stuck`` attributes of a 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cache, wraps
 from inspect import signature
 from typing import Any, Literal, TypeVar, cast
 
-from labkit.nodes.history import Operation
+from labkit.nodes.history import History, Operation
 from labkit.nodes.plain_data.plain_text import counted
 
 MAX_VALUE_LENGTH = 40  # the maximum length, in characters, of a value in a message or timeline
@@ -134,11 +134,14 @@ class Judgement:
     violation: Contradiction | None = None
     witness: Sequence[Operation] | None = field(default=None, repr=False, compare=False)
     nodes: int = 0
+    is_vacuous: bool = field(default=False, repr=False, compare=False)  # "ok", but no operation succeeded
 
     def __bool__(self) -> bool:
         return self.verdict == "ok"
 
     def __str__(self) -> str:
+        if self.is_vacuous:
+            return f"{self.reason}, but this shows nothing: no operation has completed"
         return self.reason if self.violation is None else str(self.violation)
 
     def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:
@@ -169,6 +172,8 @@ def needs_complete_run(checker: Checker) -> Checker:
         stopped = violation.what if violation else getattr(history, "stopped", "")
         if judgement and stopped:
             return Judgement("unknown", f"no verdict, because the run stopped early: {stopped}")
+        if judgement and isinstance(history, History) and not any(op.outcome == "ok" for op in history):
+            return replace(judgement, is_vacuous=True)
         return judgement
 
     return cast(Checker, guarded)

@@ -24,6 +24,7 @@ from contextlib import closing, suppress
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
+from labkit.consistency.linearizability.judgement import Judgement
 from labkit.judging.seeded_runs.omission_policy import FinishedRun
 from labkit.judging.verdicts.check_types import CheckViolation
 from labkit.judging.verdicts.failed_assertions import assertion_text, call_stack
@@ -41,7 +42,7 @@ from labkit.runs.simulator.injections import OmittedPeriod
 from labkit.runs.simulator.scripted import ScriptedSimulation
 from labkit.runs.simulator.simulation import Simulation
 
-Play = Callable[[Simulation], None]
+Play = Callable[[Simulation], object]
 """A scenario: a function that advances a simulation, injects faults, and makes assertions with ``expect``."""
 
 
@@ -109,7 +110,9 @@ class TimedScenario:
     def run_and_check(self, run: Simulation) -> JudgedRun:
         """Run the scenario, and then check the run."""
         try:
-            self.play(run)
+            result = self.play(run)
+            if isinstance(result, Violation) or (isinstance(result, Judgement) and not result):
+                self.current.caveats.append("play returned a failure, which is ignored: return it from judge")
         except GoalMissed:  # the scenario gave up waiting for a state, so only safety violations count
             if not self._is_unsafe(run):
                 return _PASSED

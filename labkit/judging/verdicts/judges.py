@@ -8,6 +8,7 @@ from typing import Any
 
 from labkit.consistency.linearizability.judgement import Judgement
 from labkit.judging.verdicts.check_types import Undecided
+from labkit.judging.verdicts.trials import trial
 from labkit.nodes.facts import Violation
 from labkit.runs.schedules.experiment import Judge
 from labkit.shrinking.replica_state import JudgeWithView
@@ -15,7 +16,7 @@ from labkit.shrinking.replica_state import JudgeWithView
 
 def checked_judge(judge: Callable[[Any], object] | None) -> Judge | None:
     """Wrap a judge, so that it may also return a checker's result, which is truthy for a pass."""
-    if not judge:
+    if not judge and not isinstance(judge, Judgement):
         return None
     if not callable(judge):
         raise TypeError(f"judge must be a function of a run, such as linearizable(Register()), not {judge!r}")
@@ -40,6 +41,8 @@ def violation_in(judgement: Judgement) -> Violation | None:
     """Convert a checker's result to a judge's. Raise Undecided if it has no verdict."""
     if judgement.verdict == "unknown":
         raise Undecided(judgement.reason)
+    if judgement.is_vacuous:
+        trial().needs_operations = True
     if judgement:
         return None
     remarks = (judgement.violation.remark,) if judgement.violation else ()

@@ -68,6 +68,7 @@ class Trial:
     caveats: list[str] = field(default_factory=list)  # the reasons why a pass would be inconclusive
     completed: int = 0  # the most operations that succeeded in one run
     has_facts: bool = False  # whether any run stated a fact
+    needs_operations: bool = False  # whether the judge is known to check only the history
 
     @property
     def seed(self) -> str:

@@ -278,6 +278,30 @@ class TestInScripts:
         assert linearizable(static)(simulate(Forgetful, **SETUP))
         assert check_causal(run, initial=object)
 
+    @pytest.mark.parametrize("explore", [walks, scenarios])
+    def test_only_a_judge_of_histories_needs_a_workload(self, explore):
+        for judge in (linearizable(Register()), check_causal):
+            with pytest.raises(Undecided, match="no history to check"):
+                explore(Store, 1, judge=judge)
+        assert explore(Store, 1, judge=lambda run: not run.is_up("n1"))
+
+    def test_a_checker_says_that_no_operation_has_completed(self):
+        assert "shows nothing" in str(check_linearizable(simulate(Silent, **SETUP), Register()))
+        assert "shows nothing" not in str(check_linearizable(simulate(Store, **SETUP), Register()))
+
+    def test_a_misplaced_verdict_is_no_pass(self):
+        with pytest.raises(Undecided, match="play returned a failure"):
+            scenarios(Forgetful, 1, lambda run: check_causal(run.run(100)), **SETUP)
+        with pytest.raises(TypeError, match="a function of a run"):
+            scenarios(Forgetful, 1, **SETUP, judge=check_causal(simulate(Forgetful, **SETUP)))
+        assert "no judge or facts" in str(scenarios(Forgetful, 1, lambda run: run.run(100), **SETUP))
+
+    def test_a_filtered_history_of_a_stopped_run_is_no_pass(self):
+        judge = linearizable(Register(), of=lambda run: list(run.history))
+        assert judge(simulate(Store, **SETUP)) is None
+        with pytest.raises(Undecided, match="stopped early"):
+            judge(simulate(Raising, **SETUP))
+
     def test_a_harness_takes_a_class(self):
         assert node_harness(Store, clients=["c1"]).deliver("c1", Call(7)) == [Call(7)]
 
