@@ -108,13 +108,15 @@ def assemble(
 
 def _point_out_misspelt_handlers(role: type[Node]) -> None:
     """Give a notice for each unused method that is named almost like a handler."""
+    handlers = [handler for handler in (*HANDLERS, "facts") if hasattr(role, handler)]
     for owner in role.__mro__:
-        missing = [handler for handler in (*HANDLERS, "facts") if handler not in vars(owner)]
+        missing = [handler for handler in handlers if handler not in vars(owner)]
         for name, member in vars(owner).items():
             if not callable(member) or hasattr(Client, name) or is_given(owner.__module__):
                 continue
             meant = similar_name(name, missing)
-            if meant and name not in names_used_by(role):
+            uses = {name, "getattr"} if name.startswith("on_") else {name}  # getattr(self, f"on_{kind}")
+            if meant and uses.isdisjoint(names_used_by(role)):
                 stops.notice(f"The kit never calls {owner.__name__}.{name}. Did you mean {meant}?")
 
 

@@ -16,6 +16,7 @@ from typing import Any
 
 from labkit.nodes import stops
 from labkit.notebook.course.cell_kinds import kind_of
+from labkit.nodes.facts import Violation
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import lab_of
 from labkit.notebook.program.dataflow import Dataflow
@@ -50,8 +51,9 @@ class Pending:
         failures = stops.cell or stops.CellFailures()
         is_demonstration = kind_of(cell_id) in RESULT_KINDS  # it may violate an invariant on purpose
         if failure := failures.error or ("" if is_demonstration else failures.violation):
-            if isinstance(value, Runtime) and value.violation and failure.endswith(value.violation.what):
-                return ""  # the run's summary has shown it
+            shown = hasattr(type(value), "_repr_pretty_") and getattr(value, "violation", None)
+            if isinstance(shown, Violation) and failure.endswith(shown.what):
+                return ""  # the summary of the run or the cluster has shown it
             return f"✗ A run in this cell stopped early, so its results are incomplete: {failure}"
         if failures.inherited and is_demonstration:
             return (

@@ -86,14 +86,18 @@ def test_a_script_that_raises_leaves_nothing_running():
 
 @pytest.mark.parametrize(
     "cell",
-    ["run = start('y', until_ms=60_000)", "run = start('y')\nimport asyncio\nasyncio.run(run.until(bool))"],
+    [
+        "run = start('y', until_ms=60_000)",
+        "run = start('y', until_ms=60_000)\nrun",
+        "run = start('y')\nimport asyncio\nasyncio.run(run.until(bool))",
+    ],
 )
 def test_a_handlers_exception_is_shown_and_prevents_a_pass(kernel, capsys, cell):
     kernel.run(FAULTY)
     kernel.run(cell)
     output = capsys.readouterr().out
     assert "KeyError" in output
-    assert "line 5, in on_invoke" in output
+    assert output.count("line 5, in on_invoke") == 1
     for checked in ("run", "run.history", "run.recording()"):
         assert kernel.run(f"check_linearizable({checked}, Register()).verdict") == "unknown"
     kernel.run("start('x', until_ms=10)")

@@ -302,6 +302,18 @@ class TestInScripts:
         with pytest.raises(Undecided, match="stopped early"):
             judge(simulate(Raising, **SETUP))
 
+    def test_a_method_that_is_dispatched_indirectly_gets_no_notice(self, capsys):
+        class Participant(Node):
+            def on_message(self, source, kind):
+                getattr(self, f"on_{kind}")()
+
+            def on_abort(self):
+                pass
+
+        simulate(Participant)
+        simulate(type("Voter", (Node,), {"on_vote": lambda self: 0}))  # only a client has on_invoke
+        assert capsys.readouterr().err == ""
+
     def test_a_harness_takes_a_class(self):
         assert node_harness(Store, clients=["c1"]).deliver("c1", Call(7)) == [Call(7)]
 
