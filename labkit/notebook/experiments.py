@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import wraps
-from inspect import getdoc, signature
+from inspect import Parameter, Signature, getdoc, signature
 from typing import Any
 
 from labkit.judging import model_checking
+from labkit.judging.rules import linearizable
 from labkit.judging.seeded_runs import random_walks, simulation_testing
 from labkit.judging.verdicts.trials import is_checking, trial
 from labkit.nodes.program import LocalProgram
@@ -37,6 +38,8 @@ def _accepting_classes(explore: Callable[..., None]) -> Callable[..., Any]:
     def call(program: Any = None, system: Any = 3, *arguments: Any, **options: Any) -> Any:
         __tracebackhide__ = True  # hide this frame from pytest's tracebacks
         setup = {name: options.pop(name) for name in SETUP if name in options}
+        if options.get("judge") is linearizable:
+            raise TypeError("linearizable needs a model, as in judge=linearizable(Register())")
         has_system = isinstance(system, System)
         if has_system and setup:
             raise TypeError(f"pass either a System or {', '.join(setup)}, not both")
@@ -65,6 +68,9 @@ def _accepting_classes(explore: Callable[..., None]) -> Callable[..., Any]:
 
         return report_on(test, program, system, explore.__name__, raises_like_check=has_system)
 
+    added = [SETUP[name].replace(kind=Parameter.KEYWORD_ONLY) for name in SETUP if name != "node"]
+    call.__signature__ = Signature([*signature(explore).parameters.values(), *added])  # type: ignore[attr-defined]
+    call.__module__ = __name__  # where pickle looks for it
     call.__doc__ = f"{getdoc(explore)}\n{USAGE.format(name=explore.__name__)}"
     return call
 

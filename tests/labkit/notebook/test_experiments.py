@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
+import pickle
 import random
+from inspect import signature
 
 import pytest
 
@@ -228,6 +230,7 @@ class TestInScripts:
             (lambda: model_check(Store, 1, User), "by name"),
             (lambda: walks(Store, SYSTEM, fifo=True), "either a System or fifo"),
             (lambda: walks(Store, judge=Register()), "a function of a run"),
+            (lambda: model_check(Store, **SETUP, judge=linearizable), "needs a model"),
             (lambda: simulate("Store"), "without quotes"),
             (lambda: simulate(Store, workload={"c1": []}), "needs client="),
             (lambda: simulate(Store, client=User, workload=[("read", "x")]), "maps each client"),
@@ -313,6 +316,11 @@ class TestInScripts:
         simulate(Participant)
         simulate(type("Voter", (Node,), {"on_vote": lambda self: 0}))  # only a client has on_invoke
         assert capsys.readouterr().err == ""
+
+    @each_method
+    def test_the_function_shows_its_arguments_and_can_be_pickled(self, explore):
+        assert JUDGED.keys() <= signature(explore).parameters.keys()
+        assert pickle.loads(pickle.dumps(explore)) is explore
 
     def test_a_harness_takes_a_class(self):
         assert node_harness(Store, clients=["c1"]).deliver("c1", Call(7)) == [Call(7)]
