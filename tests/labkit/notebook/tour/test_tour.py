@@ -134,6 +134,19 @@ def test_a_tour_plays_its_steps_and_stops_its_processes() -> None:
     assert live.snapshots[-1]["panel"]["nodes"][0]["pid"] == pid != os.getpid()
 
 
+@pytest.mark.parametrize(("value", "is_revealed"), [("poison", False), ("crown", True)])
+def test_a_failed_step_reveals_its_outcome_unless_a_handler_raised(value, is_revealed, monkeypatch) -> None:
+    async def store(run: Run) -> str:
+        run.reveal("stored", "The predicted outcome")
+        await run.finish(run.submit("c1", [("put", "n1", value), ("put", "n2", value)]))
+        return "It was stored."
+
+    monkeypatch.setattr("labkit.notebook.tour.recording.reveal", lambda _, text: SimpleNamespace(text=text))
+    live = played(script(store), click)
+    assert live.steps[0].tone == "failed"
+    assert ("The predicted outcome" in str(live.steps[0].notes)) == is_revealed
+
+
 def test_an_exception_in_a_handler_ends_the_tour_and_offers_the_diagram() -> None:
     async def poison(run: Run) -> str:
         await run.call("c1", "put", "n1", "poison")
