@@ -15,8 +15,8 @@ from contextlib import suppress
 from typing import Any
 
 from labkit.nodes import stops
-from labkit.notebook.course.cell_kinds import kind_of
 from labkit.nodes.facts import Violation
+from labkit.notebook.course.cell_kinds import kind_of
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import lab_of
 from labkit.notebook.program.dataflow import Dataflow
