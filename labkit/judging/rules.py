@@ -7,7 +7,9 @@ from dataclasses import replace
 from typing import Any
 
 from labkit.consistency.linearizability import check_linearizable
+from labkit.consistency.linearizability.judgement import require_instance
 from labkit.consistency.models import Model
+from labkit.judging.verdicts.check_types import Undecided
 from labkit.judging.verdicts.judges import subjects_of as subjects_of
 from labkit.judging.verdicts.judges import violation_in
 from labkit.nodes.facts import Violation
@@ -22,14 +24,17 @@ def linearizable(
     `rule` names the invariant. If the checker cannot decide, the verdict is "unknown", not a pass.
     `of` extracts the history from a run, for checks that need to leave out some operations.
     """
-    if isinstance(model, type) or not hasattr(model, "apply"):
+    require_instance(model)
+    if not hasattr(model, "apply"):
         raise TypeError(
-            "linearizable takes a model, such as Register() with its parentheses, and returns a judge. "
+            "linearizable takes a model, such as Register(), and returns a judge. "
             "To check one history, call check_linearizable(history, model)"
         )
 
     def judge(run: Any) -> Violation | None:
         violation = violation_in(check_linearizable(of(run) if of else run.history, model))
+        if not violation and (stopped := getattr(getattr(run, "history", None), "stopped", "")):
+            raise Undecided(f"no verdict, because the run stopped early: {stopped}")  # `of` has hidden that
         return violation and replace(violation, rule=rule, safety=True)
 
     return judge

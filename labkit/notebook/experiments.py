@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import wraps
-from inspect import getdoc, signature
+from inspect import Parameter, Signature, getdoc, signature
 from typing import Any
 
 from labkit.judging import model_checking
+from labkit.judging.rules import linearizable
 from labkit.judging.seeded_runs import random_walks, simulation_testing
 from labkit.judging.verdicts.trials import is_checking, trial
 from labkit.nodes.program import LocalProgram
@@ -37,6 +38,8 @@ def _accepting_classes(explore: Callable[..., None]) -> Callable[..., Any]:
     def call(program: Any = None, system: Any = 3, *arguments: Any, **options: Any) -> Any:
         __tracebackhide__ = True  # hide this frame from pytest's tracebacks
         setup = {name: options.pop(name) for name in SETUP if name in options}
+        if options.get("judge") is linearizable:
+            raise TypeError("linearizable needs a model, as in judge=linearizable(Register())")
         has_system = isinstance(system, System)
         if has_system and setup:
             raise TypeError(f"pass either a System or {', '.join(setup)}, not both")
@@ -50,11 +53,14 @@ def _accepting_classes(explore: Callable[..., None]) -> Callable[..., Any]:
         def test(tested: Any) -> None:
             trial().completed = 0
             trial().has_facts = False
+            trial().needs_operations = False
             explore(tested, system, *arguments, **options)
             if trial().is_own_test and not trial().caveats:
                 may_assert = explore is simulation_testing.scenarios and (arguments or options.get("play"))
                 if options.get("judge") or not may_assert:
                     _note_coverage(system, needs_facts=is_direct and not options.get("judge"))
+                elif is_direct and not trial().has_facts:
+                    trial().evidence.append("no judge or facts: only exceptions and assertions were checked")
 
         if not is_direct or not isinstance(program, LocalProgram) or not isinstance(system, System):
             return test(program)
@@ -62,6 +68,9 @@ def _accepting_classes(explore: Callable[..., None]) -> Callable[..., Any]:
 
         return report_on(test, program, system, explore.__name__, raises_like_check=has_system)
 
+    added = [SETUP[name].replace(kind=Parameter.KEYWORD_ONLY) for name in SETUP if name != "node"]
+    call.__signature__ = Signature([*signature(explore).parameters.values(), *added])  # type: ignore[attr-defined]
+    call.__module__ = __name__  # where pickle looks for it
     call.__doc__ = f"{getdoc(explore)}\n{USAGE.format(name=explore.__name__)}"
     return call
 
@@ -74,6 +83,8 @@ def _note_coverage(system: System, *, needs_facts: bool) -> None:
         current.caveats.append("no invariant was checked: pass judge=, or return some from facts()")
     elif planned and not current.completed:
         current.caveats.append("no operation ever completed: see whether the client calls self.complete")
+    elif current.needs_operations and not current.completed:
+        current.caveats.append("the judge had no history to check: pass client= and workload=")
     elif current.completed < planned:
         current.evidence.append(f"at most {current.completed} of {planned} operations completed in a run")
 

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
+import pickle
 import random
+from inspect import signature
 
 import pytest
 
@@ -228,6 +230,7 @@ class TestInScripts:
             (lambda: model_check(Store, 1, User), "by name"),
             (lambda: walks(Store, SYSTEM, fifo=True), "either a System or fifo"),
             (lambda: walks(Store, judge=Register()), "a function of a run"),
+            (lambda: model_check(Store, **SETUP, judge=linearizable), "needs a model"),
             (lambda: simulate("Store"), "without quotes"),
             (lambda: simulate(Store, workload={"c1": []}), "needs client="),
             (lambda: simulate(Store, client=User, workload=[("read", "x")]), "maps each client"),
@@ -269,6 +272,55 @@ class TestInScripts:
 
         simulate(Helped)
         assert capsys.readouterr().err == ""
+
+    def test_a_class_that_needs_no_instance_is_accepted(self):
+        methods = ("apply", "initial_for", "is_read", "seen")
+        static = type("Static", (Register,), {name: getattr(Register(), name) for name in methods})
+        run = simulate(Store, **SETUP)
+        assert check_linearizable(run, static)
+        assert linearizable(static)(simulate(Forgetful, **SETUP))
+        assert check_causal(run, initial=object)
+
+    @pytest.mark.parametrize("explore", [walks, scenarios])
+    def test_only_a_judge_of_histories_needs_a_workload(self, explore):
+        for judge in (linearizable(Register()), check_causal):
+            with pytest.raises(Undecided, match="no history to check"):
+                explore(Store, 1, judge=judge)
+        assert explore(Store, 1, judge=lambda run: not run.is_up("n1"))
+
+    def test_a_checker_says_that_no_operation_has_completed(self):
+        assert "shows nothing" in str(check_linearizable(simulate(Silent, **SETUP), Register()))
+        assert "shows nothing" not in str(check_linearizable(simulate(Store, **SETUP), Register()))
+
+    def test_a_misplaced_verdict_is_no_pass(self):
+        with pytest.raises(Undecided, match="play returned a failure"):
+            scenarios(Forgetful, 1, lambda run: check_causal(run.run(100)), **SETUP)
+        with pytest.raises(TypeError, match="a function of a run"):
+            scenarios(Forgetful, 1, **SETUP, judge=check_causal(simulate(Forgetful, **SETUP)))
+        assert "no judge or facts" in str(scenarios(Forgetful, 1, lambda run: run.run(100), **SETUP))
+
+    def test_a_filtered_history_of_a_stopped_run_is_no_pass(self):
+        judge = linearizable(Register(), of=lambda run: list(run.history))
+        assert judge(simulate(Store, **SETUP)) is None
+        with pytest.raises(Undecided, match="stopped early"):
+            judge(simulate(Raising, **SETUP))
+
+    def test_a_method_that_is_dispatched_indirectly_gets_no_notice(self, capsys):
+        class Participant(Node):
+            def on_message(self, source, kind):
+                getattr(self, f"on_{kind}")()
+
+            def on_abort(self):
+                pass
+
+        simulate(Participant)
+        simulate(type("Voter", (Node,), {"on_vote": lambda self: 0}))  # only a client has on_invoke
+        assert capsys.readouterr().err == ""
+
+    @each_method
+    def test_the_function_shows_its_arguments_and_can_be_pickled(self, explore):
+        assert JUDGED.keys() <= signature(explore).parameters.keys()
+        assert pickle.loads(pickle.dumps(explore)) is explore
 
     def test_a_harness_takes_a_class(self):
         assert node_harness(Store, clients=["c1"]).deliver("c1", Call(7)) == [Call(7)]
