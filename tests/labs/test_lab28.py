@@ -128,7 +128,7 @@ def test_the_stored_states_come_from_the_current_server():
 
 @pytest.mark.slow
 def test_no_given_schedule_solves_an_exercise(lab):
-    cells = "\n".join(cell.released for part in LAB.parts for cell in part.cells if cell.is_code)
+    cells = "\n".join(cell.released for part in LAB.parts for cell in part.cells)
     shown = [eval(text) for text in re.findall(r'(?m)^\w+ = (\[\s*\("[^]]*\])', cells)]
     assert len(shown) == 3
     for schedule in shown + lab.single_faults():
@@ -281,7 +281,7 @@ def test_the_notebooks_example_tests_project_25(tmp_path, bug, outcome):
     project = lab_of("25")
     folder = student_folder(project, tmp_path, program_of(project) + bug)
     prose = "\n".join(cell.released for part in LAB.parts for cell in part.cells)
-    (example,) = re.findall(r"(?s)```python\n(.*?)```", prose)
+    (example,) = re.findall(r"(?s)```python\n(from .*?)```", prose)
     (folder / "test_nemesis.py").write_text(example + solution("28.1") + solution("28.3"), encoding="utf-8")
     assert outcome in python(folder, "-m", "pytest", "-q", "-p", "no:cacheprovider", "test_nemesis.py").stdout
 
