@@ -18,6 +18,7 @@ from typing import Any
 from labkit.cluster.invariants import check_invariants
 from labkit.cluster.merge import ClientEvent, history_of
 from labkit.loading.bundle import Bundle
+from labkit.nodes import stops
 from labkit.nodes.facts import FactBook, Violation
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId, decode, encode
@@ -58,6 +59,8 @@ class Recording:
         self.facts, self.violation = check_invariants(self.trace, self.derive)
         unwritten_exercise = self.violation.exercise if self.violation else ""
         self.history = history_of(self.said, unwritten_exercise)
+        if self.violation and not unwritten_exercise and not stops.is_muted.get():
+            self.history.stopped = self.violation.what
 
     def observe(self, id: NodeId) -> dict[str, Any]:
         """Return a node's last known public state."""

@@ -98,7 +98,7 @@ def test_a_handlers_exception_is_shown_and_prevents_a_pass(kernel, capsys, cell)
     output = capsys.readouterr().out
     assert "KeyError" in output
     assert output.count("line 5, in on_invoke") == 1
-    for checked in ("run", "run.history", "run.recording()"):
+    for checked in ("run", "run.history", "run.recording()", "run.recording().history"):
         assert kernel.run(f"check_linearizable({checked}, Register()).verdict") == "unknown"
     kernel.run("start('x', until_ms=10)")
     output = capsys.readouterr().out
