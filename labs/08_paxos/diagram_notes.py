@@ -51,7 +51,7 @@ def reports(event: Event) -> str | None:
 
 def in_later_ballot(send: Event) -> bool:
     """Leave out the messages of each proposer's first ballot."""
-    return send.data.ballot[0] > 1
+    return bool(send.data.ballot[0] > 1)
 
 
 def later_reports(event: Event) -> str | None:
