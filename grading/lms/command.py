@@ -115,8 +115,10 @@ def _export_gradebook(args: argparse.Namespace) -> int:
 
 
 def _write_gradebook(export: Export, path: Path) -> None:
-    """Write the export. A table of the same format may be a download or have edits, so it is backed up."""
-    require_replaceable(path, lambda old: has_headings(old, export.rows[0][:2]))
+    """Write the export. An earlier gradebook may be a download or have edits, so it is backed up."""
+    require_replaceable(
+        path, lambda old: has_headings(old, export.rows[0][:2]) or gradebooks.is_gradebook(old)
+    )
     previous = path.read_bytes() if path.is_file() else b""
     backup = keep_backup(path, previous) if previous else None
     write_table(path, export.rows)

@@ -8,8 +8,10 @@ detect it.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from pathlib import Path
 
 from grading.classroom.records.record import EXCUSED, Record, lab_of, subject_of
+from grading.classroom.records.safe_output import has_headings
 from grading.classroom.table_rows import NBGRADER, nbgrader_row
 from grading.lms.exporting.canvas_gradebook import CANVAS_COLUMNS, SPLIT_NAME, CanvasGradebook
 from grading.lms.exporting.export import Export
@@ -25,6 +27,7 @@ __all__ = [
     "SPLIT_NAME",
     "Export",
     "canvas",
+    "is_gradebook",
     "moodle",
     "nbgrader",
 ]
@@ -65,6 +68,16 @@ def nbgrader(records: Sequence[Record], export: Export | None = None) -> Export:
         rows.append([str(value) for value in nbgrader_row(record, due="").values()])
     export.rows = rows
     return export
+
+
+def is_gradebook(path: Path) -> bool:
+    """Whether the file has one of these three formats."""
+    if any(has_headings(path, headings[:2]) for headings in (NBGRADER, CANVAS_COLUMNS, SPLIT_NAME)):
+        return True
+    try:
+        return Roster(path).is_moodle
+    except CourseError:
+        return False
 
 
 def _by_subject(records: Sequence[Record], *, only_one: bool) -> dict[str, list[Record]]:

@@ -178,3 +178,11 @@ def test_a_tidy_class_has_no_flags_or_warnings(instructor):
     printed, rows = export(instructor, "canvas", CANVAS.replace(b"5.50", b""))
     assert printed.splitlines() == ["Lab 90 is in the column 'Lab 90 (77)'.", "Wrote out.csv"]
     assert grades(rows) == ["6", "5"]
+
+
+def test_an_export_in_another_format_keeps_the_earlier_one(instructor):
+    graded(instructor, "", ADA)
+    export(instructor, "canvas", CANVAS)
+    earlier = Path("out.csv").read_bytes()
+    instructor.run("export", "nbgrader", "grades", "--to", "out.csv")
+    assert Path("out.old-1.csv").read_bytes() == earlier
