@@ -138,6 +138,7 @@ HELPERS = {
     "notebook.demonstrations": "your_code scripted Scripted Step Outcome reveal_from lab_package",
     "notebook.datasets": "dataset_path one_way_ms",
     "notebook.course.lab": "Lab lab_of CourseError is_strict",
+    "notebook.display.shell": "notebook_shell cell_id",
     "notebook.start_cluster": "close_cluster has_processes on_next_cluster",
     "state.values": "Text",
     "state.text": "readable",
