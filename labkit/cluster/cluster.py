@@ -421,15 +421,19 @@ class Cluster:
             stops.notice(f"This cluster has failed: {self._failure.what}")
         self._has_warned = True
 
-    def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:
+    def __str__(self) -> str:
         state = "closed" if self.is_closed else "running"
         runtime = "Ray" if self.is_on_ray else "plain processes"
         outcomes = [operation.outcome for operation in self.history]
-        printer.text(f"A {state} cluster on {runtime}. Faults: {self.faults.total():,}.")
+        text = f"A {state} cluster on {runtime}. Faults: {self.faults.total():,}."
         if outcomes:
-            printer.text(f" Operations completed: {outcomes.count('ok'):,} of {len(outcomes):,} invoked.")
+            text += f" Operations completed: {outcomes.count('ok'):,} of {len(outcomes):,} invoked."
         if violation := self.violation:
-            printer.text(f"\n✗ It has failed: {violation.what}")
+            text += f"\n✗ It has failed: {violation.what}"
+        return text
+
+    def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:
+        printer.text(str(self))
 
     def _use_fleet(self) -> Fleet:
         """Record that the cluster is in use, and return its fleet. Raises ClusterError if it is closed."""

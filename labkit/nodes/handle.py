@@ -150,7 +150,12 @@ class LocalHandle:
         return effects.copy()
 
     def _describe_unwritten(self, error: NotImplementedError) -> str:
-        return str(error) or "a handler is not written yet"
+        if exercise_id_in_stub_error(str(error)):
+            return str(error)
+        with_line = explain(error)
+        if exercise_id_in_stub_error(with_line):  # the name of an exercise's cell would pass for its stub
+            return str(error) or "a handler is not written yet"
+        return with_line
 
 
 def _record_new_facts(node: Node, stated: dict[Any, Any]) -> list[Effect]:

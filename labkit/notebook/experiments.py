@@ -16,6 +16,11 @@ from labkit.nodes.system import System
 from labkit.notebook.simulate import assemble
 
 SETUP = signature(assemble).parameters
+FAULT_EXAMPLES = {
+    "model_check": "bounds=Bounds(restarts=1)",
+    "walks": "limits=Walk(restarts=1)",
+    "scenarios": 'link=Link(loss=0.1) or play=lambda run: run.at(50, run.crash, "n1").run(2_000)',
+}
 USAGE = """
 In place of a check's `program` and `system`, pass a node class and the `nodes`, `client`, `workload`,
 `gap_ms` and `fifo` of ``simulate``::
@@ -38,8 +43,7 @@ def _accepting_classes(explore: Callable[..., None]) -> Callable[..., Any]:
     def call(program: Any = None, system: Any = 3, *arguments: Any, **options: Any) -> Any:
         __tracebackhide__ = True  # hide this frame from pytest's tracebacks
         setup = {name: options.pop(name) for name in SETUP if name in options}
-        if options.get("judge") is linearizable:
-            raise TypeError("linearizable needs a model, as in judge=linearizable(Register())")
+        _check_options(explore, options)
         has_system = isinstance(system, System)
         if has_system and setup:
             raise TypeError(f"pass either a System or {', '.join(setup)}, not both")
@@ -73,6 +77,15 @@ def _accepting_classes(explore: Callable[..., None]) -> Callable[..., Any]:
     call.__module__ = __name__  # where pickle looks for it
     call.__doc__ = f"{getdoc(explore)}\n{USAGE.format(name=explore.__name__)}"
     return call
+
+
+def _check_options(explore: Callable[..., None], options: dict[str, Any]) -> None:
+    if options.get("judge") is linearizable:
+        raise TypeError("linearizable needs a model, as in judge=linearizable(Register())")
+    for name in options:
+        if name not in signature(explore).parameters:
+            example = FAULT_EXAMPLES[explore.__name__]
+            raise TypeError(f"{explore.__name__} has no argument {name}. It takes faults as {example}")
 
 
 def _note_coverage(system: System, *, needs_facts: bool) -> None:

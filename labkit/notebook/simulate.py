@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import fields
 from numbers import Real
 from typing import Any
 
@@ -70,11 +71,21 @@ def simulate(
         raise ValueError(f"events_max must be a positive number, such as 100_000, not {events_max!r}")
     classes, system = assemble(node, nodes, client=client, workload=workload, gap_ms=gap_ms, fifo=fifo)
     program = LocalProgram.of(*classes)
-    run = NotebookSimulation(program, system, seed=seed, link=Link(**link), events_max=events_max)
+    run = NotebookSimulation(program, system, seed=seed, link=link_of(link), events_max=events_max)
     run.track_leaders()
     schedule_faults(run, until_ms, partition_ms, script)
     with watched():  # raises an exception if a node's code hangs
         return run.run(until_ms)
+
+
+def link_of(options: Mapping[str, Any]) -> Link:
+    """Return the link that the remaining keyword arguments of ``simulate`` describe."""
+    if "judge" in options:
+        raise TypeError("one run takes no judge. Check its result, as in check_linearizable(run, Register())")
+    known = [field.name for field in fields(Link)]
+    if unknown := [name for name in options if name not in known]:
+        raise TypeError(f"there is no argument {unknown[0]}. The network's arguments are {', '.join(known)}")
+    return Link(**options)
 
 
 def assemble(

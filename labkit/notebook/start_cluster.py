@@ -26,8 +26,7 @@ from labkit.notebook.course.lab import current_lab_id, load_lab
 from labkit.notebook.program.current import current_bundle
 from labkit.notebook.program.projects.project_code import ProjectError
 from labkit.notebook.recorded_cluster import Recorded
-from labkit.notebook.simulate import assemble, schedule_faults
-from labkit.runs.network import Link
+from labkit.notebook.simulate import assemble, link_of, schedule_faults
 
 DEFAULT_UNTIL_MS = 2_000
 
@@ -79,7 +78,7 @@ def start_cluster(
         classes=message_classes,
         seed=seed,
         time_scale=time_scale,
-        link=Link(**link),
+        link=link_of(link),
         launcher=launcher or "either",
         address=address,
     )

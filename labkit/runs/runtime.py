@@ -104,16 +104,18 @@ class Runtime:
     def events_max(self, count: int) -> None:
         self._events_max = count
 
-    def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:
+    def __str__(self) -> str:
         duration = "" if self.now_us is None else f" in {self.now_us / 1000:,.0f} ms"
-        printer.text(
-            f"A run of {counted(self.events, 'handler call')}{duration}. Faults: {self.faults.total():,}."
-        )
+        text = f"A run of {counted(self.events, 'handler call')}{duration}. Faults: {self.faults.total():,}."
         if planned := sum(len(member.calls) for member in self._members.values()):
             completed = sum(operation.outcome == "ok" for operation in self.history)
-            printer.text(f" Operations completed: {completed:,} of {planned:,}.")
+            text += f" Operations completed: {completed:,} of {planned:,}."
         if self.violation:
-            printer.text(f"\n✗ It stopped early: {self.violation.what}")
+            text += f"\n✗ It stopped early: {self.violation.what}"
+        return text
+
+    def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:
+        printer.text(str(self))
 
     def observe(self, id: NodeId) -> dict[str, Any]:
         """Return the node's observable state, or an empty dict while it is down."""

@@ -36,6 +36,8 @@ def walks(
     ``limits=Walk(steps_max=200, restarts=1, duplicates=True)``.
     The check's budget scales `count`, as in `scenarios`.
     """
+    if limits and not isinstance(limits, Walk):
+        raise TypeError(f"expected limits=Walk(...), but got {limits!r}")
     current = trial()
     experiment = Experiment(program, system, tuple(derive), checked_judge(judge))
     run_walks(current, experiment, limits or Walk(), current.count(count))

@@ -16,7 +16,7 @@ from labkit.judging.verdicts.explanation import broken_rule
 from labkit.judging.verdicts.trials import trial
 from labkit.nodes import stops
 from labkit.nodes.facts import RAISED
-from labkit.nodes.program import LocalProgram, Program
+from labkit.nodes.program import LocalProgram, Program, ProgramError, Unwritten
 from labkit.nodes.system import System
 from labkit.notebook.checking import import_source, saved_tests
 from labkit.notebook.checking.verify import without_kit_frames
@@ -80,6 +80,8 @@ def report_on(
             test(tested)
         except Exception as error:
             errors.append(error)
+            if isinstance(error, Unwritten) and not error.exercise:  # the learner's own NotImplementedError
+                raise ProgramError(str(error)) from error
             raise
         if current.caveats:
             raise Undecided("\n".join(dict.fromkeys([*current.caveats, *current.evidence])))
@@ -104,9 +106,10 @@ def report_on(
     else:
         print(report)
 
-    if errors and (raises_like_check or not shell):
+    needs_pass = not shell and not raises_like_check
+    if errors and (needs_pass or raises_like_check):
         raise errors[0].with_traceback(None)
-    if not (report or shell or raises_like_check):
+    if needs_pass and not report.passed:
         raise CheckViolation(verdict.what) if verdict.status == "failed" else Undecided(verdict.what)
     return report
 

@@ -33,7 +33,7 @@ from labkit import (
 )
 from labkit.consistency import check_causal, check_sequential, staleness
 from labkit.judging.verdicts.check_types import Undecided
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.program import LocalProgram, Unwritten
 from labkit.notebook.checking import saved_tests
 from tests.labkit.notebook.first_lab import course as course
 from tests.labkit.notebook.shells import shell as shell
@@ -217,6 +217,17 @@ class TestInScripts:
         with pytest.warns(UserWarning, match="no operation ever completed"):
             verify(lambda program: walks(Silent, 1, **JUDGED), Silent)
 
+    @pytest.mark.parametrize("explore", [model_check, walks, scenarios])
+    def test_the_learners_own_not_implemented_error_fails_with_its_line(self, explore, capsys):
+        with pytest.raises(Unwritten):
+            explore(Unfinished, 1, **JUDGED)
+        report = capsys.readouterr().out
+        assert report.startswith("✗")
+        assert "in on_message: raise NotImplementedError" in report
+
+    def test_a_printed_run_says_why_it_stopped(self):
+        assert "✗ It stopped early: KeyError" in str(simulate(Raising, **SETUP))
+
     def test_a_function_is_not_a_condition(self):
         with pytest.raises(Undecided, match="got a function"):
             scenarios(Store, 1, lambda run: expect(run.run(10).is_up, "n1 is up"))
@@ -231,6 +242,11 @@ class TestInScripts:
             (lambda: walks(Store, SYSTEM, fifo=True), "either a System or fifo"),
             (lambda: walks(Store, judge=Register()), "a function of a run"),
             (lambda: model_check(Store, **SETUP, judge=linearizable), "needs a model"),
+            (lambda: scenarios(Store, loss=0.1), "no argument loss.*link=Link"),
+            (lambda: model_check(Store, restarts=1), "no argument restarts.*bounds=Bounds"),
+            (lambda: walks(Store, limits=Bounds()), "limits=Walk"),
+            (lambda: simulate(Store, **JUDGED), "check_linearizable"),
+            (lambda: simulate(Store, drop=0.1), "no argument drop.*loss"),
             (lambda: simulate("Store"), "without quotes"),
             (lambda: simulate(Store, workload={"c1": []}), "needs client="),
             (lambda: simulate(Store, client=User, workload=[("read", "x")]), "maps each client"),
