@@ -4,7 +4,7 @@
 
 VENV := .venv
 PY := $(VENV)/bin/python
-INSTALL := $(PY) -m pip install --quiet --disable-pip-version-check --constraint constraints.txt
+INSTALL := $(PY) .ci/install.py
 SETUP := pyproject.toml constraints.txt
 # .ci/lint_labs.py checks the format of the labs.
 FORMATTED := labkit grading docs tests .ci datasets --config 'format.exclude=["grading/[0-9]*/**", "*.md"]'
@@ -110,16 +110,16 @@ $(PY):
 	echo "No Python 3.11 or newer was found on PATH. Install one, or run: make PYTHON=/path/to/python3" >&2; exit 1
 
 $(VENV)/lab: $(SETUP) | $(PY)
-	@echo "Installing the course's dependencies (first run only; this takes a minute or two) ..."
-	$(INSTALL) --editable .
+	@echo "Installing the course's dependencies (first run only; this takes about a minute) ..."
+	$(INSTALL) .
 	@touch $@
 
 $(VENV)/dev: $(VENV)/lab
 	@echo "Installing the test dependencies ..."
-	$(INSTALL) --editable '.[dev]'
+	$(INSTALL) '.[dev]'
 	@touch $@
 
 $(VENV)/site: $(VENV)/dev
 	@echo "Installing the website's generator ..."
-	$(INSTALL) --editable '.[site]'
+	$(INSTALL) '.[site]'
 	@touch $@
