@@ -1,6 +1,10 @@
 """How often does each stored generator of exercise 28.3 pass, if the check uses other seeds?
 
-python tests/benchmarks/bench_nemesis_verdicts.py
+    python tests/benchmarks/bench_nemesis_verdicts.py
+
+The lab's simulation has no randomness, so a schedule always gets the same verdict. A generator that exposes a
+bug in about 2.5% to 8% of its schedules is borderline: other seeds could change its verdict. A language model
+wrote the stored generators.
 """
 
 from __future__ import annotations
