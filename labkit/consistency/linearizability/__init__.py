@@ -3,7 +3,7 @@
 Every operation must appear to take effect at one instant between its invocation and its response (Herlihy and
 Wing, 1990). Each key is checked separately. The checker uses a specialized near-linear algorithm (`chains`,
 `appends`, `queues`, `sets`, `counters`) where possible. These algorithms typically require unique written
-values. If none applies, the checker falls back on the general `search`, which `lengths` can shorten.
+values. Otherwise it falls back on the general `search`, which `lengths` and `unread` can shorten.
 
 - A *linearization* is an order of the operations that the model allows and that agrees with real time. The
   instant at which an operation takes effect is its *linearization point*.

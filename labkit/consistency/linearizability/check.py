@@ -19,6 +19,7 @@ from labkit.consistency.linearizability.chains import NotApplicable
 from labkit.consistency.linearizability.explanation import build_counterexample
 from labkit.consistency.linearizability.judgement import Judgement, needs_complete_run
 from labkit.consistency.linearizability.search import SearchOutcome
+from labkit.consistency.linearizability.unread import merging_unread
 from labkit.consistency.models import (
     Counter,
     GrowSet,
@@ -42,6 +43,11 @@ WITNESS_BUDGET = 20_000  # search nodes allowed for finding a linearization of o
 FIRST_LIMIT = 1_000
 GROWTH = 8
 SHRINKING_BUDGET = 2_000  # search nodes allowed for each check while shrinking a counterexample
+# Which appends without a response add up to a returned length? That is a subset-sum problem, and shrinking
+# poses it with most candidates. So these searches have a budget of their own.
+LENGTHS_BUDGET = 40_000  # search nodes for all candidates together
+NODES_PER_OPERATION = 8  # added to that, and to each candidate's limit, for the sake of long histories
+WRITES_PER_NODE = 16  # a search node is charged once more for this many writes without a response
 
 Linearize = Callable[[], Sequence[Operation] | None]
 """A function that returns a linearization of one object's operations, or None if its budget runs out."""
@@ -91,7 +97,7 @@ def _search_all(subhistories: list[_Subhistory], operation_count: int, budget: i
         undecided = []
         for subhistory in subhistories:
             allowed = min(limit + len(subhistory.operations), budget - nodes)
-            outcome = find_order(subhistory.operations, subhistory.model, subhistory.initial, allowed)
+            outcome = subhistory.general_search(subhistory.operations, allowed)
             nodes += outcome.nodes
             if outcome.legal is False and outcome.stuck is not None:
                 return subhistory.violation([outcome.stuck], nodes)
@@ -127,6 +133,8 @@ class _Subhistory:
         self.model = model
         self.key = operations[0].key if model.per_key else None
         self.initial = model.initial_for(self.key)
+        self.has_lengths = type(model) is KeyValueWithLengths and any(op.f == "append" for op in operations)
+        self.lengths_budget = LENGTHS_BUDGET + NODES_PER_OPERATION * len(operations)
 
     def fast_conflict(self, operations: Sequence[Operation]) -> list[Operation] | None:
         """Return conflicting operations, [] if linearizable, or None if no specialized algorithm applies."""
@@ -141,15 +149,48 @@ class _Subhistory:
     def search(self, operations: Sequence[Operation], budget: int) -> SearchOutcome:
         """Search for a linearization of `operations`, with the shortcut for lengths if that decides."""
         outcome = lengths.find_order_by_reads(operations, self.model, self.initial, budget)
-        return find_order(operations, self.model, self.initial, budget) if outcome.legal is None else outcome
+        if outcome.legal is not None:
+            return outcome
+        general = self.general_search(operations, budget)
+        return replace(general, nodes=outcome.nodes + general.nodes)
+
+    def general_search(self, operations: Sequence[Operation], budget: int) -> SearchOutcome:
+        """Search for a linearization of `operations`. The outcome's `states` may not be real values."""
+        model = merging_unread(self.model, operations, self.initial)
+        return find_order(operations, model, self.initial, budget)
 
     def test_candidate(self, operations: Sequence[Operation]) -> tuple[bool, int]:
         """Return (whether `operations` are certainly not linearizable, number of search nodes used)."""
         conflicting = self.fast_conflict(operations)
         if conflicting is not None:
             return bool(conflicting), 0
+        if self.has_lengths:
+            is_violation, nodes = self._test_values(operations) if self._has_wrong_value else (False, 0)
+            return is_violation or self._test_lengths(operations), nodes
         outcome = self.search(operations, SHRINKING_BUDGET)
         return outcome.legal is False, outcome.nodes
+
+    @cached_property
+    def _has_wrong_value(self) -> bool:
+        """Whether the history is a violation whatever lengths the appends returned."""
+        return self._test_values(self.operations)[0]
+
+    def _test_values(self, operations: Sequence[Operation]) -> tuple[bool, int]:
+        """Test a candidate as if appends returned no lengths, which is much cheaper."""
+        return _Subhistory(self.operations, KeyValue(self.model.initial)).test_candidate(operations)
+
+    def _test_lengths(self, operations: Sequence[Operation]) -> bool:
+        """Test a candidate whose appends return lengths. Search only while `LENGTHS_BUDGET` lasts."""
+        if lengths.has_impossible_length(operations, self.initial):
+            return True
+        if self.lengths_budget <= 0:
+            return False
+        completed = sum(op.outcome == "ok" for op in operations)
+        node_cost = 1 + (len(operations) - completed) // WRITES_PER_NODE
+        allowed = SHRINKING_BUDGET + NODES_PER_OPERATION * completed
+        outcome = self.search(operations, allowed // node_cost)
+        self.lengths_budget -= len(operations) + outcome.nodes * node_cost
+        return outcome.legal is False
 
     def linearization(self) -> Sequence[Operation] | None:
         """Return a linearization, or None if the search exceeds its budget."""

@@ -29,6 +29,7 @@ from labkit.consistency.linearizability.judgement import Contradiction, describe
 from labkit.consistency.linearizability.lengths import find_order_by_reads
 from labkit.consistency.linearizability.search import SearchOutcome
 from labkit.consistency.linearizability.shrinking import ViolationShrinker, ViolationTest, return_position
+from labkit.consistency.linearizability.unread import merging_unread
 from labkit.consistency.models import GrowSet, KeyValue, KeyValueWithLengths, Lock, Log, Model, canonical
 from labkit.nodes.history import Operation
 from labkit.nodes.plain_data.plain_text import counted
@@ -39,6 +40,7 @@ MAX_STATES_LISTED = 4
 CULPRIT_BUDGET = 20_000  # search nodes for ordering the core
 MAX_WEAKENED = 60  # weakened operations that are tested individually for relevance
 RELEVANCE_BUDGET = 1_000  # search nodes for each of those tests
+MAX_APPENDS = 15  # distinct weakened appends: any more have more subsets than CULPRIT_BUDGET
 
 
 def build_counterexample(
@@ -134,7 +136,10 @@ class CoreExplainer:
             return [], culprit_only
 
         # 2. If the search fails before `culprit`, add the writes that let it get further.
-        if self._search(candidates).stuck is not culprit:
+        stuck = self._search(candidates).stuck
+        if stuck is not culprit:
+            if self._has_too_many_orders(weakened, before=stuck or culprit):
+                return [], culprit_only
             furthest = self._search(weakened)
             if furthest.legal is None:  # out of budget
                 return [], culprit_only
@@ -147,6 +152,11 @@ class CoreExplainer:
         if outcome.stuck is None:
             return [], culprit_only
         return relevant, outcome
+
+    def _has_too_many_orders(self, weakened: Sequence[Operation], before: Operation) -> bool:
+        """Whether a search that gets as far as `before` would spend its budget on the orders of appends."""
+        appends = (op for op in weakened if op.f == "append" and op.invoked < return_position(before))
+        return isinstance(self.model, KeyValue) and len({canonical(op.value) for op in appends}) > MAX_APPENDS
 
     def _without_irrelevant(self, relevant: list[Operation]) -> list[Operation]:
         """Drop each write without which the search still reaches the same dead end."""
@@ -207,7 +217,7 @@ def _describe_length(append: Operation, history: Sequence[Operation], model: Mod
     budget = CULPRIT_BUDGET + len(history)
     outcome = find_order_by_reads(history, model, state, budget)
     if outcome.legal is None:
-        outcome = find_order(history, model, state, budget)
+        outcome = find_order(history, merging_unread(model, history, state), state, budget)
     if outcome.stuck is not append:
         return ""
 

@@ -16,17 +16,20 @@ reached one of its limits, weakening any one more operation makes the history li
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Any
 
-from labkit.consistency.models import Model, Queue, canonical
+from labkit.consistency.models import KeyValueWithLengths, Model, Queue, canonical
 from labkit.nodes.history import Operation
 
 # Limits on finding the core. Reaching one may leave the core larger than necessary.
 BUDGET = 2_000_000  # the total number of operations in all the candidates checked
 NODE_COST = 20  # each search node is charged to BUDGET as this many operations
 MAX_FAILURES = 150  # failed removals in a row
+
+NEARBY = 16  # the number of returns after the last suspect within which a violation is expected to end
 
 ViolationTest = Callable[[Sequence[Operation]], tuple[bool, int]]
 """Returns (whether the operations are certainly not linearizable, number of search nodes used)."""
@@ -40,6 +43,7 @@ class ViolationShrinker:
     """
 
     def __init__(self, operations: Sequence[Operation], model: Model, is_violation: ViolationTest) -> None:
+        self.model = model
         self.test_violation = is_violation
         self.budget_left = BUDGET
         self.completed = sorted((op for op in operations if op.outcome == "ok"), key=return_position)
@@ -59,7 +63,7 @@ class ViolationShrinker:
         suspects_by_id = {op.id: op for op in suspects}
         core = [op for op in suspects_by_id.values() if op.id in completed_ids]
         if not self._try_candidate(core):
-            core = self._violating_window()
+            core = self._violating_window(core)
         core = delta_debug(core, self._try_candidate, lambda: self.budget_left > 0)
         return sorted(self._with_partners(core), key=lambda op: op.invoked)
 
@@ -91,22 +95,37 @@ class ViolationShrinker:
         self.budget_left -= NODE_COST * nodes
         return is_violation
 
-    def _violating_window(self) -> list[Operation]:
+    def _violating_window(self, suspects: Sequence[Operation]) -> list[Operation]:
         """Find the shortest violating prefix by bisection, and return a short violating suffix of it."""
+        # That prefix usually ends with the last suspect, or soon after it.
+        last_return = max(map(return_position, suspects), default=0)
+        end = bisect_right(self.completed, last_return, key=return_position)
+        guesses = (end, end - 1, end + NEARBY)
+
         # The prefix of length `high` is always a violation.
         low = 0
         high = len(self.completed)
         while low + 1 < high and self.budget_left > 0:
-            middle = (low + high) // 2
+            middle = next((guess for guess in guesses if low < guess < high), (low + high) // 2)
             if self._try_candidate(self.completed[:middle]):
                 high = middle
             else:
                 low = middle
 
         size = 2
-        while size < high and not self._try_candidate(self.completed[high - size : high]):
+        while size < high and not self._try_candidate(self._window(high - size, high)):
             size *= 2
-        return self.completed[max(0, high - size) : high]
+        return self._window(max(0, high - size), high)
+
+    def _window(self, start: int, end: int) -> list[Operation]:
+        """Return a slice of `completed`. If it ends with a length, add the earlier puts and deletes.
+
+        Without its response, any of those could take effect late, and explain almost any length.
+        """
+        window = self.completed[start:end]
+        if type(self.model) is KeyValueWithLengths and window[-1].f == "append":
+            return [op for op in self.completed[:start] if op.f in ("put", "delete")] + window
+        return window
 
 
 def delta_debug(

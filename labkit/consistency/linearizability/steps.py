@@ -103,7 +103,7 @@ class TransitionTable:
 
         without_call = self.rows[state]
         with_call = self.rows[next_state]
-        for next_call in range(len(self._calls)):
+        for next_call in reversed(range(len(self._calls))):  # the last calls accept any result
             state_with = with_call[next_call]
             state_without = without_call[next_call]
             if state_with in (NOT_LEGAL, state_without):
