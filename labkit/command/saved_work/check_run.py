@@ -25,7 +25,7 @@ from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.evidence import Cause
 from labkit.notebook.checking import failures, workers
 from labkit.notebook.checking.explainer import with_broken_rules
-from labkit.notebook.checking.runner import Executor, every_check, in_workers
+from labkit.notebook.checking.runner import Executor, every_check, failed_first, in_workers
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.display.outline import NOT_STARTED
 from labkit.notebook.display.report import Report, skipped_milestones
@@ -92,8 +92,9 @@ def _run_target(target: Target, options: argparse.Namespace) -> TargetResult:
         return TargetResult(target, report, sweep.seed_of(report))
 
     seed = options.seed or "public"
-    # Of these two, only `in_workers` stops at the first failed check.
-    executor: Executor = in_workers if options.exitfirst else every_check
+    executor: Executor = every_check
+    if options.exitfirst:
+        executor = in_workers if options.own_raft else failed_first  # --own-raft records no failures
     if options.own_raft:
         executor = own_raft.with_progress(executor)
     return TargetResult(target, target.report(options.budget, executor, seed), seed)

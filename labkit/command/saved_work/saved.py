@@ -122,7 +122,7 @@ class SavedNotebook:
         """Store a result with the student's progress, which the course's home page shows."""
         question = report.exercise
         if report.has_failed:
-            check_history.record_failure(self._lab, question)
+            check_history.record_failure(self._lab, question, report.first)
             if should_fail:  # the system is wrong on purpose, so this failure completes the exercise
                 progress_file.remember(self._lab, "passed", question, self.program_for(question).digest)
         elif report.passed:

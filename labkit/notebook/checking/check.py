@@ -20,12 +20,19 @@ from typing import TYPE_CHECKING, Any, NoReturn
 from labkit.interpreter import breakpoints
 from labkit.judging.verdicts.watchdog import watched
 from labkit.loading.bundle import Bundle
-from labkit.notebook.checking import failures
+from labkit.notebook.checking import failures, workers
 from labkit.notebook.checking.blame import failing_prerequisites
 from labkit.notebook.checking.explainer import with_broken_rules
 from labkit.notebook.checking.project_module import latest_bundle
 from labkit.notebook.checking.ray_executor import on_ray
-from labkit.notebook.checking.runner import Executor, check_bundle, in_process, in_workers, run_job
+from labkit.notebook.checking.runner import (
+    Executor,
+    check_bundle,
+    failed_first,
+    in_process,
+    in_workers,
+    run_job,
+)
 from labkit.notebook.checking.suite import Job
 from labkit.notebook.course.cell_kinds import is_part
 from labkit.notebook.course.lab import lab_of
@@ -135,7 +142,10 @@ def _record_attempt(lab: Lab, exercise: str) -> int:
 def _local_executor(program: CurrentProgram, exercise: str, *, strict: bool) -> Executor:
     """Choose workers for the slow checks of a part or milestone, unless a grader needs every verdict."""
     is_slow = is_part(exercise) or program.project is not None
-    return in_workers if is_slow and not strict else in_process
+    if strict or not is_slow:
+        return in_process
+    is_full_run = workers.are_shared()  # by the milestones of ``check_project``
+    return in_workers if is_full_run else failed_first
 
 
 def _save_progress(job: Job, report: Report, *, as_expected: bool) -> Path | None:
@@ -146,7 +156,7 @@ def _save_progress(job: Job, report: Report, *, as_expected: bool) -> Path | Non
         answers.keep_answers(job.lab, job.bundle, job.exercise)
         check_history.record_pass(job.lab, job.bundle, job.exercise, report.skipped_for)
     elif report.has_failed:
-        check_history.record_failure(job.lab, job.exercise)
+        check_history.record_failure(job.lab, job.exercise, report.first)
     update_after_check(job.lab, job.exercise)
     return failures.note_latest(job.lab, job.exercise, report.verdicts)
 

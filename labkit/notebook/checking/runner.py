@@ -44,6 +44,7 @@ from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.places import places_of
 from labkit.notebook.display.report import Report
 from labkit.notebook.display.ticker import Ticker
+from labkit.notebook.program.check_history import failed_check
 from labkit.notebook.program.projects.project import project_of
 from labkit.notebook.program.python_versions.local_files import data_file_warnings
 
@@ -125,11 +126,21 @@ def _run_all(suite: Suite, ticker: Ticker, run: Callable[..., Verdict]) -> Repor
     return report
 
 
-def in_workers(suite: Suite, ticker: Ticker) -> Report:
-    """Run the checks in worker processes up to the first failure, and show each verdict as it arrives."""
-    checks = suite.checks
+def failed_first(suite: Suite, ticker: Ticker) -> Report:
+    """Like ``in_workers``, but in a project, start with the check that failed last time."""
+    job = suite.job
+    return in_workers(suite, ticker, failed_check(job.lab, job.exercise) if project_of(job.lab) else "")
+
+
+def in_workers(suite: Suite, ticker: Ticker, first: str = "") -> Report:
+    """Run the checks in worker processes up to the first failure, and show each verdict as it arrives.
+
+    The check named `first` runs before the others. The final report lists the verdicts in the suite's order.
+    """
+    checks = sorted(suite.checks, key=lambda check: check.name != first)
+    retried = first if checks != suite.checks else ""
     tasks = [(check, suite.job.seed) for check in checks]
-    report = Report(suite.job.exercise, verdicts=(), left=len(checks))
+    report = Report(suite.job.exercise, verdicts=(), left=len(checks), retried=retried)
     printed = ""
 
     ticker.running(number=1, total=len(checks), title=checks[0].title)
@@ -147,7 +158,9 @@ def in_workers(suite: Suite, ticker: Ticker) -> Report:
                 ticker.show(report)
 
     sys.stdout.write(printed)
-    return report
+    names = [check.name for check in suite.checks]
+    in_order = sorted(report.verdicts, key=lambda verdict: names.index(verdict.check.name))
+    return replace(report, verdicts=tuple(in_order))
 
 
 def _with_verdict(report: Report, verdict: Verdict) -> Report:

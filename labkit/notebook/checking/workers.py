@@ -58,7 +58,7 @@ def shared(milestones: Selection, processes: int | None = None, *, stops_at_fail
     A caller that `stops_at_failure` uses ``verdicts``. Any other uses ``check_runner``, for which
     ``processes=1`` means this process.
     """
-    if _shared.get():
+    if are_shared():
         yield
         return
 
@@ -74,6 +74,11 @@ def shared(milestones: Selection, processes: int | None = None, *, stops_at_fail
             yield
         finally:
             _shared.reset(token)
+
+
+def are_shared() -> bool:
+    """Whether the caller is within a ``shared`` block."""
+    return _shared.get() is not None
 
 
 def _default_size(stops_at_failure: bool) -> int:

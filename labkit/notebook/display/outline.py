@@ -90,6 +90,8 @@ class Outline:
     """The findings of the lab's explainer. They precede the first failure, which is then shortened."""
     provisional_note: str = ""
     """The line that tells the learner to repeat a pass that skipped cases."""
+    retried: str = ""
+    """The name of the check that ran ahead of its turn, because it failed last time."""
 
     # -- the verdicts ----------------------------------------------------------------------------
 
@@ -167,6 +169,9 @@ class Outline:
             return " · ".join([f"{subject} passed", *self._coverage_notes()])
         if total == 1 and self.failures:
             return "the check failed" if self.mark == MARKS["failed"] else "the check was inconclusive"
+        if self.left and self.first and self.first.check.name == self.retried and not self.passes:
+            # A count of 0 would suggest that the checks before it no longer pass.
+            return "the check that failed last time ran first, and still does not pass"
         return f"{len(self.passes)} of {counted(total, 'check')} passed"
 
     def _coverage_notes(self) -> Iterator[str]:

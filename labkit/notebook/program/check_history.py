@@ -13,6 +13,8 @@ from collections.abc import Iterable
 from enum import Enum
 from typing import Any
 
+from labkit.judging.verdicts.causes import main_cause
+from labkit.judging.verdicts.check_types import Verdict
 from labkit.loading.bundle import Bundle
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.program import progress_file
@@ -22,6 +24,7 @@ from labkit.notebook.program.fingerprint import (
 )
 
 # Sections of the progress file, by exercise. The files of older releases may lack them.
+FAILED_CHECK = "failed_check"
 LATEST_FAILED = "latest_failed"
 PASSED_CODE = "passed_code"
 SKIPPED_FOR = "skipped_for"
@@ -44,6 +47,8 @@ def record_pass(lab: Lab, bundle: Bundle, exercise: str, skipped_for: Iterable[s
         progress_file.remember(lab, SKIPPED_FOR, exercise, sorted(skipped_for))
     progress_file.remember(lab, PASSED_CODE, exercise, code)
     progress_file.remember(lab, LATEST_FAILED, exercise, value=False)
+    if failed_check(lab, exercise):
+        progress_file.remember(lab, FAILED_CHECK, exercise, "")
 
 
 def _has_complete_pass(record: dict[str, Any], exercise: str, code: str) -> bool:
@@ -59,9 +64,16 @@ def awaited_by_pass(lab: Lab, exercise: str) -> set[str]:
     return set(progress_file.kept(lab).get(SKIPPED_FOR, {}).get(exercise, ()))
 
 
-def record_failure(lab: Lab, exercise: str) -> None:
-    """Remember that a check of an exercise or a milestone has failed."""
+def record_failure(lab: Lab, exercise: str, failure: Verdict | None = None) -> None:
+    """Remember that a check of an exercise or a milestone has failed, and which one."""
     progress_file.remember(lab, LATEST_FAILED, exercise, value=True)
+    if failure and not main_cause(failure):  # code that does not load, for example, fails every check
+        progress_file.remember(lab, FAILED_CHECK, exercise, failure.check.name)
+
+
+def failed_check(lab: Lab, exercise: str) -> str:
+    """Return the name of the check that failed last, or "" if the exercise has passed since."""
+    return str(progress_file.kept(lab).get(FAILED_CHECK, {}).get(exercise, ""))
 
 
 def standing(lab: Lab, bundle: Bundle, exercise: str) -> Standing:

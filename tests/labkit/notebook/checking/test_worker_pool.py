@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shutil
 import sys
 from zipfile import ZipFile
@@ -13,6 +14,7 @@ from labkit import check, check_project
 from labkit.__main__ import main
 from labkit.notebook.checking import worker_pool, workers
 from labkit.notebook.course.folder import HOME_PAGE
+from labkit.notebook.program.cell_recorder import recorder
 from labkit.notebook.study.home_page import write_home_page
 from tests.labkit.notebook.project_kernel import file, lab  # noqa: F401
 from tests.testkit.mirror import FORGETFUL, REFERENCE
@@ -78,8 +80,9 @@ def run(tmp_path, monkeypatch, capsys, started):
     monkeypatch.setenv("LABKIT_ROOT", str(tmp_path))
     monkeypatch.chdir(folder)
 
-    def run(*options, prepare="pass", start="pass"):
-        shutil.rmtree(tmp_path / ".labkit", ignore_errors=True)
+    def run(*options, prepare="pass", start="pass", remember=False):
+        if not remember:
+            shutil.rmtree(tmp_path / ".labkit", ignore_errors=True)
         (folder / "counter.py").write_text(PROGRAM.format(prepare=prepare, start=start))
         status = main(["check", "counter.py", *options])
         saved = {path: path.read_text() for path in tmp_path.glob(".labkit/**/????????.json")}
@@ -104,6 +107,53 @@ def test_workers_give_the_output_and_counterexamples_of_one_process(run, started
     assert not started
     assert run(**code) == alone
     assert len(started) == 2
+
+
+def failing(names):
+    """Return code that prints the name of each check, and fails those in `names`."""
+    return f"print('ran', name); assert name not in {names!r}"
+
+
+def ran(output):
+    return "".join(re.findall("^ran (.)$", output, re.MULTILINE))
+
+
+def test_only_a_run_that_stops_at_a_failure_starts_with_the_previous_one(run):
+    for options, wrong, order, result in [
+        (["-x"], "c", "abc", "2 of 3 checks passed"),
+        (["-x"], "c", "c", "the check that failed last time ran first, and still does not pass"),
+        ([], "c", "abcdef", "2 of 3 checks passed"),
+        (["-x"], "b", "cab", "2 of 3 checks passed"),
+        (["-x"], "", "bacdef", "all 3 checks passed"),
+        (["-x"], "", "abcdef", "all 3 checks passed"),
+    ]:
+        status, output, *_ = run(*options, prepare=failing(wrong), remember=True)
+        assert (status, ran(output)) == (bool(wrong), order)
+        assert f"93.1: {result}" in output
+
+
+def test_a_syntax_error_does_not_erase_the_previous_failure(run):
+    run("-x", prepare=failing("c"))
+    run("-x", prepare="(", remember=True)
+    assert ran(run("-x", prepare=failing("c"), remember=True)[1]) == "c"
+
+
+@pytest.mark.usefixtures("lab")  # it resets the recorder afterwards
+def test_a_notebook_retries_a_failure_first_except_in_a_full_or_strict_run(run, capsys, monkeypatch):
+    run(prepare=failing("c"))
+    recorder.__init__()
+    recorder.note("from given import *", "setup-93-1")
+    report = check("93.1")
+    assert ran(capsys.readouterr().out) == "c"
+    assert all("0 of 3" not in view and "ran first" in view for view in report._repr_mimebundle_().values())
+
+    check_project()
+    assert ran(capsys.readouterr().out) == "abcdef"
+
+    monkeypatch.setenv("LABKIT_STRICT", "1")
+    with pytest.raises(AssertionError):
+        check("93.1")
+    assert ran(capsys.readouterr().out) == "abc"
 
 
 @pytest.mark.parametrize(
