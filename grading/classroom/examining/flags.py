@@ -19,13 +19,13 @@ from typing import NamedTuple
 
 from grading.classroom.examining.leaks import WithheldVerdict
 from grading.classroom.examining.work import Work
+from grading.classroom.reading.local_results import LocalResults
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.evidence import Cause
 from labkit.loading.bundle import Bundle
 from labkit.loading.cell_loading import UNDEFINED
 from labkit.loading.sections import REFERENCE
 from labkit.nodes.exception_text import BLOCKED_CALL, traceback_functions
-from labkit.notebook.program.hand_in_file import LocalResults
 from labkit.notebook.program.python_versions.newer_syntax import PYTHON_MINOR
 from labkit.notebook.program.python_versions.portability import obstacles_in
 

@@ -28,7 +28,7 @@ from grading.classroom.examining.nbval_cross_check import run_nbval
 from grading.classroom.examining.own_cells import own_code, own_prose, prompts
 from grading.classroom.examining.scoring import Scorer
 from grading.classroom.examining.work import Work
-from grading.classroom.reading.local_results import read_local_results
+from grading.classroom.reading.local_results import LocalResults, read_local_results
 from grading.classroom.reading.submissions import Submission
 from grading.classroom.reading.timestamps import lacks_time_zone
 from grading.classroom.records.record import QuestionResult, checks_of
@@ -45,7 +45,7 @@ from labkit.nodes.phrases import NOT_WRITTEN
 from labkit.notebook.checking.slips import with_slips
 from labkit.notebook.course.document import PROSE_CHARS_MAX as PROSE_CHARS_MAX
 from labkit.notebook.course.document import Document
-from labkit.notebook.program.hand_in_file import LocalResults, kit_version
+from labkit.notebook.program.hand_in_file import kit_version
 
 
 @dataclass(frozen=True)

@@ -10,21 +10,25 @@ affect the points. They can only cause a warning for the instructor. A manifest 
 
 from __future__ import annotations
 
+import hashlib
 import json
+import re
 from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
-from labkit.notebook.program.hand_in_file import (
-    MANIFEST,
-    MANIFEST_BYTES_MAX,
-    LocalResults,
-    local_results,
-    python_version,
-)
+from labkit.notebook.program.hand_in_file import MANIFEST, MANIFEST_BYTES_MAX, Results, parsed_manifest
 
 MANIFESTS_MAX = 100
+
+
+class LocalResults(NamedTuple):
+    """The versions on the student's machine ("" if unknown), and one notebook's check results there."""
+
+    python: str
+    labkit: str
+    results: Results
 
 
 def manifests_in(folder: Path) -> dict[Path, bytes]:
@@ -87,3 +91,44 @@ def _first_listing(notebook: bytes, manifests: Iterable[bytes]) -> _ParsedManife
         if local := local_results(manifest, notebook=notebook):
             return _ParsedManifest(manifest, local)
     return None
+
+
+def local_results(manifest: bytes, notebook: bytes | None = None) -> LocalResults | None:
+    """Read an untrusted manifest's versions, and its results for `notebook`. Malformed parts are dropped.
+
+    Return None if the manifest has no valid Python version, or does not list exactly this notebook.
+    """
+    content = parsed_manifest(manifest)
+    if not (python := python_version(content.get("python"))):
+        return None
+    labkit = _matching(r"[0-9][0-9A-Za-z.+]{0,39}", content.get("labkit"))  # such as "1.2.0.dev3"
+    if notebook is None:
+        return LocalResults(python, labkit, {})
+
+    files = content.get("files")
+    if not isinstance(files, list):
+        return None
+    digest = hashlib.sha256(notebook).hexdigest()
+    for file in files:
+        if isinstance(file, dict) and file.get("sha256") == digest:
+            questions = _json_fields_of_type(file.get("results"), dict)
+            results = {
+                question: _json_fields_of_type(statuses, str) for question, statuses in questions.items()
+            }
+            return LocalResults(python, labkit, results)
+    return None
+
+
+def python_version(value: object) -> str:
+    """Return an untrusted value if it is a version of Python 3, such as "3.14.0rc1", or else ""."""
+    return _matching(r"3\.[0-9]{1,2}(\.[0-9]{1,3}((a|b|rc)[0-9]{1,2})?\+?)?", value)
+
+
+def _matching(pattern: str, value: object) -> str:
+    return value if isinstance(value, str) and re.fullmatch(pattern, value) else ""
+
+
+def _json_fields_of_type(value: object, kind: type) -> dict[str, Any]:
+    """Return the fields of a JSON object whose values have the type `kind`, or {} for any other value."""
+    items = value.items() if isinstance(value, dict) else ()
+    return {key: item for key, item in items if isinstance(item, kind)}

@@ -6,7 +6,6 @@ import hashlib
 import io
 import json
 import platform
-import re
 import zipfile
 import zlib
 from collections.abc import Iterable, Mapping
@@ -37,14 +36,6 @@ class ArchivedFile(NamedTuple):
     source: str
     data: bytes
     kind: str = "notebook"
-
-
-class LocalResults(NamedTuple):
-    """The versions on the student's machine ("" if unknown), and one notebook's check results there."""
-
-    python: str
-    labkit: str
-    results: Results
 
 
 def packed(lab: str, members: Iterable[ArchivedFile], results: Mapping[str, Results] | None = None) -> bytes:
@@ -89,56 +80,16 @@ def kit_version() -> str:
 
 def is_manifest(data: bytes) -> bool:
     """Whether `data` is the manifest of a submission archive."""
-    return bool(_parsed(data))
+    return bool(parsed_manifest(data))
 
 
-def _parsed(manifest: bytes) -> dict[str, Any]:
+def parsed_manifest(manifest: bytes) -> dict[str, Any]:
+    """Return the content of an untrusted manifest, or {} if it is not one."""
     try:
         content = json.loads(manifest) if len(manifest) <= MANIFEST_BYTES_MAX else None
     except (ValueError, RecursionError):
         return {}
     return content if isinstance(content, dict) and content.get("format") == FORMAT else {}
-
-
-def local_results(manifest: bytes, notebook: bytes | None = None) -> LocalResults | None:
-    """Read an untrusted manifest's versions, and its results for `notebook`. Malformed parts are dropped.
-
-    Return None if the manifest has no valid Python version, or does not list exactly this notebook.
-    """
-    content = _parsed(manifest)
-    if not (python := python_version(content.get("python"))):
-        return None
-    labkit = _matching(r"[0-9][0-9A-Za-z.+]{0,39}", content.get("labkit"))  # such as "1.2.0.dev3"
-    if notebook is None:
-        return LocalResults(python, labkit, {})
-
-    files = content.get("files")
-    if not isinstance(files, list):
-        return None
-    digest = hashlib.sha256(notebook).hexdigest()
-    for file in files:
-        if isinstance(file, dict) and file.get("sha256") == digest:
-            questions = _json_fields_of_type(file.get("results"), dict)
-            results = {
-                question: _json_fields_of_type(statuses, str) for question, statuses in questions.items()
-            }
-            return LocalResults(python, labkit, results)
-    return None
-
-
-def python_version(value: object) -> str:
-    """Return an untrusted value if it is a version of Python 3, such as "3.14.0rc1", or else ""."""
-    return _matching(r"3\.[0-9]{1,2}(\.[0-9]{1,3}((a|b|rc)[0-9]{1,2})?\+?)?", value)
-
-
-def _matching(pattern: str, value: object) -> str:
-    return value if isinstance(value, str) and re.fullmatch(pattern, value) else ""
-
-
-def _json_fields_of_type(value: object, kind: type) -> dict[str, Any]:
-    """Return the fields of a JSON object whose values have the type `kind`, or {} for any other value."""
-    items = value.items() if isinstance(value, dict) else ()
-    return {key: item for key, item in items if isinstance(item, kind)}
 
 
 def notebooks_in(path: Path) -> dict[str, bytes]:
