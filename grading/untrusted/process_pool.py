@@ -9,18 +9,20 @@ from __future__ import annotations
 
 import multiprocessing
 import os
+import signal
+import sys
 import tempfile
 import threading
-from collections.abc import Callable, Generator, Iterable
+from collections.abc import Callable, Generator, Iterable, Iterator
 from concurrent.futures import Future, ProcessPoolExecutor
 from concurrent.futures.process import BrokenProcessPool
+from contextlib import contextmanager
 from itertools import islice
 from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from grading.untrusted.affinity import use_share_of_cores
 from labkit.cluster.processes.limits import MEGABYTE, worker_count
-from labkit.command.interruption import ignore_sigint_in_worker, starting_workers
 
 if TYPE_CHECKING:
     from multiprocessing.sharedctypes import Synchronized
@@ -110,3 +112,28 @@ def _exit_with_parent() -> None:
 
 def _call(task: Any) -> Any:
     return _function(task)
+
+
+@contextmanager
+def starting_workers() -> Iterator[None]:
+    """Postpone Ctrl-C within the block, and in its child processes until ``ignore_sigint_in_worker``.
+
+    Otherwise a worker that is still importing its modules would print a traceback.
+    """
+    _mask_sigint("SIG_BLOCK")
+    try:
+        yield
+    finally:
+        _mask_sigint("SIG_UNBLOCK")
+
+
+def ignore_sigint_in_worker() -> None:
+    """Leave Ctrl-C to the parent process, which receives it too and stops its workers."""
+    signal.signal(signal.SIGINT, lambda *_: None)  # the worker's own children would inherit SIG_IGN
+    _mask_sigint("SIG_UNBLOCK")
+
+
+def _mask_sigint(how: str) -> None:
+    """Block or unblock SIGINT. `how` is the name of a constant, because Windows lacks the constants."""
+    if sys.platform != "win32":
+        signal.pthread_sigmask(getattr(signal, how), {signal.SIGINT})

@@ -7,8 +7,7 @@ import shutil
 import signal
 import sys
 import threading
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from pathlib import Path
 from types import FrameType
 
@@ -68,31 +67,6 @@ def until_interrupted(command: Callable[[], int]) -> int:
 
 def _ignore_sigint() -> None:
     signal.signal(signal.SIGINT, signal.SIG_IGN)
-
-
-@contextmanager
-def starting_workers() -> Iterator[None]:
-    """Postpone Ctrl-C within the block, and in its child processes until ``ignore_sigint_in_worker``.
-
-    Otherwise a worker that is still importing its modules would print a traceback.
-    """
-    _mask_sigint("SIG_BLOCK")
-    try:
-        yield
-    finally:
-        _mask_sigint("SIG_UNBLOCK")
-
-
-def ignore_sigint_in_worker() -> None:
-    """Leave Ctrl-C to the parent process, which receives it too and stops its workers."""
-    signal.signal(signal.SIGINT, lambda *_: None)  # the worker's own children would inherit SIG_IGN
-    _mask_sigint("SIG_UNBLOCK")
-
-
-def _mask_sigint(how: str) -> None:
-    """Block or unblock SIGINT. `how` is the name of a constant, because Windows lacks the constants."""
-    if sys.platform != "win32":
-        signal.pthread_sigmask(getattr(signal, how), {signal.SIGINT})
 
 
 def _caller_of_writer(frame: FrameType | None) -> FrameType | None:
