@@ -19,6 +19,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from labkit.figures.html_tree import Element, element, markup
+from labkit.nodes.plain_data.plain_text import listed as listed
 
 TONES = {"": "", "passed": "lk-pass", "failed": "lk-fail", "notice": "lk-warning"}
 """The CSS class that colours the bar, for each tone of narration."""
@@ -157,16 +158,6 @@ def duration(ms: float) -> str:
     if ms >= 9.95:
         return f"{ms:.0f} ms"
     return f"{ms:.1f} ms"
-
-
-def listed(items: Iterable[object]) -> str:
-    """Join items for a sentence.
-
-    >>> listed(["n1", "n2", "n3"]), listed(["n1"]), listed([])
-    ('n1, n2 and n3', 'n1', 'none')
-    """
-    *others, last = [*map(str, items)] or ["none"]
-    return f"{', '.join(others)} and {last}" if others else last
 
 
 def counted(number: int, noun: str, plural: str = "") -> str:

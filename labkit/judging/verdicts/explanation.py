@@ -18,6 +18,7 @@ from labkit.judging.verdicts.storm_ordering import safety_first as safety_first
 from labkit.judging.verdicts.storm_ordering import seeks_cause_of_storm as seeks_cause_of_storm
 from labkit.loading.sections import REFERENCE
 from labkit.nodes.exception_text import read_exception
+from labkit.nodes.plain_data.plain_text import listed
 from labkit.nodes.tracebacks import is_given
 from labkit.state.text import cut
 
@@ -119,8 +120,7 @@ def fix_first(*exercises: str) -> str:
 
 def listed_exercises(exercises: Iterable[str]) -> str:
     """Return text such as "exercise 8.3 and exercise 8.4"."""
-    names = [f"exercise {exercise}" for exercise in exercises]
-    return " and ".join([", ".join(names[:-1]), names[-1]] if len(names) > 2 else names)
+    return listed(f"exercise {exercise}" for exercise in exercises)
 
 
 def headline(message: str) -> str:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from enum import Enum
 from typing import Any
 
@@ -52,3 +52,13 @@ def differences(got: Collection[object], wanted: Collection[object]) -> str:
     if extra:
         problems.append(f"should not contain {extra}")
     return ", and ".join(problems) or "is in the wrong order, or has duplicates"
+
+
+def listed(items: Iterable[object]) -> str:
+    """Join items for a sentence.
+
+    >>> listed(["n1", "n2", "n3"]), listed(["n1"]), listed([])
+    ('n1, n2 and n3', 'n1', 'none')
+    """
+    *others, last = [*map(str, items)] or ["none"]
+    return f"{', '.join(others)} and {last}" if others else last

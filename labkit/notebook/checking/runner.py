@@ -31,6 +31,7 @@ from labkit.loading.analysis.syntax import find_nodes
 from labkit.loading.bundle import Bundle
 from labkit.loading.loaded import Loaded, is_in_file
 from labkit.loading.sections import Section
+from labkit.nodes.plain_data.plain_text import listed
 from labkit.notebook.checking import failures, workers
 from labkit.notebook.checking.blame import findings_of
 from labkit.notebook.checking.replay_executor import replaying
@@ -80,8 +81,8 @@ def _provisional_note(job: Job, skipped_for: Container[str]) -> str:
         return "Some cases need code that still raises NotImplementedError; run this check again afterwards."
     notebooks = {question: place.path for question, place in places_of(job.lab).items()}
     neighbours = [question for question, path in notebooks.items() if path == notebooks.get(job.exercise)]
-    needed = " and ".join(question for question in neighbours if question in skipped_for)
-    return f"Some cases need {needed}; run this check again afterwards." if needed else ""
+    needed = [question for question in neighbours if question in skipped_for]
+    return f"Some cases need {listed(needed)}; run this check again afterwards." if needed else ""
 
 
 def check_bundle(

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
-from labkit.figures.guide import listed
 from labkit.nodes.facts import RAISED, Violation
+from labkit.nodes.plain_data.plain_text import listed
 from labkit.state.conflicts import Mark
 from labkit.state.text import cut_message
 

@@ -14,9 +14,9 @@ from typing import Any
 
 from labkit.cluster.processes.interrupts import interruptible
 from labkit.cluster.waiting import waiting
-from labkit.figures.guide import listed
 from labkit.figures.tour import narration_html
 from labkit.loading.bundle import Bundle
+from labkit.nodes.plain_data.plain_text import listed
 from labkit.notebook.course.cell_answers import written_in
 from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.errors import CourseError
