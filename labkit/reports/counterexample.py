@@ -45,7 +45,6 @@ from labkit.state.text import brief as brief
 # The labels of the rows in `Counterexample.evidence`, which `labkit.diagnosis` writes.
 LEFT_OVER = "left over"
 IGNORED = "ignored"
-NO_TIMER = "no timer"  # only in counterexamples that older kits saved
 
 NODE_HARNESS = "by hand"
 """The ``kind`` in the setup of a counterexample that comes from a single-node unit test."""
