@@ -14,7 +14,8 @@ Read ``script`` and ``run``, which authors use, then ``start``, ``live``, ``step
 ``cards``, and ``picture`` renders them.
 """
 
-from labkit.figures.guide import counted, duration, listed
+from labkit.figures.guide import counted, duration
+from labkit.nodes.plain_data.plain_text import listed
 from labkit.notebook.tour.failure import StepFailed
 from labkit.notebook.tour.run import Batch, Run, one_per_link
 from labkit.notebook.tour.start import Tour

@@ -14,10 +14,11 @@ from dataclasses import asdict
 from typing import Any, NamedTuple
 
 from labkit.cluster import Cluster, ClusterError
-from labkit.figures.guide import Guide, Narration, listed
+from labkit.figures.guide import Guide, Narration
 from labkit.nodes import stops
 from labkit.nodes.facts import RAISED, STORM, UNWRITTEN
 from labkit.nodes.message import NodeId
+from labkit.nodes.plain_data.plain_text import listed
 from labkit.notebook.tour.capture import StepRecord, StepStart, record_step
 from labkit.notebook.tour.drawing import draw_step
 from labkit.notebook.tour.failure import ClusterStopped, StepFailed, advice, raised, violated
