@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from random import Random
 from typing import Any
 
 from labkit.consistency.models import Counter, GrowSet, KeyValue, Lock, Log, Model, Queue, Register
-from labkit.nodes.history import History
+from labkit.nodes.history import History, Operation
 from tests.testkit import brute_force
 
 Draw = Callable[[Random, int], tuple[str, Any]]
@@ -90,3 +91,16 @@ def histories(model: Model, draw: Draw, count: int, keys: tuple[Any, ...] = (Non
             unanswered=random.choice([0, 0.15, 0.4]),
             wrong=random.choice([0.1, 0.4, 0.8]),
         )
+
+
+def weakened(history: History, core: list[Operation], model: Model) -> Any:
+    """Give all operations outside the core an unknown outcome. For a queue, keep only the core's values."""
+    kept = {op.id for op in core}
+    if type(model) is Queue and not model.initial:
+        values = [op.value if op.f == "enqueue" else op.result for op in core]
+        return [op for op in history if op.id in kept or (op.f == "enqueue" and op.value in values)]
+    return [
+        op if op.id in kept else replace(op, outcome="info", returned=None, result=None)
+        for op in history
+        if op.id in kept or not model.is_read(op)
+    ]

@@ -11,9 +11,8 @@ from labkit.consistency.linearizability.attempts import find_order
 from labkit.consistency.linearizability.lengths import has_impossible_length
 from labkit.consistency.linearizability.unread import merging_unread
 from labkit.consistency.models import KeyValue, KeyValueWithLengths
-from tests.labkit.consistency.test_linearizability import weakened
 from tests.testkit import brute_force
-from tests.testkit.checker_workloads import GET, calls, histories, just, of, unique
+from tests.testkit.checker_workloads import GET, calls, histories, just, of, unique, weakened
 
 HISTORIES = int(os.environ.get("LABKIT_HISTORIES", "60"))
 APPEND = of("append", "a", "b", "ab", "")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-from dataclasses import replace
 from random import Random
 from typing import Any
 
@@ -21,7 +20,7 @@ from labkit.consistency.models import (
 )
 from labkit.nodes.history import History, Operation
 from tests.testkit import brute_force
-from tests.testkit.checker_workloads import WORKLOADS, histories
+from tests.testkit.checker_workloads import WORKLOADS, histories, weakened
 
 HISTORIES = int(os.environ.get("LABKIT_HISTORIES", "400"))  # per workload; use 20,000 for a thorough run
 
@@ -104,19 +103,6 @@ def test_a_core_is_a_minimal_violation(workload: str) -> None:
                 fewer = [other for other in core if other is not op]
                 assert brute_force.linearizable(weakened(history, fewer, model), model)
     assert cores
-
-
-def weakened(history: History, core: list[Operation], model: Model) -> Any:
-    """Give all operations outside the core an unknown outcome. For a queue, keep only the core's values."""
-    kept = {op.id for op in core}
-    if type(model) is Queue and not model.initial:
-        values = [op.value if op.f == "enqueue" else op.result for op in core]
-        return [op for op in history if op.id in kept or (op.f == "enqueue" and op.value in values)]
-    return [
-        op if op.id in kept else replace(op, outcome="info", returned=None, result=None)
-        for op in history
-        if op.id in kept or not model.is_read(op)
-    ]
 
 
 def test_keys_are_checked_independently_and_null_is_an_ordinary_key() -> None:
