@@ -84,7 +84,7 @@ def on_ray(
             if _is_progress_due(completed, count):
                 print(f"\r{completed} of {count} {what} completed", end="", flush=True)
     finally:
-        if ray.is_initialized():  # otherwise ray.cancel would start a new Ray instance
+        if ray.is_initialized():  # otherwise ray.cancel would fail
             for reference in running:
                 ray.cancel(reference, force=True)
         release_launcher()

@@ -212,7 +212,7 @@ class RayProcess(ReleasedProcessNames):
         import ray
 
         if not ray.is_initialized():
-            return  # no actor is alive, and ray.kill would start a new Ray instance
+            return  # no actor is alive, and ray.kill would fail
 
         if not self.dead.is_set() and self._is_pid_known():
             with suppress(Unreachable):  # send SIGKILL first: ray.kill takes 5 s for a paused process

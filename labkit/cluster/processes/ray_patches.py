@@ -1,4 +1,4 @@
-"""Two patches to Ray's private code, for behaviour that Ray has no setting for. ``ray_start`` applies them.
+"""Patches to Ray's private code, for behaviour that Ray has no setting for. ``ray_start`` applies them.
 
 They depend on Ray's version: see ``tests/labkit/cluster/processes/test_ray_assumptions.py``.
 """
@@ -15,8 +15,8 @@ from typing import Any
 from labkit.cluster.processes.process import ClusterError
 from labkit.cluster.processes.ray_refusals import WITHOUT
 
-EXPECTED_ERRORS = ("worker_died", "worker_pool_large")
-"""Ray's error types (``ray/_private/ray_constants.py``) that are normal here and should not be printed."""
+EXPECTED_ERRORS = ("worker_died", "worker_pool_large", "ACTOR_UNAVAILABLE", "ACTOR_DIED")
+"""Ray's error types that are normal here and should not be printed. The last two announce a call's retry."""
 
 
 @contextmanager
@@ -42,6 +42,27 @@ def without_services(start_methods: Sequence[str]) -> Iterator[None]:
     finally:
         for name, method in original_methods.items():
             setattr(Node, name, method)
+
+
+def refuse_automatic_start() -> None:
+    """Make calls such as ``ray.get`` raise ClusterError if Ray is not running.
+
+    By default, they start a Ray with its default settings, which contacts outside addresses. Ray's switch for
+    this, ``auto_init_hook.enable_auto_connect``, only leads to other errors, which advise ``ray.init()``.
+    So that module gets a stand-in for ``ray`` instead.
+    """
+    import ray
+    from ray._private import auto_init_hook
+
+    def refuse() -> None:
+        raise ClusterError(
+            "Ray has stopped, because it was shut down or idle, and its actors and objects are gone. "
+            "Run the cell that started Ray again, or start a cluster. Do not call ray.init(): "
+            "with its default settings, Ray contacts addresses outside this machine."
+        )
+
+    module: Any = auto_init_hook
+    module.ray = SimpleNamespace(is_initialized=ray.is_initialized, init=refuse)
 
 
 @cache

@@ -16,7 +16,11 @@ from typing import Any
 
 from labkit.cluster.processes.interrupts import uninterrupted
 from labkit.cluster.processes.leftovers import processes_using
-from labkit.cluster.processes.ray_patches import silence_expected_errors, without_services
+from labkit.cluster.processes.ray_patches import (
+    refuse_automatic_start,
+    silence_expected_errors,
+    without_services,
+)
 from labkit.cluster.processes.ray_refusals import explain_start_failures, require_membership, shut_down_ray
 from labkit.cluster.processes.session import ClusterSession, kill_processes
 
@@ -97,6 +101,7 @@ def _start_local(session: ClusterSession, cpus: int, retries: bool) -> Any:
     options = {"num_cpus": cpus, **LOCAL_OPTIONS}
     with explain_start_failures():
         ray = _import_ray()
+        refuse_automatic_start()
         with without_services(EXTRAS):
             try:
                 ray.init(address="local", _temp_dir=str(session.folder / RAY_FOLDER), **options)
@@ -120,6 +125,7 @@ def _connect(address: str) -> Any:
         ray = _import_ray()
         if not ray.is_initialized():
             require_membership(address)
+            refuse_automatic_start()
             ray.init(address=address, log_to_driver=False, logging_level=logging.ERROR)
     return ray
 
