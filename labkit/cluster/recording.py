@@ -94,10 +94,13 @@ class Recording:
         Path(path).write_text(json.dumps(document, separators=(",", ":")) + "\n", encoding="utf-8")
 
 
-def load_recording(path: str | Path, classes: Mapping[str, type] | None = None) -> Recording:
+def load_recording(
+    path: str | Path, classes: Mapping[str, type] | None = None, *, others: Mapping[str, type] | None = None
+) -> Recording:
     """Load a file written by ``Recording.save``.
 
-    `classes` contains the message classes used for decoding. It defaults to the recorded program's classes.
+    `classes` contains the message classes used for decoding. It defaults to the recorded program's classes,
+    and to `others` for those that the program lacks.
 
     The file does not store the ``derive`` functions. The loaded recording therefore has no derived facts, and
     reports no violation that depends on them.
@@ -105,7 +108,7 @@ def load_recording(path: str | Path, classes: Mapping[str, type] | None = None) 
     document = json.loads(Path(path).read_text(encoding="utf-8"))
     bundle = Bundle.from_encoded(document["bundle"])
     if classes is None:
-        classes = LocalProgram(bundle.load().namespace).classes
+        classes = {**(others or {}), **LocalProgram(bundle.load().namespace).classes}
     system = System.from_encoded(document["system"], classes)
 
     member_ids = [member_id for member_id, _ in system.members]

@@ -20,6 +20,7 @@ from labkit.cluster.processes.interrupts import interruptible
 from labkit.loading.bundle import Bundle
 from labkit.nodes import stops
 from labkit.nodes.node import Client, Node
+from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import current_lab_id, load_lab
@@ -68,7 +69,7 @@ def start_cluster(
     classes, system = assemble(node, nodes, client=client, workload=workload, gap_ms=gap_ms, fifo=fifo)
     recording_path = Path("recorded") / f"{recorded}.json"
     if not has_processes():
-        return _load_recorded_cluster(recording_path)
+        return _load_recorded_cluster(recording_path, classes)
     from labkit.notebook.program.live_program import live_program
 
     bundle, message_classes = live_program(classes, system, _lab_program())
@@ -155,7 +156,7 @@ def _save_at_end(cluster: Any, path: Path) -> None:
     cluster.close = save_and_close
 
 
-def _load_recorded_cluster(path: Path) -> Recorded:
+def _load_recorded_cluster(path: Path, classes: Sequence[type[Node]]) -> Recorded:
     if not path.is_file():
         raise CourseError(
             "this cell needs real processes, which are not available here; skip it, no later cell needs it"
@@ -166,7 +167,8 @@ def _load_recorded_cluster(path: Path) -> Recorded:
         "Real clusters are disabled or unavailable here, so this is a recording of an earlier run. "
         "Nodes are shown in their final state, and commands such as crash() have no effect."
     )
-    recording = load_recording(path)
+    # A recording has no code from the notebook's cells, and those may define messages.
+    recording = load_recording(path, others=LocalProgram.of(*classes).classes)
     # A recording has its own copy of the given code, which may be older than the lab's labels.
     for recorded_class in dict.fromkeys(type(send.data) for send in recording.trace.of_kind("send")):
         current = getattr(sys.modules.get("given"), recorded_class.__name__, object)
