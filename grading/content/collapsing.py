@@ -43,7 +43,7 @@ def collapsed(part: Part) -> Part:
     for claim in part.claims:
         last_piece = pieces[claim.about][-1] if claim.about else None
         claims.append(replace(claim, about=last_piece))
-    return Part(part.name, tuple(cells), tuple(claims))
+    return replace(part, cells=tuple(cells), claims=tuple(claims))
 
 
 def _pieces(cell: SourceCell) -> list[SourceCell]:

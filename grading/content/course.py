@@ -110,10 +110,9 @@ class CourseLab:
     def optional(self) -> frozenset[int]:
         """The zero-based indices of the optional notebooks.
 
-        There are none by default. A subclass in ``classroom/configuration/weights.py`` applies the
-        instructor's settings.
+        A subclass in ``classroom/configuration/weights.py`` adds those of the instructor's settings.
         """
-        return frozenset()
+        return frozenset(number for number, part in enumerate(self.parts) if part.is_optional)
 
     def claims(self, notebook: str, *, solved: bool) -> dict[str, list[Claim]]:
         """Return the author's assertions about a notebook's outputs, by the id of the cell that they test."""

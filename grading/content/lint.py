@@ -171,6 +171,8 @@ def _notebook_findings(parts: list[Part]) -> Iterator[Finding]:
         for cell in part.cells:
             yield from _located(cell, _lint_cell(cell))
             yield from _located(cell, _lint_related_cells(cell, part))
+            if part.is_optional and (cell.kind == "check" or cell.editable):
+                yield cell.place, "an optional part has nothing to grade; use optional in course.toml instead"
         for claim in part.claims:
             yield from _located(claim.cell, _lint_claim(claim))
         yield from _title_findings(part)

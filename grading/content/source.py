@@ -52,6 +52,7 @@ HEADS = (
     *PLAIN_KINDS,
     "cluster recorded=NAME",
     *(f"{kind}=NAME" for kind in NAMED_KINDS),
+    "part=NAME optional",
     *CLAIM_HEADS,
     "project=FILE.py",
     "[markdown] editable",
@@ -154,6 +155,8 @@ def _parse_cell(head: str, text: str, line: int) -> SourceCell:
         return SourceCell(kind="exercise", name="", text=text, line=line, project=name)
     if head in PLAIN_KINDS or (kind in NAMED_KINDS and re.fullmatch(r"[\w.]+", name)):
         return SourceCell(kind=kind, name=name, text=text, line=line)
+    if kind == "part" and re.fullmatch(r"[\w.]+ optional", name):
+        return SourceCell(kind=kind, name=name, text=text, line=line)
     if cluster := re.fullmatch(r"cluster recorded=(?P<name>\w+)", head):
         return SourceCell(kind="cluster", name=cluster["name"], text=text, line=line)
     return SourceCell(kind=f"?{head}", name="", text=text, line=line)
@@ -170,11 +173,12 @@ def _split_into_parts(cells: list[SourceCell]) -> list[Part]:
         parts.append(_part("", leading_cells))
     for start, end in pairwise([*starts, len(cells)]):
         marker, *body = cells[start:end]
-        parts.append(_part(marker.name, body))
+        name, _, option = marker.name.partition(" ")
+        parts.append(_part(name, body, is_optional=option == "optional"))
     return parts
 
 
-def _part(name: str, cells_and_claims: list[SourceCell]) -> Part:
+def _part(name: str, cells_and_claims: list[SourceCell], *, is_optional: bool = False) -> Part:
     """Build one notebook. Take the claims out of its cells, and attach each to the code cell above it."""
     cells = []
     claims = []
@@ -186,7 +190,7 @@ def _part(name: str, cells_and_claims: list[SourceCell]) -> Part:
         cells.append(cell)
         if cell.is_code:
             last_code_cell = cell
-    return Part(name, tuple(cells), tuple(claims))
+    return Part(name, tuple(cells), tuple(claims), is_optional)
 
 
 # These names can also be imported from this module.

@@ -122,6 +122,8 @@ class Part:
     name: str
     cells: tuple[SourceCell, ...]
     claims: tuple[Claim, ...] = ()
+    is_optional: bool = False
+    """Whether its author declared that it has nothing to grade."""
 
     def of_kind(self, kind: str) -> dict[str, SourceCell]:
         """Return the cells of one kind, by the name in their marker."""

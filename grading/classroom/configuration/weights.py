@@ -75,7 +75,7 @@ class WeightedLab(CourseLab):
 
     @cached_property
     def optional(self) -> frozenset[int]:
-        return frozenset(map(self.number_of, self.weights.optional))
+        return super().optional.union(map(self.number_of, self.weights.optional))
 
     @cached_property
     def points(self) -> dict[str, float]:

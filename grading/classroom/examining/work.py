@@ -335,8 +335,8 @@ class StudentNotebooks:
         If the lab has several notebooks, names get a suffix such as " of 05b". An exercise's name needs none.
         """
         original_setup = {cell.released for cell in setup_cells(self.lab.parts[number].cells)}
-        letter = chr(ord("a") + number)
-        suffix = f" of {self.lab.id}{letter}" if len(self.lab.parts) > 1 else ""
+        has_letter = len(self.lab.parts) > 1 and self.lab.parts[number].name
+        suffix = f" of {self.lab.id}{chr(ord('a') + number)}" if has_letter else ""
 
         sections = []
         for section in program_cells(cells):

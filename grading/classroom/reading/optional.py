@@ -1,7 +1,7 @@
 """Decide which of a student's optional notebooks have no bearing on the grade.
 
-The instructor can make a notebook *optional*, so that its exercises earn no points. It still matters if it
-contains the answer to a graded exercise, or if a graded notebook loads one of its answers.
+The author or the instructor can make a notebook *optional*, so that it earns no points. It still matters if
+it contains the answer to a graded exercise, or if a graded notebook loads one of its answers.
 """
 
 from __future__ import annotations
