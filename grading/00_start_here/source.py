@@ -45,7 +45,8 @@ predict("0.C", "How many leaders are there once the timeouts have expired?",
 
 # %% [markdown]
 # The next cell starts the five processes on your machine, and guides you through both experiments.
-# The first cluster in a notebook takes several seconds, because Ray, which manages the processes, has to start first.
+# It uses **Ray**, a framework that runs Python code in other processes, and each node is a Ray **actor**: an object with a process of its own.
+# The first cluster in a notebook takes several seconds, because Ray has to start first.
 
 # %% cluster recorded=naive_election_tour
 from tours import naive_election

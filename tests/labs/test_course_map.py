@@ -80,7 +80,7 @@ def test_the_prerequisites_are_those_that_the_notebooks_name(id):
 
 
 def test_hours_are_read_in_each_notation():
-    assert [hours(FOLDERS[id]) for id in ("06", "07", "08", "13", "25")] == [5, 3, 5, 5.5, 18.5]
+    assert [hours(FOLDERS[id]) for id in ("06", "07", "08", "13", "25")] == [5, 3.5, 5, 5.5, 18.5]
 
 
 def test_the_readmes_state_the_current_total_hours():

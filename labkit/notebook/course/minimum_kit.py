@@ -14,7 +14,7 @@ from labkit.notebook.course.folder import lab_folders
 
 DECLARATION = Path("labs", ".minimum_kit.toml")
 ALL_LABS = "all"
-SUPPORTED = "2027.01.03.0020"
+SUPPORTED = "2027.01.03.0922"
 """The highest minimum that this kit meets. docs/releasing.md says when to raise it.
 
 The package's version cannot replace it. That version is stale in a clone after ``git pull``, and too high in

@@ -49,7 +49,7 @@ def settings_of(folder, text):
         ('[course]\noptional = ["05d"]', "did you mean '05c'"),
         ('[course]\noptional = ["1.9"]', r'write "1.9" = 0 in \[points\]'),
         ('[course]\noptional = ["part 05.q"]', 'write "5.Q" = 0'),
-        ('[course]\noptional = ["01b"]', "'01', which makes all of lab 01 optional"),
+        ('[course]\noptional = ["28b"]', "'28', which makes all of lab 28 optional"),
         ('[course]\noptional = ["05c.ipynb"]', "did you mean '05c'[?]"),
         ('[course]\noptional = ["5B"]', "did you mean '05b'"),
         ('[course]\noptional = ["05c"]\n[points]\n5.11 = 2', "which is optional"),

@@ -115,3 +115,19 @@ def test_a_home_directorys_time_follows_a_change_of_the_optional_notebooks(noteb
     assert "no longer optional; collect it again" in read(Path("submitted/ada")).doubt
     submission = collect()
     assert (submission.handed_in, submission.doubt) == (LATE, "")
+
+
+@pytest.mark.parametrize("settings", ["", "[points]\n1.1 = 3"])
+def test_a_notebook_that_its_author_made_optional_needs_no_setting(settings, tmp_path, monkeypatch):
+    lab = open_lab("01")
+    notebooks = with_answers(lab, lambda cell: cell.solved)
+    notebooks["01b_ray.ipynb"]["cells"].append(new_code_cell("import ray\nReply = None\nif"))
+    monkeypatch.chdir(write_files(tmp_path, {"home/ada/course/.labkit/lock": "", "course.toml": settings}))
+    save(notebooks, Path("home/ada/course/labs", lab.name))
+    monkeypatch.setattr(
+        "grading.lms.downloads.homes._changed", lambda path: LATE if path.name == "01b_ray.ipynb" else ON_TIME
+    )
+    assert main(["collect", "home", "--lab", "01"]) == 0
+    submission = read_submission(Location("ada", lab.name, lab.id, Path("submitted/ada", lab.name)), lab)
+    assert (submission.handed_in, submission.doubt) == (ON_TIME, "")
+    assert passes(submission, "1.7")
