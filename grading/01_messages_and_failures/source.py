@@ -902,9 +902,9 @@ with frozen(tab):
         ray.get(tab.add.remote(5), timeout=1)
     except ray.exceptions.GetTimeoutError:
         print("Timed out.")
-total = ray.get(tab.read.remote())
-print("Total:", total)
-reveal("ray_timeout", str(total))
+after_timeout = ray.get(tab.read.remote())
+print("Total:", after_timeout)
+reveal("ray_timeout", str(after_timeout))
 
 # %% claim
 assert ray is None or "Timed out.\nTotal: 5" in output
@@ -966,10 +966,10 @@ tab = Tab.options(max_restarts=1, max_task_retries=-1).remote()
 print("Before the crash:", ray.get(tab.add.remote(5)))
 pid = ray.get(tab.pid.remote())
 os.kill(pid, signal.SIGKILL)
-total = ray.get(tab.read.remote())
-print("After the crash:", total)
+after_crash = ray.get(tab.read.remote())
+print("After the crash:", after_crash)
 print("In a new process:", ray.get(tab.pid.remote()) != pid)
-reveal("ray_restart", str(total))
+reveal("ray_restart", str(after_crash))
 
 # %% claim
 assert ray is None or "Before the crash: 5\nAfter the crash: 0\nIn a new process: True" in output
@@ -983,7 +983,7 @@ assert ray is None or "Before the crash: 5\nAfter the crash: 0\nIn a new process
 # </details>
 #
 # ## 4. Restarts and retries together
-# This till keeps its charges in a file, so they survive a crash.
+# The next actor is the café's till. It keeps its charges in a file, so they survive a crash.
 # We make its first process die at the worst moment: after it has written a charge, and before it replies.
 
 # %% predict
@@ -1073,7 +1073,7 @@ assert ray is None or output.strip() == "['order-1 5']"
 # A **quorum write** goes to all three, and succeeds once a majority, two, have acknowledged it.
 # `ray.wait` waits until `num_returns` references are ready, and returns those and the rest.
 #
-# We try this first attempt twice: while one replica is frozen, and after the other two have been killed.
+# We test a first version with two writes. During the first, one replica is frozen. Before the second, that replica resumes, and the other two are killed.
 
 # %% predict
 predict("1.7", "What does the write report when two of the three replicas are dead?",
@@ -1099,8 +1099,8 @@ def try_faults(write):
     return outcome
 
 
-outcome = try_faults(hasty_write)
-reveal("ray_quorum", outcome)
+hasty_outcome = try_faults(hasty_write)
+reveal("ray_quorum", hasty_outcome)
 
 # %% claim
 assert ray is None or "One frozen: ok\nTwo dead: ok\nThe survivor's total: 10" in output
@@ -1131,7 +1131,7 @@ def quorum_write(replicas, amount):
     return "ok" if acknowledged == 2 else "unknown"
 
 
-outcome = try_faults(quorum_write)
+quorum_outcome = try_faults(quorum_write)
 
 # %% claim
 assert ray is None or "One frozen: ok\nTwo dead: unknown\nThe survivor's total: 10" in output

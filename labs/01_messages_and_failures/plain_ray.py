@@ -18,12 +18,14 @@ def start_ray() -> Any:
     If Ray cannot run here, print the reason, return None, and skip the later cells that need it.
     """
     shell = notebook_shell()
-    shell.ast_transformers = [other for other in shell.ast_transformers if not isinstance(other, RaySkipper)]
+    if _skipper in shell.ast_transformers:
+        shell.ast_transformers.remove(_skipper)
     try:
         release = _hold_ray()
     except OSError as error:  # such as a ClusterError, whose advice is for clusters
         print(getattr(error, "problem", error), "You can still read on: the text gives every result.")
-        shell.ast_transformers.append(RaySkipper())
+        _skipper.missing.add("ray")
+        shell.ast_transformers.append(_skipper)
         return None
     import ray
 
@@ -52,7 +54,7 @@ class RaySkipper(ast.NodeTransformer):
     """Skips each cell that uses `ray`, or a name that only a skipped cell has defined."""
 
     def __init__(self) -> None:
-        self.missing = {"ray"}
+        self.missing: set[str] = set()
 
     def visit_Module(self, cell: ast.Module) -> ast.Module:
         used, defined = set(), set()
@@ -67,3 +69,6 @@ class RaySkipper(ast.NodeTransformer):
             return cell
         self.missing |= defined
         return ast.parse('print("Skipped: this cell needs Ray.")')
+
+
+_skipper = RaySkipper()

@@ -73,9 +73,10 @@ def test_the_claims_and_the_folded_answers_hold_on_ray_and_no_process_is_left(mo
 
 @pytest.mark.parametrize("cluster", ["subprocess", "recorded"])
 def test_without_ray_only_the_cells_that_need_it_are_skipped(cluster):
-    unrelated = ["total = 3\nprint('an array. ray.get')", "print(total)"]
-    _, start, again, *outputs, text, total = run(cluster, THINGS_TO_TRY, unrelated)
-    assert start == again
+    restart = ["ray = start_ray()", "charge_once(Till)"]
+    unrelated = ["tab = 3\nprint('an array. ray.get')", "print(tab)"]
+    _, start, *outputs, again, after_restart, text, tab = run(cluster, THINGS_TO_TRY, restart + unrelated)
+    assert (again, after_restart) == (start, SKIPPED)
     assert start.endswith("You can still read on: the text gives every result.\n")
-    assert all(output == SKIPPED or "no guess yet" in output for output in outputs)
-    assert (text, total) == ("an array. ray.get\n", "3\n")
+    assert all(output == SKIPPED or "no guess yet" in output for output in outputs[1:])
+    assert (text, tab) == ("an array. ray.get\n", "3\n")

@@ -11,9 +11,6 @@
 # | You will be able to | sweep a parameter of a protocol, and chart the trade-off with pandas and Altair; repeat a simulation on real processes; explain what a lease costs and what it assumes |
 
 # %% setup
-import altair as alt
-import pandas as pd
-
 from labkit import Client, Node, Register, linearizable, message, predict, reveal
 from labkit import model_check, simulate, start_cluster
 from labkit.consistency import staleness
@@ -103,6 +100,8 @@ class User(Client):
 # - `slowest_write_ms` is the highest latency of a completed write.
 
 # %% run
+import pandas as pd
+
 def partition(run):
     run.at(500, run.partition, ["n1", "writer"], ["n2", "reader"])
     run.at(1_500, run.heal)
@@ -125,15 +124,19 @@ def measure(primary, serve_ms, runtime=simulate, **options):
         "slowest_write_ms": operations.query("f == 'write'").latency_ms.max(),
     }
 
-
 pd.DataFrame([measure(Primary, serve_ms=300)]).round(2)
 
 # %% claim
 row = measure(Primary, serve_ms=300)
 assert 0.25 < row["availability"] < 0.35 and row["stale_reads"] == 12 and row["slowest_write_ms"] <= 10
+work = {"writer": [("write", "x", n) for n in range(1, 101)], "reader": [("read", "x")] * 100}
+before = simulate(Primary, {"n1": Primary, "n2": Backup}, client=User, workload=work, gap_ms=20,
+                  until_ms=500, script=partition, fifo=True, delay_ms=(1, 5))
+assert sum(read.versions > 0 for read in staleness(before)) == 1
 
 # %% [markdown]
 # The backup answered for 300 ms of the 1,000 ms partition, so about 30% of those reads got a value. Twelve reads were stale.
+# One of those came before the partition: even then, a read can reach the backup before the latest update does.
 #
 # ## 3. Sweep the parameter, and draw the curve
 # A **parameter sweep** repeats the experiment for several values of one parameter.
@@ -144,6 +147,8 @@ predict("7.1", "As the backup serves for longer, what happens to the number of s
         options={"rises": "it rises steadily", "stops": "it soon stops rising"})
 
 # %% run
+import altair as alt
+
 SERVE_TIMES = (100, 200, 400, 600, 800, 1_100)
 at_once = pd.DataFrame([measure(Primary, serve_ms) for serve_ms in SERVE_TIMES])
 
@@ -152,7 +157,7 @@ curve = alt.Chart(at_once).mark_line(point=True).encode(
     y=alt.Y("stale_reads", title="stale reads"),
     tooltip=["serve_ms", "stale_reads"],
 )
-curve
+curve + curve.mark_text(align="right", dx=-8).encode(text="serve_ms")
 
 # %% run
 reveal("sweep_shape", "rises" if at_once.stale_reads.diff().min() > 0 else "stops")
@@ -165,7 +170,7 @@ assert ((at_once.stale_reads - 38 * at_once.availability).abs() <= 4).all()
 # %% [markdown]
 # <details><summary>Explanation (open it after you predict)</summary>
 #
-# The curve is nearly a straight line, from the shortest `SERVE_MS` at the lower left to the longest at the upper right.
+# Each point is labelled with its `SERVE_MS`, and the curve is nearly a straight line.
 # The primary keeps confirming writes that the backup cannot see, so almost every read that the backup answers during the partition is stale.
 # This is the CAP trade-off: availability costs consistency.
 #
@@ -179,15 +184,15 @@ assert ((at_once.stale_reads - 38 * at_once.availability).abs() <= 4).all()
 real = pd.DataFrame([measure(Primary, serve_ms, start_cluster, recorded=f"serve_{serve_ms}")
                      for serve_ms in (200, 800)])
 
-points = curve.properties(data=real).mark_point(shape="diamond", size=150, filled=True)
+points = curve.properties(data=real).mark_point(size=150, filled=True)
 (curve + points).encode(color="runtime:N")
 
 # %% claim
 assert list(real.runtime) == ["start_cluster"] * 2 and real.stale_reads.sum() > 0
 
 # %% [markdown]
-# The two diamonds are the real runs, and they differ a little each time.
-# On an idle machine, they lie close to the curve. On a busy one, fewer reads fit into the partition, so fewer are stale.
+# The two large points are the real runs, and they differ each time.
+# They show the same trade-off, but usually lie below the curve: real processes take time to handle a message, especially on a busy machine, so fewer reads fit into the partition.
 #
 # ## 4. Make the primary wait
 # A read is stale only if a write *completes* while the backup still serves the old value.
@@ -267,14 +272,16 @@ assert slowest[0] <= 10 and 500 <= slowest[500] <= 510 and 950 <= slowest[1_200]
 
 # %% [markdown]
 # The slowest write takes at most 10 ms without a wait, about 500 ms with the shorter wait, and about 1,000 ms with the longer one.
-# There, the write waits until the partition heals. The [CAP theorem](../notes/07_cap_trade_offs.md#The-CAP-theorem) stands: the unavailability has moved from the reads to the writes.
+# There, the write waits until the partition heals, so the cost has moved from the reads to the writes.
+# This does not beat the [CAP theorem](../notes/07_cap_trade_offs.md#The-CAP-theorem), which covers partitions of any length. This one was shorter than the lease.
 #
-# **Try it.** In `partition`, let the partition heal at 1,900 ms, and change the 1500 in `measure` to match. Run the cells again from there to here. Does any setting still answer every read without a stale one?
+# **Try it.** In `partition`, let the partition heal at 1,900 ms, change the 1500 in `measure` to match, and run that cell.
+# In a new cell, set `WaitingPrimary.WAIT_MS = 1_200`, and call `measure(WaitingPrimary, serve_ms=1_100)`. Is every read still answered? Undo your change afterwards.
 #
 # <details><summary>Answer</summary>
 #
-# No. The partition now outlasts the longest lease, 1,100 ms, so availability reaches only about 80%.
-# A lease that covers every partition would have to be infinite, and so would the primary's wait. Undo your change before you continue.
+# No. The partition now outlasts the lease, so only about 80% of its reads are answered.
+# A lease that covers every partition would have to be infinite, and so would the primary's wait.
 #
 # </details>
 #
@@ -294,11 +301,11 @@ def search(primary):
 
 
 Backup.SERVE_MS, WaitingPrimary.WAIT_MS = 200, 500
-report = search(WaitingPrimary)
-reveal("lease_search", "yes" if report else "no")
+with_lease = search(WaitingPrimary)
+reveal("lease_search", "yes" if with_lease else "no")
 
 # %% claim
-assert not report and output.index("n1's timer 'give up' fires") < output.index("n1 → n2  Packet('update')")
+assert not with_lease and output.index("n1's timer 'give up' fires") < output.index("n1 → n2  Packet('update')")
 
 # %% [markdown]
 # <details><summary>Explanation (open it after you predict)</summary>
@@ -313,7 +320,7 @@ assert not report and output.index("n1's timer 'give up' fires") < output.index(
 #
 # </details>
 #
-# Only a primary that waits indefinitely needs no clock.
+# If the backup answers reads on its own, the only safe design without clocks is a primary that waits indefinitely.
 
 # %% run
 class PatientPrimary(WaitingPrimary):
@@ -322,16 +329,16 @@ class PatientPrimary(WaitingPrimary):
             super().on_timer(name)
 
 
-report = search(PatientPrimary)
+without_clocks = search(PatientPrimary)
 
 # %% claim
-assert report
+assert without_clocks
 
 # %% [markdown]
 # This search finds no violation within its bounds. The price is that no write completes during a partition, however long it lasts: this is a CP system.
 #
 # **Try it.** Break the lease's assumption in the simulator. Add `run.set_clock("n2", drift_ppm=-500_000)` to `partition`, which makes the backup's clock run at half speed, and run that cell.
-# Then call `measure(WaitingPrimary, serve_ms=400)`. With the wait of 500 ms, that setting had no stale reads. Does it have any now?
+# In a new cell, set `WaitingPrimary.WAIT_MS = 500`, and call `measure(WaitingPrimary, serve_ms=400)`. That setting had no stale reads. Does it have any now? Undo your change afterwards.
 #
 # <details><summary>Answer</summary>
 #

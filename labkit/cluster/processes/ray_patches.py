@@ -44,8 +44,13 @@ def without_services(start_methods: Sequence[str]) -> Iterator[None]:
             setattr(Node, name, method)
 
 
+class RayStopped(ClusterError):
+    def _render_traceback_(self) -> list[str]:  # IPython's hook; the traceback would point at ray.init()
+        return [str(self)]
+
+
 def refuse_automatic_start() -> None:
-    """Make calls such as ``ray.get`` raise ClusterError if Ray is not running.
+    """Make calls such as ``ray.get`` raise RayStopped if Ray is not running.
 
     By default, they start a Ray with its default settings, which contacts outside addresses. Ray's switch for
     this, ``auto_init_hook.enable_auto_connect``, only leads to other errors, which advise ``ray.init()``.
@@ -55,9 +60,9 @@ def refuse_automatic_start() -> None:
     from ray._private import auto_init_hook
 
     def refuse() -> None:
-        raise ClusterError(
+        raise RayStopped(
             "Ray has stopped, because it was shut down or idle, and its actors and objects are gone. "
-            "Run the cell that started Ray again, or start a cluster. Do not call ray.init(): "
+            "Run your cells again, from the one that started Ray. Do not call ray.init(): "
             "with its default settings, Ray contacts addresses outside this machine."
         )
 

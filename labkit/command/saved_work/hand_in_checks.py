@@ -118,6 +118,8 @@ class HandInChecker:
         """Return the heading of a notebook's results, which says if questions are not graded."""
         if name in self._notebooks.settings.optional:
             return f"{name} (optional, so not checked or graded)"
+        if not self._notebooks.questions[name]:
+            return f"{name} (nothing to check)"
         graded = self._notebooks.graded(name)
         ungraded = [question for question in self._notebooks.questions[name] if question not in graded]
         if ungraded:

@@ -73,7 +73,7 @@ print(outcome(lambda: ray.put(1)), os.environ.get("RAY_ENABLE_AUTO_CONNECT"))
 
 def test_calls_after_the_idle_timeout_get_an_error_and_the_kit_can_start_ray_again():
     done = fresh(AFTER_IDLE, LABKIT_RAY_IDLE_SECONDS="0")
-    assert "{'ClusterError Ray has stopped'}\n" in done.stdout, done.stdout + done.stderr[-2000:]
+    assert "{'RayStopped Ray has stopped'}\n" in done.stdout, done.stdout + done.stderr[-2000:]
     assert done.stdout.endswith("\n0\n"), done.stdout + done.stderr[-2000:]
 
 
