@@ -187,7 +187,7 @@ TEXT = st.text("0123456789 :/.-\n\\²max", max_size=20)
 
 
 @pytest.mark.slow
-@settings(max_examples=50, suppress_health_check=[HealthCheck.function_scoped_fixture])
+@settings(max_examples=50, suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow])
 @given(TEXT, TEXT, TEXT, TEXT)
 def test_any_file_contents_give_a_usable_answer(machine: Machine, a: str, b: str, c: str, d: str) -> None:
     files: dict[str, object] = {"v2/memory.max": b, "v2/memory.current": c, "v2/cpu.max": d}
