@@ -180,7 +180,7 @@ def test_one_mistake_costs_once_with_the_judge_and_is_named_without_it(tmp_path)
     lab = open_lab("01")
     wrong = {"1.1": "return", "1.3": "if request.f == 'append': return None"}
     notebooks = with_answers(lab, lambda cell: prefixed(cell.solved, wrong.get(cell.name, "pass")))
-    (notebook,) = notebooks.values()
+    notebook = notebooks["01_messages_and_failures.ipynb"]
     notebook["cells"] = [cell for cell in notebook["cells"] if not cell["id"].startswith("cluster")]
     notebook["cells"].insert(9, own_cell("print(run.history)"))  # a demonstration defines run
     save(notebooks, tmp_path / "submitted" / "ada" / lab.name)

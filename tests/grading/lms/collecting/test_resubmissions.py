@@ -135,6 +135,6 @@ def test_a_resubmission_of_one_notebook_keeps_the_other_and_an_earlier_lab_is_re
     (found,) = find_submissions(target, [lab])
     assert [one.path.read_text() for one in found.notebooks] == [first_text, second_text + "\n"]
     assert "taken from the one before" in found.doubt
-    (earlier,) = open_lab("01").notebooks().values()
+    earlier = open_lab("01").notebooks()["01_messages_and_failures.ipynb"]
     assert run({f"bo_12_904_{second}": second_text, "al_13_905_a.ipynb": earlier}) == 2
     assert "1 notebook of lab 01, 1 notebook of lab 04" in capsys.readouterr().err

@@ -80,7 +80,7 @@ def test_adding_a_lab_extends_the_map_and_leaves_a_students_work_alone(tmp_path,
     list(hand_out(ROOT, handout, ["01,09"], []))
     lay(handout, mine)
     assert "\n    - [09 Raft]" in text_of(mine / "labs/README.md")  # below 01, in place of the absent 05
-    (path,) = mine.glob("labs/01_*/*.ipynb")
+    (path,) = mine.glob("labs/01_*/01_*.ipynb")
     notebook = json.loads(path.read_bytes())
     for cell in notebook["cells"]:
         cell["source"].append("\n# mine")

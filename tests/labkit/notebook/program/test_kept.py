@@ -170,7 +170,7 @@ def test_nbgrader_gives_points_only_for_passing_checks(course, monkeypatch, why,
     monkeypatch.setenv("NBGRADER_EXECUTION", why)
     monkeypatch.setenv("PYTHONPATH", str(ROOT))
     lab = open_lab("01")
-    (text,) = lab.notebooks(solved=solved).values()
+    text = lab.notebooks(solved=solved)["01_messages_and_failures.ipynb"]
     notebook = nbformat.reads(text, as_version=4)
     wanted = ("setup-01-93c39f3e", "ex-01-1", "check-01-1", "ex-01-2", "check-01-2")
     notebook.cells = [cell for cell in notebook.cells if cell.id in wanted]
