@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from functools import partial
+from itertools import product
 from typing import Any
 
 from given import AppendEntries, AppendEntriesReply, ClientRequest
@@ -11,11 +12,14 @@ from checks.driver import Driver, checks, drive
 from checks.election_invariants import FROM_LEADER, TO_LEADER
 from checks.faults import random_faults
 from checks.leader_changes import bare_majority_after_faults
-from checks.milestone2_replication import WRITES
+from checks.limits import TIMEOUT_MS
+from checks.milestone2_replication import FAST, WRITES
+from checks.phases import HEARTBEAT_MS
 from checks.second_terms import delayed_acknowledgements, delayed_entries
 from checks.sweeps import sweep_replication
 from labkit import NodeId
 from labkit.nodes.program import Program
+from labkit.runs.simulator.interception import Predicate
 
 LONG = 70
 """More entries than most designs put into one message."""
@@ -93,6 +97,43 @@ def overwritten_commands(driver: Driver) -> None:
     driver.require_progress(when="after the old leader returned")
 
 
+def has_entry(index: int) -> Predicate:
+    """Select the requests that carry the entry at `index`."""
+    return lambda _source, _to, message: (
+        isinstance(message, AppendEntries) and 0 < index - message.prev_log_index <= len(message.entries)
+    )
+
+
+def gaps_then_failover(driver: Driver, *, campaigns: bool, has_gap: bool) -> None:
+    """The next leader gets only the first of three entries, and its voters get only the other two.
+
+    One more server takes no part in that election, or `campaigns` in vain. It lacks the first entry too if
+    it `has_gap`, or else it has all three. No server may use what the old leader sent in the new term.
+    """
+    driver.require_progress()
+    old, monitor = driver.require_leader(), driver.monitor
+    heir, outsider, *voters = driver.others(old)
+    term, first = monitor.term[old], monitor.committed.place + 1
+    driver.set_clock_rate(heir, 3)
+    driver.set_clock_rate(outsider, 1 if campaigns else 0.2)
+    driver.drop(old, [*voters, outsider] if has_gap else voters, where=has_entry(first))
+    for index in first + 1, first + 2:
+        driver.drop(old, heir, where=has_entry(index))
+    for index in range(first, first + 3):
+        driver.invoke("o1", f"put@{old}", "y")
+        driver.until(lambda: (term, index) in monitor.commands, HEARTBEAT_MS // 2)  # noqa: B023
+    driver.wait(5)
+    driver.run.crash(old)
+    driver.connect([heir, *voters])
+    driver.set_clock_rate(outsider, 0.2)  # it times out at most once
+    driver.elect(heir)
+    if campaigns:
+        driver.until(lambda: monitor.term[outsider] > term, TIMEOUT_MS[1])
+    driver.end_faults(driver.others(old))
+    driver.wait(HEARTBEAT_MS)
+    driver.require_progress(driver.others(old), "after the leader failed")
+
+
 @checks(
     "25.2",
     "late and duplicated messages neither remove nor commit entries",
@@ -111,6 +152,9 @@ def late_messages(program: Program) -> None:
     for apart_ms in 1, 20:
         scenario = partial(delayed_acknowledgements, apart_ms=apart_ms)
         drive(program, 2, scenario, servers=(5,), clients="c1 o1", runs=2)
+    for campaigns, has_gap in product((False, True), repeat=2):
+        scenario = partial(gaps_then_failover, campaigns=campaigns, has_gap=has_gap)
+        drive(program, 2, scenario, servers=(5,), clients="c1 o1", runs=2, link=FAST)
 
 
 def figure_8(driver: Driver, *, entries: int, crashes: bool = False) -> None:

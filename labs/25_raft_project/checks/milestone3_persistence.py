@@ -12,8 +12,9 @@ from checks.election_invariants import FROM_LEADER, RAFT_MESSAGES, TO_LEADER
 from checks.faults import random_faults
 from checks.leader_changes import bare_majority_after_faults
 from checks.limits import TIMEOUT_MS
-from checks.milestone2_replication import WRITES
+from checks.milestone2_replication import FAST, WRITES
 from checks.milestone2_safety import LONG, figure_8
+from checks.phases import HEARTBEAT_MS
 from checks.sweeps import sweep_restarts
 from labkit import NodeId
 from labkit.nodes.program import Program
@@ -280,8 +281,25 @@ def crash_on_acknowledgement(driver: Driver, follower: NodeId, beyond: int) -> A
     )
 
 
-def one_copy_left(driver: Driver, *, on_leader: bool) -> None:
-    """Two of three servers commit a command and crash at once. One of them returns and meets the third."""
+def deliver_in_a_burst(driver: Driver, leader: NodeId, follower: NodeId) -> None:
+    """Hold the leader's messages until after its next heartbeat, and then deliver each of them twice."""
+    held = driver.hold(leader, follower)
+    driver.wait(HEARTBEAT_MS + 10)
+    driver.deliver_again(held, 0).release()
+
+
+def speed_up_after_sending(driver: Driver, leader: NodeId) -> None:
+    """Restore a slow leader's clock when it sends a new entry, so that only the pending timers are late."""
+    known = len(driver.monitor.commands)
+    driver.until(lambda: len(driver.monitor.commands) > known, TIMEOUT_MS[0])
+    driver.set_clock_rate(leader, 1)
+
+
+def one_copy_left(driver: Driver, *, on_leader: bool, slow: bool = False) -> None:
+    """Two of three servers commit a command and crash at once. One of them returns and meets the third.
+
+    With `slow`, that server has a slow clock, so messages overtake any save that waits for a timer.
+    """
     driver.require_progress()
     leader = driver.require_leader()
     follower, behind = driver.others(leader)
@@ -290,14 +308,61 @@ def one_copy_left(driver: Driver, *, on_leader: bool) -> None:
         crash_on_acknowledgement(driver, follower, driver.monitor.committed.place),
         driver.run.crash_after_sending(leader, driver.next_reply("c1")),
     ]
+    survivor = leader if on_leader else follower
     driver.invoke("c1", "append")
+    if slow:
+        driver.set_clock_rate(survivor, 0.1)
+        if on_leader:
+            speed_up_after_sending(driver, leader)
+        else:
+            deliver_in_a_burst(driver, leader, follower)
     driver.reach(
         "both holders of an entry crash right after they send", lambda: all(one.node for one in crashes)
     )
-    survivor = leader if on_leader else follower
+    driver.set_clock_rate(survivor, 1)
     driver.run.restart(survivor)
     driver.run.heal()
     driver.require_progress([survivor, behind], f"after {survivor} restarted")
+
+
+def slow_leader_in_a_second_term(driver: Driver, *, commits: int, stays_slow: bool) -> None:
+    """A former leader, whose log has shrunk, wins with a slow clock. It crashes after `commits` commits.
+
+    It has only one follower, so it must have saved whatever it commits, including any no-op. Unless its clock
+    `stays_slow`, later entries overtake the save of its first one.
+    """
+    driver.require_progress()
+    old, monitor = driver.require_leader(), driver.monitor
+    driver.connect(others := driver.others(old))
+    driver.flood(old, 12)
+    driver.require_progress(others, "on the other side of a partition")
+    driver.run.heal()
+    driver.require_progress(when=f"after {old} returned")
+    leader = driver.require_leader()
+    driver.reach("a deposed leader is a follower", lambda: leader != old, 0)
+    (follower,) = driver.others(old, leader)
+    driver.crash(leader)
+    rivals = driver.drop(follower, kinds=RequestVote)
+    votes = driver.hold(follower, old, where=is_vote, what=f"votes for {old}")
+    driver.set_clock_rate(old, 3)
+    driver.reach("a chosen server gets a vote", lambda: votes.messages)
+    driver.set_clock_rate(old, 0.1)
+    votes.release()
+    known = monitor.committed
+    driver.invoke("o1", f"put@{old}", "y")
+    if not stays_slow:
+        speed_up_after_sending(driver, old)
+    for _ in range(12):
+        driver.invoke("o1", f"put@{old}", "y")
+        if driver.until(lambda: monitor.committed > known, 30):  # noqa: B023
+            known, commits = monitor.committed, commits - 1
+        if not commits:
+            break
+    driver.crash(old, follower)
+    rivals.lift()
+    driver.set_clock_rate(old, 1)
+    driver.restart(old, leader)
+    driver.require_progress([old, leader], f"after {old} restarted")
 
 
 def overwrite_then_crash(driver: Driver, *, extra: int) -> None:
@@ -378,6 +443,11 @@ def durable_entries(program: Program) -> None:
     for saves in 1, 2:
         scenario = partial(short_overwrite_then_crash, stale=4, fresh=1, saves=saves)
         drive(program, 3, scenario, clients="c1 o1", runs=2)
+    for on_leader in False, True:
+        drive(program, 3, partial(one_copy_left, on_leader=on_leader, slow=True), runs=2, link=FAST)
+    for commits, stays_slow in (1, True), (2, True), (3, True), (1, False):
+        scenario = partial(slow_leader_in_a_second_term, commits=commits, stays_slow=stays_slow)
+        drive(program, 3, scenario, clients="c1 o1", runs=2, link=FAST)
 
 
 def crash_each_leader(driver: Driver) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from functools import partial
 from typing import Any
 
@@ -12,7 +13,8 @@ from checks.election_invariants import TO_LEADER
 from checks.faults import random_faults
 from checks.leader_changes import overtaken_write, read_in_a_second_term
 from checks.milestone2_replication import FAST, cheap_commands, concurrent_commands
-from checks.second_terms import delayed_confirmations
+from checks.phases import HEARTBEAT_MS
+from checks.second_terms import delayed_confirmations, read_across_terms
 from checks.sweeps import sweep_service
 from labkit import Link, NodeId
 from labkit.nodes.program import Program
@@ -136,8 +138,15 @@ def exactly_once(program: Program) -> None:
     drive(program, 4, unchanged_writes, clients="c1 c2")
 
 
-def read_at_deposed_leader(driver: Driver) -> None:
-    """A leader with a slow clock is deposed. It receives a get, and then its followers' old replies."""
+def read_at_deposed_leader(
+    driver: Driver, *, in_flight: Sequence[str] = ("get",), repeats: bool = False, abandons: bool = False
+) -> None:
+    """A leader with a slow clock is deposed. It receives a get, and then its followers' old replies.
+
+    The last of these replies belong to the operations `in_flight`. With `repeats`, a minority keeps following
+    the old leader, and their messages are duplicated. With `abandons`, the client of the first operation in
+    flight gives up, and sends a get too.
+    """
     driver.call()
     old = driver.require_leader()
     others = driver.others(old)
@@ -146,12 +155,16 @@ def read_at_deposed_leader(driver: Driver) -> None:
     def is_for_old(source: NodeId, destination: NodeId, _: Any) -> bool:
         return destination == old and source in majority
 
+    loyal = minority if repeats else []
+    for id in loyal:
+        driver.set_clock_rate(id, 0.1)  # it must not time out between the slow heartbeats
     copies = driver.run.hold(is_for_old, f"messages to {old}", copy=True)
     driver.invoke("p1", f"get@{old}")
     driver.wait(80)
     delayed = driver.run.hold(is_for_old, f"messages to {old}")
-    driver.invoke("p2", f"get@{old}")
-    driver.wait(30)
+    for client, f in zip(("p2", "p4"), in_flight, strict=False):
+        driver.invoke(client, f"{f}@{old}", "x" if f == "get" else "y")  # a write to x could excuse the get
+        driver.wait(30)
     for rule in copies, delayed:
         rule.lift()
     driver.set_clock_rate(old, 0.1)
@@ -159,17 +172,25 @@ def read_at_deposed_leader(driver: Driver) -> None:
     elsewhere = driver.drop("c1", old, kinds=ClientRequest)
     driver.call("append", when="on the other side of a partition")
     elsewhere.lift()
+    if abandons:
+        driver.until(lambda: not driver.pending("p2"), 1_500)
+        driver.invoke("p2", f"get@{old}")
+    repeated = driver.hold([old, *loyal], [old, *loyal], copy=True) if repeats else None
     for id in old, *minority:
         driver.invoke("p1" if id == old else "p3", f"get@{id}")
     driver.wait(15)
     for id in majority:
         driver.run.crash(id)
+    if repeated:
+        driver.wait(10 * HEARTBEAT_MS)  # a leader may confirm reads only with its next heartbeat
+        driver.deliver_again(repeated, 12).release()
     driver.run.heal()
     driver.wait(12)
     for rule in copies, delayed:
         rule.release()
     driver.wait(120)
-    driver.set_clock_rate(old, 1)
+    for id in old, *loyal:
+        driver.set_clock_rate(id, 1)
     for id in majority:
         driver.run.restart(id)
     driver.require_progress(when="after the last fault")
@@ -260,6 +281,17 @@ def no_stale_reads(program: Program) -> None:
         drive(program, 4, scenario, servers=(3, 5), clients="c1 p1", runs=2)
     for reads in 0, 1:
         drive(program, 4, partial(delayed_confirmations, reads=reads), clients="c1 p1 p2", runs=2)
+    for scenario, servers in (
+        (partial(read_at_deposed_leader, in_flight=["put"]), (3, 5)),
+        (partial(read_at_deposed_leader, in_flight=["put", "get"]), (3,)),
+        (partial(read_at_deposed_leader, in_flight=["get", "put"], abandons=True), (3,)),
+        (partial(read_at_deposed_leader, in_flight=[], repeats=True), (5,)),
+        (partial(read_at_deposed_leader, in_flight=["put"], repeats=True), (5,)),
+    ):
+        drive(program, 4, scenario, servers=servers, clients="c1 p1 p2 p3 p4", runs=2, link=FAST)
+    for deposed_by in "reply", "request", "timeout":
+        scenario = partial(read_across_terms, deposed_by=deposed_by)
+        drive(program, 4, scenario, clients="c1 c2 p1 p2", runs=2, link=FAST)
 
 
 @checks(

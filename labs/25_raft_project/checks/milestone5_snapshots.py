@@ -19,7 +19,9 @@ from checks.election_invariants import FROM_LEADER, TO_LEADER
 from checks.limits import ATTRIBUTE_BYTES, STORAGE_BYTES, TIMEOUT_MS, measure
 from checks.milestone2_replication import FAST, cheap_commands
 from checks.milestone3_persistence import crash_on_acknowledgement
+from checks.phases import HEARTBEAT_MS
 from checks.second_terms import delayed_snapshots
+from checks.sweeps import bare_majority
 from labkit import NodeId, expect
 from labkit.nodes.program import Program
 
@@ -288,6 +290,41 @@ def snapshot_before_a_conflict(driver: Driver) -> None:
     driver.require_progress([follower, *rest], f"after {follower} returned with a divergent log")
 
 
+def snapshot_after_late_entries(driver: Driver, *, covered: bool, gap_ms: float) -> None:
+    """A follower gets late entries, and a snapshot `gap_ms` later, while it may still be working on them.
+
+    If the entries have `covered` the snapshot, the follower crashes at once. Otherwise the snapshot is newer,
+    and the follower has time to finish a snapshot of its own. An election then shows what its log holds.
+    """
+    set_threshold(driver, 2)
+    driver.require_progress()
+    leader = driver.require_leader()
+    follower = driver.others(leader)[0]
+    driver.set_clock_rate(follower, 0.1)  # it must not start an election while it hears nothing
+    driver.wait(HEARTBEAT_MS)
+    snapshots = driver.hold(to=follower, kinds=InstallSnapshot)
+    entries = driver.hold(to=follower, kinds=AppendEntries)
+    for _ in range(3):
+        driver.call("append")
+    if not covered:
+        entries.lift()
+    lost = driver.drop(to=follower, kinds=AppendEntries)  # an older rule takes precedence
+    outgrow_log(driver, 2)
+    set_threshold(driver, 100)  # no later snapshot repairs a mistake
+    driver.call()
+    for rule in entries, lost:
+        rule.lift()
+    driver.reach("a snapshot transfer starts", lambda: snapshots.messages)
+    driver.wait(1)
+    driver.set_clock_rate(follower, 1)
+    entries.release()
+    driver.wait(gap_ms)
+    snapshots.release()
+    driver.wait(0.1 if covered else HEARTBEAT_MS)
+    driver.reboot(follower)
+    bare_majority(driver, follower, outdated=True)
+
+
 @checks(
     "25.5",
     "a late snapshot neither undoes nor discards anything",
@@ -301,3 +338,6 @@ def late_snapshots(program: Program) -> None:
     drive(program, 5, snapshot_of_a_prefix, clients="c1 o1", runs=3)
     drive(program, 5, snapshot_before_a_conflict, servers=(5,), clients="c1 o1", runs=3)
     drive(program, 5, delayed_snapshots, clients="c1 c2 o1", runs=4)
+    for covered, gap_ms in product((False, True), (0, 1, 3, 9, 27)):
+        scenario = partial(snapshot_after_late_entries, covered=covered, gap_ms=gap_ms)
+        drive(program, 5, scenario, link=FAST)

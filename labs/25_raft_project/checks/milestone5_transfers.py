@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from functools import partial
+from itertools import product
 
 from given import ClientRequest, InstallSnapshot
 
 from checks.driver import Driver, checks, drive
 from checks.election_invariants import FROM_LEADER
 from checks.limits import PROGRESS_MS
+from checks.milestone2_replication import FAST
 from checks.milestone3_persistence import crash_on_acknowledgement
 from checks.milestone5_snapshots import (
     learn_commit_in_next_term,
@@ -75,11 +78,12 @@ def interrupted_transfer(driver: Driver, *, delivered: int, then: str) -> None:
     driver.require_progress(when="after a late duplicate")
 
 
-def complementary_parts(driver: Driver, *, first_part: bool) -> None:
+def complementary_parts(driver: Driver, *, first_part: bool, again: bool = False) -> None:
     """A follower gets only some parts of one snapshot, and then only the other parts of a later one.
 
-    The earlier parts are those at offset 0 if `first_part`, or else the rest. In the end the follower leads,
-    and gets the retry of a write that only the later snapshot contains.
+    The earlier parts are those at offset 0 if `first_part`, or else the rest. With `again`, they also arrive
+    during the later transfer. In the end the follower leads, and gets the retry of a write that only the
+    later snapshot contains.
     """
 
     def lose_parts(*, at_offset_0: bool) -> Rule:
@@ -107,6 +111,11 @@ def complementary_parts(driver: Driver, *, first_part: bool) -> None:
     lost = lose_parts(at_offset_0=first_part)
     driver.set_clock_rate(behind, 1)
     driver.wait(120)
+    if again:
+        lost.lift()
+        driver.deliver_again(arrived, 0)
+        lost = lose_parts(at_offset_0=first_part)
+        driver.wait(120)
     lost.lift()
     driver.reach("a follower catches up", lambda: driver.monitor.holds[behind] >= driver.monitor.committed)
     if (leader := driver.require_leader()) != behind:
@@ -166,6 +175,58 @@ def snapshot_from_a_later_leader(driver: Driver) -> None:
     require_restored(driver, [behind], "missed many entries")
 
 
+def catch_up(driver: Driver, group: Sequence[NodeId]) -> None:
+    """Like `Driver.require_progress`, but without waiting for other clients than c1."""
+    when = "after a server that needs a snapshot returned"
+    driver.call("put", "z", when=when)
+    driver.require_applied(group, when, while_leader_stays=True)
+
+
+def sender_leads_again(driver: Driver, *, finished: bool, installs: bool) -> None:
+    """A leader sends a snapshot, gets a newer one as a follower, and then leads again and must send that.
+
+    It never restarts. Its first transfer is `finished` or stalls, and it `installs` the newer snapshot or
+    takes it itself. In the end the receiver leads, and gets the retry of a write that only the newer
+    snapshot contains.
+    """
+    driver.call("append", client="c2")
+    behind, monitor = leave_behind(driver, 2), driver.monitor
+    group = driver.others(behind)
+    sender = driver.require_leader(group)
+    rest = driver.others(sender, behind)
+    arrived = driver.watch(sender, behind, kinds=InstallSnapshot)
+    driver.restart(behind)
+    driver.reach("a snapshot transfer starts", lambda: arrived.messages)
+    if finished:
+        driver.until(lambda: monitor.holds[behind] >= monitor.committed, 500)
+    driver.crash(behind)
+
+    driver.connect(rest)
+    driver.require_leader(rest, after="the leader was cut off")
+    if not installs:
+        driver.run.heal()
+        driver.require_leader(group, after=f"{sender} returned")
+    unanswered = [driver.run.drop(driver.next_reply("c2"), "ClientReply to c2")]
+    driver.invoke("c2", "append")
+    driver.reach("a reply is lost", lambda: unanswered[0].messages)
+    unanswered.append(driver.drop("c2", kinds=ClientRequest))
+    change_every_key(driver)
+    set_threshold(driver, 100)  # no later snapshot repairs a mistake
+    driver.run.heal()
+    catch_up(driver, group)
+
+    for heir in sender, behind:
+        if (leader := driver.require_leader(group)) != heir:
+            driver.crash(leader)
+            driver.elect(heir)
+        driver.restart(*driver.servers)
+        group = driver.servers
+        catch_up(driver, group)
+    for rule in unanswered:
+        rule.lift()
+    driver.finish("c2", when="when it retried a command that is only in a snapshot")
+
+
 def snapshots_of_a_deposed_leader(driver: Driver) -> None:
     """Duplicates of a deposed leader's snapshots keep reaching both other servers, which need an election."""
     set_threshold(driver, 2)
@@ -218,3 +279,9 @@ def snapshot_transfers(program: Program) -> None:
     for first_part in True, False:
         drive(program, 5, partial(complementary_parts, first_part=first_part), clients="c1 c2", runs=2)
     drive(program, 5, snapshots_of_a_deposed_leader, runs=2)
+    for finished, installs in product((True, False), repeat=2):
+        scenario = partial(sender_leads_again, finished=finished, installs=installs)
+        drive(program, 5, scenario, servers=(5,), clients="c1 c2", runs=2, link=FAST)
+    for first_part in True, False:
+        scenario = partial(complementary_parts, first_part=first_part, again=True)
+        drive(program, 5, scenario, clients="c1 c2", runs=2)

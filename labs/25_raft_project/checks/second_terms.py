@@ -1,19 +1,21 @@
-"""A server leads for a second time, and messages from its first term arrive.
+"""A server leads for a second time, and messages or unfinished work from its first term remain.
 
-Their sender and receiver have the same roles again, so only their term shows that they are old.
+A late message's sender and receiver have the same roles again, so only its term shows that it is old.
 """
 
 from __future__ import annotations
 
-from given import InstallSnapshot
+from given import AppendEntries, AppendEntriesReply, ClientRequest, InstallSnapshot, RequestVote
 
 from checks.driver import Driver
 from checks.election_invariants import FROM_LEADER
+from checks.limits import TIMEOUT_MS
 from checks.phases import (
     HEARTBEAT_MS,
     ask,
     elect,
     first_leader,
+    has_data,
     majority_overwrites_n1,
     n3_misses_two_snapshots,
     read_at_a_deposed_leader,
@@ -123,3 +125,63 @@ def delayed_confirmations(driver: Driver, *, reads: int) -> None:
     driver.deliver_copies(late)
     driver.wait(HEARTBEAT_MS)
     everyone(driver, "n1")
+
+
+def read_across_terms(driver: Driver, *, deposed_by: str) -> None:
+    """A get waits at a deposed leader. That server receives a newer write, but no commit, and leads again.
+
+    It is `deposed_by` a "reply" or a "request" of a higher term or, with CheckQuorum, by a "timeout".
+    """
+    driver.call()
+    old, monitor = driver.require_leader(), driver.monitor
+    driver.call("get")
+    driver.run.pause(old)
+    driver.connect(others := driver.others(old))
+    elsewhere = driver.drop("c1", old, kinds=ClientRequest)
+    driver.require_progress(others, "on the other side of a partition")
+    new, known = driver.require_leader(others), monitor.committed.place
+    (third,) = driver.others(old, new)
+    uninformed = driver.drop(
+        kinds=AppendEntries,
+        where=lambda _source, _to, request: request.leader_commit > known,
+        what="the new commit index",
+    )
+    driver.call("append", when="on the other side of a partition")
+    driver.crash(new)
+    elsewhere.lift()
+
+    driver.drop("c2", others, kinds=ClientRequest)  # unlike a pinned client, c2 never gives up
+    get = driver.watch("c2", old)
+    driver.invoke("c2", "get")
+    driver.until(lambda: get.messages, 400)
+    driver.invoke("p2", f"append@{old}")
+    driver.run.resume(old)
+    driver.wait(20)
+    if deposed_by == "timeout":
+        driver.set_clock_rate(old, 3)
+        driver.wait(2 * TIMEOUT_MS[1])
+        driver.set_clock_rate(old, 1)
+    driver.connect([old, third])
+    if deposed_by == "reply":
+        unheard = driver.drop(kinds=RequestVote)
+        driver.wait(HEARTBEAT_MS)
+        unheard.lift()
+
+    rules = [
+        driver.drop(old, third, kinds=FROM_LEADER),
+        driver.drop(old, third, kinds=AppendEntriesReply, where=lambda _source, _to, reply: reply.success),
+    ]
+    driver.elect(third)
+    driver.reach(
+        "a deposed leader receives a newer write", lambda: monitor.holds[old] >= monitor.committed, 400
+    )
+    driver.reboot(third)
+    for rule in rules:
+        rule.lift()
+    driver.drop(old, third, kinds=FROM_LEADER, where=has_data, what="new entries")
+    driver.elect(old)
+    uninformed.lift()
+    driver.invoke("p1", f"get@{old}")
+    driver.wait(2 * HEARTBEAT_MS)
+    driver.end_faults([old, third])
+    driver.require_progress([old, third], f"after {old} was elected again")
