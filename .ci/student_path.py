@@ -62,7 +62,7 @@ def follow(folder: Path, environment: Path | None) -> None:
     step("copy the course", "labkit", "lab", "my course", "--version")  # JupyterLab prints it and exits
     (lab_00,) = (folder / "my course" / "labs").glob("00_*/00_*.ipynb")
     step("run lab 00", "python", "-c", RUN_LAB_00, lab_00, lab_00.parent)
-    (lab_01,) = (folder / "my course" / "labs").glob("01_*/*.ipynb")
+    (lab_01,) = (folder / "my course" / "labs").glob("01_*/01_*.ipynb")
     step("check lab 01 unsolved", "labkit", "check", lab_01, status=1)
     step("solve lab 01", "python", "-c", SOLVE_LAB_01, lab_01, ROOT)
     step("check lab 01 solved", "labkit", "check", lab_01)

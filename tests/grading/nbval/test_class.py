@@ -216,7 +216,8 @@ def test_the_notebooks_of_a_lab_add_up_and_a_missing_one_is_named(tmp_path, scor
 @pytest.mark.lab("01")
 def test_saved_outputs_are_compared_unless_they_vary_by_design(tmp_path):
     lab = open_lab("01")
-    ((name, text),) = lab.notebooks(solved=True).items()
+    name = "01_messages_and_failures.ipynb"
+    text = lab.notebooks(solved=True)[name]
     execute(lab, name, text, "as a learner", strict=False, cluster="subprocess")
     saved = executed_path(lab, "as a learner", name).read_text(encoding="utf-8")
     notebooks = {name: json.loads(saved.replace("Your guess: none yet", "Your guess: yes"))}

@@ -218,8 +218,8 @@ LAB_01 = {
 def test_the_grader_and_a_real_kernel_agree_on_lab_01(tmp_path, name):
     """With --nbval, a disagreement is a flag. It takes seconds, so only two of the cases use it."""
     lab, (above, answer, below) = open_lab("01"), LAB_01[name]
-    ((file, text),) = lab.notebooks().items()
-    content = json.loads(text)
+    file = "01_messages_and_failures.ipynb"
+    content = json.loads(lab.notebooks()[file])
     setup, *checks = (cell for cell in content["cells"] if cell["id"].startswith(("setup", "check")))
     content["cells"] = [setup, code("own", above), code("ex-01-1", answer), *checks, code("end", below)]
     (tmp_path / "ada" / lab.name).mkdir(parents=True)

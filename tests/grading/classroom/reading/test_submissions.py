@@ -72,10 +72,10 @@ def test_notebooks_are_identified_by_content_even_if_their_names_are_swapped(tmp
     names, texts = zip(*lab.notebooks().items(), strict=True)
     for name, text in zip(reversed(names), texts, strict=True):
         (folder / name).write_text(text)
-    (folder / "other.ipynb").write_text(*open_lab("01").notebooks().values())
+    (folder / "other.ipynb").write_text(open_lab("01").notebooks()["01_messages_and_failures.ipynb"])
     (found,) = find_submissions(tmp_path, [lab])
-    assert [(one.number, one.path.name) for one in found.notebooks] == [(0, names[1]), (1, names[0])]
-    blank = UNANSWERED.format("07b_tunable.ipynb, 07a_stores.ipynb")
+    assert [(one.number, one.path.name) for one in found.notebooks] == list(enumerate(reversed(names)))
+    blank = UNANSWERED.format("07c_experiment.ipynb, 07b_tunable.ipynb")
     assert found.doubt == f"other.ipynb is a notebook of lab 01, not of lab 07; {blank}"
 
 

@@ -32,7 +32,8 @@ def test_a_lab_that_was_only_run_gets_one_flag_and_a_solved_lab_none(tmp_path, i
         cell.update(execution_count=1, outputs=[{"output_type": "stream", "name": "stdout", "text": "x"}])
     save(colab(notebooks), tmp_path)
     (flag,) = choose(lab, tmp_path)[1]
-    assert flag.startswith("there is no program" if lab.project else BLANK + ", ".join(notebooks))
+    with_exercises = [name for name, part in lab.parts_by_file_name.items() if part.exercises]
+    assert flag.startswith("there is no program" if lab.project else BLANK + ", ".join(with_exercises))
     save(solved(lab), tmp_path)
     assert choose(lab, tmp_path)[1] == []
 
