@@ -56,7 +56,7 @@ def modules_of(lab: Path) -> dict[str, Path]:
     for package in ("checks", "support"):
         modules |= {path.relative_to(lab).as_posix(): path for path in sorted(lab.glob(f"{package}/**/*.py"))}
     for path in sorted(grading.rglob("*.py")):
-        if path.name not in ("source.py", "right.py") and not path.name.startswith("wrong"):
+        if path.name != "right.py" and not path.name.startswith(("source", "wrong")):
             modules["_".join(("grading", *path.relative_to(grading).parts))] = path
     return modules
 

@@ -115,7 +115,7 @@ def test_the_reference_solutions_are_a_separate_package(
     """For self-study: when they are installed next to the kit, it finds them as it does in a clone."""
     files = build_wheel(ROOT / "grading", tmp_path)
     projects = [lab.name for lab in map(open_lab, all_labs()) if lab.project]
-    others = [name for name in files if "dist-info" not in name and Path(name).name != "source.py"]
+    others = [name for name in files if "dist-info" not in name and not Path(name).match("source*.py")]
     assert sorted(others) == [f"labkit_solutions/{name}/programs/reference.py" for name in projects]
     for name, body in files.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)

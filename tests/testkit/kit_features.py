@@ -65,7 +65,7 @@ def kit_features(root: Path) -> set[str]:
 def lab_features(lab: Path) -> set[str]:
     """Return the features that a lab's code, notebooks and solutions use, but do not define."""
     own = lab.parents[1] / "grading" / lab.name
-    paths = [*lab.rglob("*.py"), *own.rglob("source.py"), *own.glob("programs/reference.py")]
+    paths = [*lab.rglob("*.py"), *own.rglob("source*.py"), *own.glob("programs/reference.py")]
     sources = [path.read_text(encoding="utf-8") for path in paths]
     for path in lab.glob("*.ipynb"):
         cells = json.loads(path.read_bytes())["cells"]

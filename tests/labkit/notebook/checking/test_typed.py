@@ -27,7 +27,7 @@ NO_REPLAY = ("00_start_here", "05a_nrw")  # their reports suggest replay, which 
 NOTEBOOKS = {
     path.stem: path
     for path in sorted(ROOT.glob("labs/[0-9]*/*.ipynb"))
-    if path.stem != "00b_debugging"  # it has no check
+    if path.stem not in ("00b_debugging", "01b_ray", "07c_experiment")  # they have no check
 }
 TYPED = re.compile(r"\b(?:replay|debug|hint|solution|check|progress|use_answers)\([^()]*\)")
 
