@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 from given import GroupId
 
 from checks.driver import Driver
-from checks.milestone5_steps import BALANCE, open_accounts, owner_of
+from checks.milestone5_steps import BALANCE, open_accounts, owner_of, reusing_keys
 
 WORKERS = "c1", "c2", "c3"
 """The clients that run transactions, one after another."""
@@ -54,7 +54,7 @@ class Workload:
         if not random.chance(self._read_rate):
             steps = self._writing_steps(keys)
         group = owner_of(self._driver, random.choice(keys)) if random.chance(self._any_owner_rate) else None
-        return Request("txn", None, tuple(steps), group)
+        return Request("txn", None, tuple(reusing_keys(self._driver, steps)), group)
 
     def command(self, key: str) -> Request:
         """Return a get or an append, addressed to the key's latest owner."""

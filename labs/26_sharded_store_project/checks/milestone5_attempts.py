@@ -152,23 +152,54 @@ def message_after_abort(driver: Driver, *, moved: int, restart: bool) -> None:
         move_and_audit(driver, keys[moved], home, keys)
 
 
-def former_coordinator(driver: Driver, *, moved: int) -> None:
+def missed_abort(driver: Driver, *, source: GroupId, to: GroupId) -> None:
+    """A link fails until any timeout has expired, so only one group may know of an abort.
+
+    The client has stopped, and misses the answer. It retries when one shard or both have moved.
+    """
+    keys = start(driver)[:2]
+    homes = dict(zip(keys, driver.groups, strict=False))
+    for moved in keys[:1], keys[1:], keys:
+        driver.drop(source, to)
+        transact(driver, "c1", each("append", keys))
+        with stopped(driver):
+            driver.wait(TIMEOUT_MS)
+            driver.repair()
+            for key in moved:
+                driver.move(shard_of(key), "g3")
+            driver.wait(4 * QUIET_MS)
+        complete(driver, when="when it was retried after a timeout and a move")
+        for key in moved:
+            move_and_audit(driver, key, homes[key], keys)
+
+
+def former_coordinator(driver: Driver, *, moved: int, times_out: bool = False) -> None:
     """A group cannot reach the other one, and its shard moves to g3, where a new attempt may begin.
 
-    At each step of that attempt, the former owner's messages get through again.
+    At each step of that attempt, the former owner's messages get through again. If the former owner
+    `times_out` before the move, it may send no more, so the first of each kind that it has sent arrives late.
     """
     keys = start(driver)[:2]
     home, other = driver.groups[moved], driver.groups[1 - moved]
     cuts: list[Rule] = []
+    old: list[Row] = []
 
     def begin() -> None:
+        since = len(driver.run.trace)
         cuts.append(driver.drop(home, other))
         transact(driver, "c1", each("append", keys))
-        driver.wait(2 * HOP_MS)
+        driver.wait(TIMEOUT_MS if times_out else 2 * HOP_MS)
+        if times_out:
+            old[:] = one_of_each_kind(driver, since, (home, other))
         driver.move(shard_of(keys[moved]), "g3")
+        if times_out:  # the move may wait for the end of the current attempt
+            driver.until(lambda: shard_of(keys[moved]) in driver.monitor.holdings["g3"], TIMEOUT_MS)
 
     for _ in sweep_messages(driver, begin, stops="link", groups=(other, "g3"), most=4, may_be_silent=True):
         cuts.pop().lift()
+        for late in old:
+            driver.deliver_copies([late[ID]])
+            try_to_append(driver, keys)
         driver.wait(QUIET_MS)
         append_to_each(driver, keys)
         driver.repair()

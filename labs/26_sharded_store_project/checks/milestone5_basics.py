@@ -27,6 +27,7 @@ from checks.milestone5_steps import (
     keys_of,
     open_accounts,
     restart_from_snapshots,
+    reusing_keys,
     rotated,
     separate,
     start,
@@ -92,12 +93,20 @@ def transactions(program: Program) -> None:
 Workload = Callable[[Sequence[str]], Sequence[tuple[Any, ...]]]
 """The steps of a transaction, or a client's operations, for the keys in a given order."""
 
+
+def twice(first: str, second: str, keys: Sequence[str]) -> Steps:
+    return [(f, key) for key in keys for f in (first, second)]
+
+
 TRANSACTIONS: dict[str, Workload] = {
     "append": partial(each, "append"),
     "put": partial(each, "put"),
     "get": partial(each, "get"),
     "write the first": lambda keys: [("append", keys[0]), *each("get", keys[1:])],
     "write the last": lambda keys: [*each("get", keys[:-1]), ("append", keys[-1])],
+    "append, get": partial(twice, "append", "get"),
+    "get, append": partial(twice, "get", "append"),
+    "put, get": partial(twice, "put", "get"),
 }
 RIVAL_OPERATIONS: dict[str, Workload] = {
     "get": partial(each, "get"),
@@ -109,6 +118,8 @@ RIVAL_OPERATIONS: dict[str, Workload] = {
     "write two": lambda keys: [("txn", None, each("append", keys[:2]))],
     "write skew": lambda keys: [("txn", None, [("get", keys[0]), ("append", keys[1])])],
     "read, write": lambda keys: [("txn", None, each(f, keys[:2])) for f in ("get", "append")],
+    "append, get": lambda keys: [("txn", None, twice("append", "get", keys[:1]))],
+    "get, append": lambda keys: [("txn", None, twice("get", "append", keys[:1]))],
 }
 
 
@@ -203,13 +214,21 @@ def isolation(program: Program) -> None:
     for f in "put", "append":
         drive(program, partial(unchanged_on_locked_key, f=f, in_transaction=False), clients="c1 c2 c3")
     drive(program, links_take_turns, groups=(1, 1, 1), clients="c1 c2")
+    for transaction, rivals in (
+        ("append, get", "append, get"),
+        ("get, append", "get, append"),
+        ("put, get", "get"),
+    ):
+        drive(program, partial(interrupted, transaction=transaction, rivals=rivals), clients="c1 c2 c3")
+    for rival in "appends", "puts", "transactions", "after a reader", "after a timeout":
+        drive(program, partial(links_take_turns, rival=rival), groups=(1, 1, 1), clients="c1 c2 c3")
 
 
 def collide(driver: Driver, orders: Sequence[Sequence[str]]) -> None:
     """Each client's transaction gets as far as it can within one group, and then they all continue."""
     held = driver.run.hold(between_groups(driver), "messages between shard groups")
     for client, keys in zip(driver.clients, orders, strict=False):
-        driver.invoke(client, "txn", None, each("append", keys))
+        driver.invoke(client, "txn", None, reusing_keys(driver, each("append", keys)))
     driver.wait(2 * HOP_MS)
     held.release()
     complete(driver, when="while transactions contended for the same keys")
@@ -259,7 +278,8 @@ def queue_banking(driver: Driver, client: str, accounts: Sequence[str]) -> None:
     random = driver.random
     order = rotated(accounts, random.below(len(accounts)))
     transfer = "transfer", order[0], (random.choice(order[1:]), random.between(1, BALANCE))
-    driver.invoke(client, "txn", None, each("get", order) if random.chance(0.3) else [transfer])
+    steps = each("get", order) if random.chance(0.3) else reusing_keys(driver, [transfer])
+    driver.invoke(client, "txn", None, steps)
 
 
 def busy_bank(driver: Driver) -> None:

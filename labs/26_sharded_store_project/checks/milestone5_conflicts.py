@@ -200,11 +200,13 @@ def messages_of_an_abort(driver: Driver, *, mirrored: bool = False) -> None:
 def attempt_after_conflict(driver: Driver, *, mirrored: bool, is_ended: bool) -> None:
     """c1's transaction meets a lock, which is then released. Each of its messages so far in turn is repeated.
 
-    That happens at each further step, or else when the next attempt `is_ended` by a move.
+    That happens at each further step, or else when the next attempt `is_ended` by a move. With four groups,
+    the transaction has three, so one participant can vote yes in an attempt that the other refuses.
     """
-    x, *rest = start(driver, mirrored=mirrored)
-    y, partner = lockable_first(driver, *rest)
-    keys, groups = by_group(driver, (x, y)), (owner_of(driver, x), owner_of(driver, y))
+    *free, one, other = start(driver, mirrored=mirrored)
+    y, partner = lockable_first(driver, one, other)
+    keys = by_group(driver, (*free, y))
+    groups = [owner_of(driver, key) for key in (*free, y)]
     for index in range(STEPS_MAX):
         blocker, since = lock(driver, y, partner), len(driver.run.trace)
         transact(driver, "c1", each("append", keys))
@@ -274,6 +276,9 @@ def conflicts(program: Program) -> None:
     for mirrored, is_ended in product((False, True), repeat=2):
         scenario = partial(attempt_after_conflict, mirrored=mirrored, is_ended=is_ended)
         drive(program, scenario, groups=(1, 1, 1), clients="c1 c2 c3")
+    for mirrored in False, True:
+        scenario = partial(attempt_after_conflict, mirrored=mirrored, is_ended=False)
+        drive(program, scenario, groups=(1,) * 4, clients="c1 c2 c3 c4")
 
 
 def mirrored_conflicts(program: Program) -> None:

@@ -203,6 +203,28 @@ def overtaken(driver: Driver, *, nth: int) -> None:
         audit(driver, (x, y, u, v, w), "after a client's transactions overlapped at the servers")
 
 
+def retry_out_of_order(driver: Driver, *, f: str) -> None:
+    """A client's next operation, an "append" or a "txn" in one group, overtakes its previous transaction.
+
+    It uses another key of the same shard. Its reply is lost, and it is retried when both have finished.
+    """
+    keys = start(driver)
+    when = "when it was retried after its client's previous transaction had finished at that group"
+    begin = partial(transact, driver, "c1", each("append", keys))
+    for other in keys_of(driver, "y"):
+        for lost in sweep_messages(driver, begin, stops="repeats", most=6):
+            if driver.until(lambda: not driver.pending("c1"), QUIET_MS):
+                replies = driver.drop_replies("c1")
+                driver.invoke("c1", *(("txn", None, [("append", other)]) if f == "txn" else (f, other)))
+                driver.until(lambda: replies.messages, QUIET_MS)  # noqa: B023
+                with stopped(driver):
+                    lost.lift()
+                    driver.wait(2 * QUIET_MS)
+            driver.repair()
+            complete(driver, when=when)
+        audit(driver, [*keys, other], when)
+
+
 def finished_out_of_order(driver: Driver) -> None:
     """A client's next transaction, on other keys of the same shards, finishes before its previous one.
 
@@ -268,3 +290,5 @@ def late_commit_messages(program: Program) -> None:
     drive(program, partial(repeated_messages, reconfigures=True), groups=(1, 1, 1), clients="c1 c2 c3 c4")
     for stops in "link", "repeats":
         drive(program, partial(request_at_each_owner, first_asked="g2", stops=stops), clients="c1 c2 c3")
+    for f in "txn", "append":
+        drive(program, partial(retry_out_of_order, f=f))

@@ -12,7 +12,7 @@ from checks.driver import Driver, checks, drive
 from checks.limits import PROGRESS_MS
 from checks.lost_entries import WHEN, lead_again, strand_leader
 from checks.milestone5_messages import old_read
-from checks.milestone5_roles import whole_balance
+from checks.milestone5_roles import links_take_turns, whole_balance
 from checks.milestone5_steps import (
     HOP_MS,
     QUIET_MS,
@@ -153,6 +153,7 @@ def commit_recovery(program: Program) -> None:
     drive(program, partial(old_read, restart=True))
     sweep_commit_restarts(program)
     drive(program, partial(whole_balance, is_covered=True, restart=True))
+    drive(program, partial(links_take_turns, rival="after a restart"), groups=(1, 1, 1), clients="c1 c2")
 
 
 def new_leader_at_each_entry(driver: Driver, *, groups: tuple[GroupId, ...], fault: str) -> None:

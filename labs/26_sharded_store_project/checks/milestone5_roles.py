@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from itertools import permutations, product
 
-from given import GroupId
+from given import GroupId, shard_of
 
 from checks.driver import ADMIN, Driver
 from checks.milestone5_steps import (
@@ -18,14 +18,45 @@ from checks.milestone5_steps import (
     audit,
     complete,
     each,
+    move_and_audit,
+    owner_of,
     restart_from_snapshots,
     start,
     sweep_messages,
     transact,
 )
+from checks.slow_commits import TIMEOUT_MS
 
 
-def links_take_turns(driver: Driver) -> None:
+def overtake(driver: Driver, early: str, late: str, rival: str) -> None:
+    """Try to write a key that c1's transaction has read, and a key that it has yet to read.
+
+    The `rival` writes "both" in one transaction, or one after the other, with "appends", "puts" or
+    "transactions". It may append only "after a reader" has come and gone, "after a restart" of the first
+    key's group, or "after a move" of its shard, or keep trying until "after a timeout".
+    """
+    if rival == "both":
+        transact(driver, "c2", each("append", (early, late)))
+        driver.wait(2 * HOP_MS)
+        return
+    if rival == "after a reader":
+        transact(driver, "c3", each("get", (early, late)))
+        driver.wait(2 * HOP_MS)
+    elif rival == "after a restart":
+        restart_from_snapshots(driver, owner_of(driver, early))
+    elif rival == "after a move":
+        driver.move(shard_of(early), owner_of(driver, late))
+        driver.wait(QUIET_MS)
+    for key in early, late:
+        if rival == "transactions":
+            transact(driver, "c2", [("append", key)])
+        else:
+            f = "put" if rival == "puts" else "append"
+            driver.invoke("c2", f"{f}@{driver.leader(owner_of(driver, key))}", key)
+    driver.until(lambda: not driver.pending("c2"), TIMEOUT_MS if rival == "after a timeout" else QUIET_MS)
+
+
+def links_take_turns(driver: Driver, *, rival: str = "both") -> None:
     """A transaction's groups reach one of them at different times. In between, a rival writes in the others.
 
     The transaction only reads there, so its locks alone keep it from seeing half of that write.
@@ -36,12 +67,13 @@ def links_take_turns(driver: Driver) -> None:
         transact(driver, "c1", [(f if group == hub else "get", key) for group, key in keys.items()])
         driver.wait(2 * HOP_MS)
         driver.drop((hub, early), (hub, early))
-        transact(driver, "c2", each("append", (keys[early], keys[late])))
-        driver.wait(2 * HOP_MS)
+        overtake(driver, keys[early], keys[late], rival)
         second_link.lift()
         driver.wait(QUIET_MS)
         driver.repair()
         complete(driver, when="after the links between its groups had failed in turn")
+        if rival == "after a move":
+            move_and_audit(driver, keys[early], early, list(keys.values()))
         driver.wait(QUIET_MS)
     driver.read_back()
 

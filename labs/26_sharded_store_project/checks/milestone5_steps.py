@@ -18,6 +18,7 @@ from given import SNAPSHOT_MS, GroupId, group_of, shard_of
 from checks.driver import ADMIN, Driver
 from checks.limits import CONTENTION_MS, HEALTHY, PROGRESS_MS, kind_of
 from labkit import NodeId, expect
+from labkit.runs.random_stream import Stream
 from labkit.runs.simulator.interception import Predicate, Rule
 
 STEPS_MAX = 16
@@ -76,6 +77,24 @@ def rotated(keys: Sequence[str], by: int) -> list[str]:
 
 def each(f: str, keys: Iterable[str]) -> Steps:
     return [(f, key) for key in keys]
+
+
+def reusing_keys(driver: Driver, steps: Steps) -> Steps:
+    """Let about half of the written keys occur twice: with a get before or after the write, or two appends.
+
+    The choice depends only on the run's seed and the key, so contending transactions use a key alike.
+    """
+    longer: list[tuple[Any, ...]] = []
+    for step in steps:
+        f, key = step[:2]
+        get = "get", key, None
+        if f == "get":
+            longer.append(step)
+            continue
+        last = ("get", step[2][0], None) if f == "transfer" else (f, key, driver.token())
+        uses = [step], [step], [step], [step, get], [get, step], [step, last]
+        longer += Stream(driver.run.seed, f"uses of {key}").choice(uses)
+    return longer
 
 
 def transact(driver: Driver, client: NodeId, steps: Steps) -> None:

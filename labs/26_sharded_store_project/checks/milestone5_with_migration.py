@@ -6,6 +6,7 @@ from functools import partial
 
 from given import CONTROLLER, SHARDS, GroupId, shard_of
 
+from checks.adversary import LINK
 from checks.delayed_messages import one_of_each_kind
 from checks.driver import ADMIN, Driver, checks, drive
 from checks.faults import random_faults
@@ -14,6 +15,7 @@ from checks.milestone5_adversary import face_adversary
 from checks.milestone5_attempts import (
     former_coordinator,
     message_after_abort,
+    missed_abort,
     retry_at_new_coordinator,
 )
 from checks.milestone5_basics import FIVE_CLIENTS, FOUR_CLIENTS, LOCKSTEP, queue_banking
@@ -22,6 +24,8 @@ from checks.milestone5_configurations import (
     configurations_during_later_attempt,
     rival_between_attempts,
 )
+from checks.milestone5_crossing import crossing
+from checks.milestone5_roles import links_take_turns
 from checks.milestone5_several_shards import leave_with_one_lock, retry_after_split, split_at_each_message
 from checks.milestone5_slow_commits import retry_during_slow_commit, slow_transaction
 from checks.milestone5_stale_routes import (
@@ -263,6 +267,16 @@ def transactions_across_moves(program: Program) -> None:
     handovers_of_other_shards(program)
     moves_that_separate_shards(program)
     attempts_across_configurations(program)
+    stalls_before_moves(program)
+
+
+def stalls_before_moves(program: Program) -> None:
+    run = partial(drive, program, groups=(1, 1, 1), clients="c1 c2 c3")
+    run(partial(links_take_turns, rival="after a move"))
+    for source, to in ("g1", "g2"), ("g2", "g1"):
+        run(partial(missed_abort, source=source, to=to))
+    for moved in 0, 1:
+        run(partial(former_coordinator, moved=moved, times_out=True))
 
 
 def attempts_across_configurations(program: Program) -> None:
@@ -425,3 +439,4 @@ def transactions_under_faults(program: Program) -> None:
         )
     drive(program, partial(retry_during_slow_commit, slow="g2", other="g1"), groups=(1, 3))
     face_adversary(program)
+    drive(program, crossing, groups=(1, 1, 1), clients=FOUR_CLIENTS, runs=80, link=LINK)
