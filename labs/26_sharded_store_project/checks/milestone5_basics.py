@@ -220,7 +220,7 @@ def isolation(program: Program) -> None:
         ("put, get", "get"),
     ):
         drive(program, partial(interrupted, transaction=transaction, rivals=rivals), clients="c1 c2 c3")
-    for rival in "appends", "puts", "transactions", "after a reader", "after a timeout":
+    for rival in "appends", "deposits", "transactions", "after a reader", "after a timeout":
         drive(program, partial(links_take_turns, rival=rival), groups=(1, 1, 1), clients="c1 c2 c3")
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 from itertools import permutations, product
+from typing import Any
 
 from given import GroupId, shard_of
 
@@ -31,9 +32,13 @@ from checks.slow_commits import TIMEOUT_MS
 def overtake(driver: Driver, early: str, late: str, rival: str) -> None:
     """Try to write a key that c1's transaction has read, and a key that it has yet to read.
 
-    The `rival` writes "both" in one transaction, or one after the other, with "appends", "puts" or
-    "transactions". It may append only "after a reader" has come and gone, "after a restart" of the first
-    key's group, or "after a move" of its shard, or keep trying until "after a timeout".
+    The `rival` writes "both" in one transaction, or one after the other with "appends", "transactions" or
+    "deposits", which are puts of a balance. It may also append in these situations:
+
+    - "after a reader": another transaction has read both keys, and has released its locks.
+    - "after a restart": the first key's group has restarted from a snapshot.
+    - "after a move": the first key's shard has been reassigned.
+    - "after a timeout": it keeps trying until any timeout has expired.
     """
     if rival == "both":
         transact(driver, "c2", each("append", (early, late)))
@@ -50,9 +55,10 @@ def overtake(driver: Driver, early: str, late: str, rival: str) -> None:
     for key in early, late:
         if rival == "transactions":
             transact(driver, "c2", [("append", key)])
+        elif rival == "deposits":
+            driver.invoke("c2", "put", key, str(BALANCE))
         else:
-            f = "put" if rival == "puts" else "append"
-            driver.invoke("c2", f"{f}@{driver.leader(owner_of(driver, key))}", key)
+            driver.invoke("c2", f"append@{driver.leader(owner_of(driver, key))}", key)
     driver.until(lambda: not driver.pending("c2"), TIMEOUT_MS if rival == "after a timeout" else QUIET_MS)
 
 
@@ -60,11 +66,18 @@ def links_take_turns(driver: Driver, *, rival: str = "both") -> None:
     """A transaction's groups reach one of them at different times. In between, a rival writes in the others.
 
     The transaction only reads there, so its locks alone keep it from seeing half of that write.
+    If the `rival` makes "deposits", the transaction reads by trying a transfer from an empty account.
     """
     keys = dict(zip(driver.groups, start(driver), strict=True))
     for (hub, early, late), f in product(permutations(driver.groups), ("get", "append")):
+        steps: dict[GroupId, tuple[Any, ...]] = {group: ("get", key) for group, key in keys.items()}
+        steps[hub] = f, keys[hub]
+        if rival == "deposits":
+            steps[early] = "transfer", keys[early], (keys[late], BALANCE)
+            for key in keys.values():
+                driver.call("put", key, "0")
         second_link = driver.drop((hub, late), (hub, late))
-        transact(driver, "c1", [(f if group == hub else "get", key) for group, key in keys.items()])
+        transact(driver, "c1", list(steps.values()))
         driver.wait(2 * HOP_MS)
         driver.drop((hub, early), (hub, early))
         overtake(driver, keys[early], keys[late], rival)

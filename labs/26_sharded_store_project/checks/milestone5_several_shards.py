@@ -11,6 +11,7 @@ from functools import partial
 
 from given import GroupId, shard_of
 
+from checks.delayed_messages import one_of_each_kind
 from checks.driver import Driver
 from checks.milestone5_steps import (
     HOP_MS,
@@ -27,6 +28,7 @@ from checks.milestone5_steps import (
     sweep_messages,
     transact,
 )
+from labkit.nodes.trace import ID
 
 
 def two_keys_each(driver: Driver, owners: Sequence[GroupId]) -> list[str]:
@@ -67,6 +69,35 @@ def retry_after_split(driver: Driver, *, owners: Sequence[GroupId], to: GroupId)
             audit(driver, keys, "after a move")
         complete(driver, when=f"when it was retried after shard {shard_of(key)} had moved to {to}")
         move_and_audit(driver, key, home, keys)
+
+
+def shards_meet_and_part(driver: Driver, *, moved: int) -> None:
+    """A transaction is stuck at each early step, and a move gives one group both of its keys.
+
+    That group restarts, so it may begin again and commit alone. When the shard has returned and the keys
+    have newer values, the messages of the first attempt arrive.
+    """
+    keys = start(driver)
+    shard, home, other = shard_of(keys[moved]), driver.groups[moved], driver.groups[1 - moved]
+    since = 0
+
+    def begin() -> None:
+        nonlocal since
+        since = len(driver.run.trace)
+        transact(driver, "c1", each("append", keys))
+
+    for _ in sweep_messages(driver, begin, stops="repeats", most=4):
+        old = one_of_each_kind(driver, since, driver.groups)
+        driver.move(shard, other)
+        driver.until(lambda: shard in driver.monitor.holdings[other], 2 * QUIET_MS)
+        driver.reboot(other)
+        driver.repair()
+        complete(driver, when="after a move had brought its keys together in one group")
+        move_and_audit(driver, keys[moved], home, keys)
+        for late in old:
+            driver.deliver_copies([late[ID]])
+            driver.wait(2 * QUIET_MS)
+            audit(driver, keys, "after a shard had left and returned, and an old message arrived")
 
 
 def leave_with_one_lock(driver: Driver, *, group: GroupId) -> None:

@@ -26,7 +26,7 @@ from checks.milestone5_configurations import (
 )
 from checks.milestone5_crossing import crossing
 from checks.milestone5_roles import links_take_turns
-from checks.milestone5_several_shards import leave_with_one_lock, retry_after_split, split_at_each_message
+from checks.milestone5_several_shards import leave_with_one_lock, retry_after_split, shards_meet_and_part, split_at_each_message
 from checks.milestone5_slow_commits import retry_during_slow_commit, slow_transaction
 from checks.milestone5_stale_routes import (
     half_finished_move,
@@ -277,6 +277,8 @@ def stalls_before_moves(program: Program) -> None:
         run(partial(missed_abort, source=source, to=to))
     for moved in 0, 1:
         run(partial(former_coordinator, moved=moved, times_out=True))
+    for moved in 0, 1:
+        drive(program, partial(shards_meet_and_part, moved=moved))
 
 
 def attempts_across_configurations(program: Program) -> None:
