@@ -107,6 +107,11 @@ TRANSACTIONS: dict[str, Workload] = {
     "append, get": partial(twice, "append", "get"),
     "get, append": partial(twice, "get", "append"),
     "put, get": partial(twice, "put", "get"),
+    "transfer, get": lambda keys: [
+        ("put", keys[0], "1"),
+        ("transfer", keys[0], (keys[1], 1)),
+        *each("get", keys),
+    ],
 }
 RIVAL_OPERATIONS: dict[str, Workload] = {
     "get": partial(each, "get"),
@@ -218,9 +223,18 @@ def isolation(program: Program) -> None:
         ("append, get", "append, get"),
         ("get, append", "get, append"),
         ("put, get", "get"),
+        ("transfer, get", "get"),
     ):
         drive(program, partial(interrupted, transaction=transaction, rivals=rivals), clients="c1 c2 c3")
-    for rival in "appends", "deposits", "transactions", "after a reader", "after a timeout":
+    for rival in (
+        "appends",
+        "puts",
+        "deposits",
+        "one shard",
+        "two shards",
+        "after a reader",
+        "after a timeout",
+    ):
         drive(program, partial(links_take_turns, rival=rival), groups=(1, 1, 1), clients="c1 c2 c3")
 
 

@@ -32,8 +32,9 @@ from checks.slow_commits import TIMEOUT_MS
 def overtake(driver: Driver, early: str, late: str, rival: str) -> None:
     """Try to write a key that c1's transaction has read, and a key that it has yet to read.
 
-    The `rival` writes "both" in one transaction, or one after the other with "appends", "transactions" or
-    "deposits", which are puts of a balance. It may also append in these situations:
+    The `rival` writes "both" in one transaction, or one after the other: with "appends", "puts" or
+    "deposits" of a balance, or with transactions on "one shard" or "two shards" of a group. It may also
+    append in these situations:
 
     - "after a reader": another transaction has read both keys, and has released its locks.
     - "after a restart": the first key's group has restarted from a snapshot.
@@ -53,13 +54,20 @@ def overtake(driver: Driver, early: str, late: str, rival: str) -> None:
         driver.move(shard_of(early), owner_of(driver, late))
         driver.wait(QUIET_MS)
     for key in early, late:
-        if rival == "transactions":
-            transact(driver, "c2", [("append", key)])
-        elif rival == "deposits":
-            driver.invoke("c2", "put", key, str(BALANCE))
-        else:
-            driver.invoke("c2", f"append@{driver.leader(owner_of(driver, key))}", key)
+        queue_write(driver, key, rival)
     driver.until(lambda: not driver.pending("c2"), TIMEOUT_MS if rival == "after a timeout" else QUIET_MS)
+
+
+def queue_write(driver: Driver, key: str, rival: str) -> None:
+    owner = owner_of(driver, key)
+    if rival == "one shard":
+        transact(driver, "c2", [("append", key)])
+    elif rival == "two shards":
+        transact(driver, "c2", each("append", (f"y{driver.shards_of(owner)[1]}", key)))
+    elif rival == "deposits":
+        driver.invoke("c2", "put", key, str(BALANCE))
+    else:
+        driver.invoke("c2", f"{'put' if rival == 'puts' else 'append'}@{driver.leader(owner)}", key)
 
 
 def links_take_turns(driver: Driver, *, rival: str = "both") -> None:

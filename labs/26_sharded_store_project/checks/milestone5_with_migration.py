@@ -26,7 +26,12 @@ from checks.milestone5_configurations import (
 )
 from checks.milestone5_crossing import crossing
 from checks.milestone5_roles import links_take_turns
-from checks.milestone5_several_shards import leave_with_one_lock, retry_after_split, shards_meet_and_part, split_at_each_message
+from checks.milestone5_several_shards import (
+    leave_with_one_lock,
+    retry_after_split,
+    shards_meet_and_part,
+    split_at_each_message,
+)
 from checks.milestone5_slow_commits import retry_during_slow_commit, slow_transaction
 from checks.milestone5_stale_routes import (
     half_finished_move,
@@ -62,6 +67,7 @@ from checks.sweeps import sweep_aborts_across_configurations, sweep_moving_locks
 from checks.unchanged_writes import (
     UNCHANGING_TRANSACTIONS,
     partly_unchanged_transaction,
+    retry_of_unchanged,
     unchanged_at_old_owner,
     unchanged_on_locked_key,
 )
@@ -279,6 +285,8 @@ def stalls_before_moves(program: Program) -> None:
         run(partial(former_coordinator, moved=moved, times_out=True))
     for moved in 0, 1:
         drive(program, partial(shards_meet_and_part, moved=moved))
+    for call in UNCHANGING_TRANSACTIONS:
+        drive(program, partial(retry_of_unchanged, call=call, moves=True))
 
 
 def attempts_across_configurations(program: Program) -> None:

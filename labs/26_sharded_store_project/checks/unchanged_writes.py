@@ -11,7 +11,7 @@ from given import CONTROLLER, ClientRequest, shard_of
 
 from checks.deposed_leaders import WHEN, addressed_to
 from checks.driver import ADMIN, Driver
-from checks.milestone5_steps import HOP_MS, QUIET_MS, complete, each, start, sweep_messages, transact
+from checks.milestone5_steps import HOP_MS, QUIET_MS, complete, each, start, stopped, sweep_messages, transact
 from checks.retries import Call
 
 KEY = "x1"
@@ -79,14 +79,24 @@ def duplicate_of_unchanged(driver: Driver, *, call: Call) -> None:
     driver.read_back()
 
 
-def retry_of_unchanged(driver: Driver, *, call: Call) -> None:
-    """The reply to a write that changed nothing is lost, and the retry arrives after a newer write."""
+def retry_of_unchanged(driver: Driver, *, call: Call, moves: bool = False) -> None:
+    """The reply to a write that changed nothing is lost, and the retry arrives after a newer write.
+
+    If the shard `moves` before that write, the retry reaches its new owner.
+    """
     driver.join("g1")
     driver.call(*PUT, client=ADMIN)
     lost = driver.drop_replies("c1")
     driver.invoke("c1", *call)
     driver.reach("a reply is lost", lambda: lost.messages)
-    driver.call("put", KEY, NEWER, client=ADMIN)
+    if moves:
+        with stopped(driver):
+            driver.join("g2")
+            driver.leave("g1")
+            driver.invoke(ADMIN, "put", KEY, NEWER)
+            complete(driver, ADMIN, when="after a move")
+    else:
+        driver.call("put", KEY, NEWER, client=ADMIN)
     lost.lift()
     driver.finish()
 
