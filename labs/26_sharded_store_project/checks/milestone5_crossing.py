@@ -174,7 +174,8 @@ def use(driver: Driver, client: str, key: str, style: str, steps: Steps) -> None
     is_account = any(step[0] == "transfer" for step in steps)
     write = ("put", key, str(random.between(2, 99) * BALANCE)) if is_account else ("append", key)
     alike = [step for step in steps if step[1] == key and step[0] != "transfer"]
-    own: Steps = {"write": [write], "read": [("get", key)], "imitate": alike or [write]}[style]
+    by_style: dict[str, Steps] = {"write": [write], "read": [("get", key)], "imitate": alike or [write]}
+    own = by_style[style]
     other = "append", random.choice(keys_of(driver, f"{client}-w"))
     if len(own) == 1 and random.chance(0.4):
         f, *arguments = own[0]
