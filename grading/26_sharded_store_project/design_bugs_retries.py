@@ -238,3 +238,55 @@ bug(
         ]
     },
 )
+bug(
+    "26.5",
+    misconception="attempts never time out, and a yes vote of any attempt in the same configuration counts",
+    rejected_by="conflicts",
+    edits={
+        "internal_retries": [
+            ("if ticks > TIMEOUT_TICKS:", "if False:"),
+            (
+                "        if not self.is_current(vote.id, vote.attempt):\n",
+                "        known = self.coordinating.get(vote.id)\n"
+                "        is_yes = known and vote.values is not None and known.attempt[0] == vote.attempt[0]\n"
+                "        if not (is_yes or self.is_current(vote.id, vote.attempt)):\n",
+            ),
+        ]
+    },
+)
+bug(
+    "26.5",
+    misconception="aborts are repeated every 2 s, and a former coordinator's is matched by its counter alone",
+    rejected_by="transactions_across_moves",
+    edits={
+        "internal_retries": [
+            (
+                "in self.decisions.items():\n            self.send_to_group(group, decision)\n",
+                "in self.decisions.items():\n"
+                "            if isinstance(decision, Commit) or self.now_ms % 2_000 < TICK_MS:\n"
+                "                self.send_to_group(group, decision)\n",
+            ),
+            (
+                "if held is not None and held.attempt <= decision.attempt:",
+                "is_other = held and held.coordinator != decision.coordinator\n"
+                "            same_counter = is_other and held.attempt[1] == decision.attempt[1]\n"
+                "            if held is not None and (held.attempt <= decision.attempt or same_counter):",
+            ),
+        ]
+    },
+)
+bug(
+    "26.5",
+    misconception="a late commit overwrites the result of the client's next one-step transaction",
+    rejected_by="late_commit_messages",
+    edits={
+        "internal_retries": [
+            (
+                "        if client not in sessions or sessions[client].sequence < reply.sequence:\n",
+                "        last = sessions.get(client)\n"
+                "        is_single = last and isinstance(last.result, tuple) and len(last.result) == 1\n"
+                "        if last is None or is_single or last.sequence < reply.sequence:\n",
+            )
+        ]
+    },
+)
