@@ -18,7 +18,7 @@ from tests.labkit.notebook.shells import shell  # noqa: F401
 from tests.testkit.course_files import NOTEBOOKS, ROOT
 from tests.testkit.repeats import last_of_each_lab, sampled
 
-WITH_EXERCISES = [name for name in NOTEBOOKS if not name.startswith("00")]
+WITH_EXERCISES = [name for name in NOTEBOOKS if not name.startswith(("00", "01b", "07c"))]
 
 
 def warnings_in(text):

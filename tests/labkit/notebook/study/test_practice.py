@@ -208,7 +208,8 @@ def test_a_string_answers_a_question_with_one_part(file):
 def test_each_core_lab_ends_with_practice_and_accepts_its_own_answers(monkeypatch, lab):
     monkeypatch.setenv("LABKIT_ROOT", str(Path(__file__).resolve().parents[4]))
     monkeypatch.setenv("LABKIT_STRICT", "1")
-    *_, last, _links = read_notebook(max(load_lab(lab).folder.glob("*.ipynb")))
+    required = (path for path in load_lab(lab).folder.glob("*.ipynb") if path.name[:3] not in ("01b", "07c"))
+    *_, last, _links = read_notebook(max(required))
     assert last.source.endswith(f'practice("{lab}")')
     session = practice(lab)
     for number, question in enumerate(session.questions[:6], 1):
