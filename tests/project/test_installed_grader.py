@@ -48,7 +48,7 @@ def test_the_kit_alone_fails_unsolved_checks_even_if_they_are_edited_and_tagged(
 def test_unsolved_checks_fail_even_if_pytest_does_not_load_the_course_plugin(kit, tmp_path):
     """This happens when pytest and the kernel are in different environments."""
     notebooks = solved(0)
-    del notebooks["01b_ray.ipynb"]
+    notebooks["01b_ray.ipynb"]["cells"] = []
     for notebook in notebooks.values():
         notebook["cells"] = [c for c in notebook["cells"] if c["id"].startswith(("setup", "check-01-1"))]
     text = checks_under_nbval(kit, tmp_path, notebooks, "-p", "no:labkit", "--nbval-current-env")

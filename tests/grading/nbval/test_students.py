@@ -164,7 +164,8 @@ def test_of_several_copies_the_one_with_the_answers_counts_once(tmp_path):
     save(with_answers(LABS["05"], lambda cell: cell.solved), home / "final")
     assert [work.lab.id for work in works(tmp_path)["ada"].labs] == ["01", "05"]
     (work,) = works(tmp_path, only="01")["ada"].labs
-    assert list(map(work.path_of, work.submission.notebooks)) == [home / "final" / NOTEBOOK]
+    graded, optional = map(work.path_of, work.submission.notebooks)
+    assert (graded, optional.name) == (home / "final" / NOTEBOOK, "01b_ray.ipynb")
 
 
 @pytest.mark.slow

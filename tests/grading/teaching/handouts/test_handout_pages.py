@@ -89,8 +89,7 @@ def test_adding_a_lab_extends_the_map_and_leaves_a_students_work_alone(tmp_path,
         (handout / SOURCE_FILE).unlink()
 
     messages = list(hand_out(ROOT, handout, ["02,07"], []))
-    (warning,) = (text for text in messages[:-1] if not text.startswith(("Also handing", "Students need")))
-    assert warning.startswith("Warning: students must upgrade")  # lab 07 brings 05, which needs a newer kit
+    assert [text for text in messages[:-1] if not text.startswith(("Also handing", "Students need"))] == []
     assert {text.partition(":")[0] for text in lay(handout, mine)} == {"New"}
     assert json.loads(path.read_bytes()) == notebook
     assert list(dead_links(mine / "labs")) == []
