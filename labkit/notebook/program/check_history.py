@@ -22,6 +22,7 @@ from labkit.notebook.program.fingerprint import (
     answer_fingerprint,
     fingerprint,
 )
+from labkit.notebook.program.projects.project import project_of
 
 # Sections of the progress file, by exercise. The files of older releases may lack them.
 FAILED_CHECK = "failed_check"
@@ -65,9 +66,10 @@ def awaited_by_pass(lab: Lab, exercise: str) -> set[str]:
 
 
 def record_failure(lab: Lab, exercise: str, failure: Verdict | None = None) -> None:
-    """Remember that a check of an exercise or a milestone has failed, and which one."""
+    """Remember that a check of an exercise or a milestone has failed, and in a project, which one."""
     progress_file.remember(lab, LATEST_FAILED, exercise, value=True)
-    if failure and not main_cause(failure):  # code that does not load, for example, fails every check
+    # Code that does not load, for example, has one cause that fails every check.
+    if failure and project_of(lab) and not main_cause(failure):
         progress_file.remember(lab, FAILED_CHECK, exercise, failure.check.name)
 
 
