@@ -94,7 +94,7 @@ def test_a_notebook_runs_with_the_reference_solutions(browser: Browser, lab: Lab
     assert notebook.errors() == []
     assert ran, "not all cells ran"
     said = check_outputs(notebook.cells())
-    assert said or name.startswith("00")  # lab 00 has no check that should pass
+    assert said or name.startswith(("00", "01b", "07c"))  # these have no check that should pass
     assert {id: text for id, text in said.items() if not text.startswith("✓")} == {}
     assert notebook.foreign_requests == []
     assert notebook.console_errors == []
