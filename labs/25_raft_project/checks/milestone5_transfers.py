@@ -19,6 +19,7 @@ from checks.milestone5_snapshots import (
     require_restored,
     set_threshold,
 )
+from checks.phases import HEARTBEAT_MS
 from checks.uptime import MajorityUptime
 from labkit import NodeId, expect
 from labkit.nodes.program import Program
@@ -161,18 +162,49 @@ def older_snapshot_after_restart(driver: Driver) -> None:
     require_restored(driver, [behind], "missed many entries")
 
 
-def snapshot_from_a_later_leader(driver: Driver) -> None:
-    """A follower takes a snapshot of an earlier term's entry. Two leaders later, it sends that snapshot."""
-    behind, monitor = leave_behind(driver, 1), driver.monitor
+def apply_two_terms_in_a_row(driver: Driver, old: NodeId, new: NodeId, follower: NodeId) -> None:
+    """Let `follower` apply an entry of `old` that makes a snapshot due, and right after it one of `new`.
+
+    Its clock is slow for the first entry, so the second one overtakes any work that waits for a timer.
+    Both leaders end up crashed.
+    """
+    driver.set_clock_rate(follower, 0.1)
+    driver.wait(HEARTBEAT_MS)
+    earlier, later = driver.hold(old, follower), driver.hold(new, follower)
+    set_threshold(driver, len(KEYS))  # the log is longer, but the next entries cause no second snapshot
+    due = driver.monitor.committed.place
+    driver.wait(HEARTBEAT_MS)
+    driver.reboot(old)
+    driver.elect(new)
+    driver.call()
+    driver.wait(HEARTBEAT_MS)
+    earlier.release()
+    driver.until(lambda: driver.monitor.last_applied[follower] >= due, 3 * HEARTBEAT_MS)
+    driver.set_clock_rate(follower, 1)
+    later.release()
+    driver.wait(3 * HEARTBEAT_MS)
+    driver.crash(old, new)
+
+
+def snapshot_from_a_later_leader(driver: Driver, *, overtaken: bool = False) -> None:
+    """A follower takes a snapshot of an earlier term's entry. Two leaders later, it sends that snapshot.
+
+    If the snapshot is `overtaken`, the follower applies an entry of the next term while it may be writing it.
+    """
+    behind, monitor = leave_behind(driver, 100 if overtaken else 1), driver.monitor
     driver.require_progress(driver.others(behind))
     old, known = driver.require_leader(driver.others(behind)), monitor.committed.place
     new, follower, _ = driver.others(old, behind)
-    learn_commit_in_next_term(driver, old, new, follower, known)
+    if overtaken:
+        apply_two_terms_in_a_row(driver, old, new, follower)
+    else:
+        learn_commit_in_next_term(driver, old, new, follower, known)
     driver.run.restart(behind)
     driver.elect(follower)
     driver.until(lambda: behind in monitor.restored, 500)
     driver.require_progress(driver.others(old, new), "after two leaders failed")
-    require_restored(driver, [behind], "missed many entries")
+    if not overtaken:  # a log may hold twice the threshold, so no snapshot may have been needed
+        require_restored(driver, [behind], "missed many entries")
 
 
 def catch_up(driver: Driver, group: Sequence[NodeId]) -> None:
@@ -285,3 +317,4 @@ def snapshot_transfers(program: Program) -> None:
     for first_part in True, False:
         scenario = partial(complementary_parts, first_part=first_part, again=True)
         drive(program, 5, scenario, clients="c1 c2", runs=2)
+    drive(program, 5, partial(snapshot_from_a_later_leader, overtaken=True), servers=(5,), runs=2, link=FAST)

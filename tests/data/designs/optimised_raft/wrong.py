@@ -154,3 +154,19 @@ bug(
         ]
     },
 )
+
+bug(
+    "25.5",
+    misconception="a background snapshot reads its last term only when the write ends",
+    rejected_by="snapshot_transfers",
+    edits={
+        "raft": [
+            (
+                "        if snap and snap.index > self.snap.index:\n",
+                "        if snap and snap.index > self.snap.index:\n"
+                "            term = self.term_at(self.machine.last_applied)\n"
+                "            snap = Snapshot(snap.index, term, snap.data, snap.sessions)\n",
+            )
+        ]
+    },
+)
