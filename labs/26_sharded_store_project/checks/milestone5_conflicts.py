@@ -4,12 +4,19 @@ from __future__ import annotations
 
 from functools import partial
 from itertools import product
+from operator import itemgetter
 
 from given import CONTROLLER, shard_of
 
 from checks.delayed_messages import deliver_at_each_step, one_of_each_kind
 from checks.driver import Driver, checks, drive
-from checks.milestone5_attempts import attempt_after_timeout, continue_with, move_ends_attempt, send_row
+from checks.milestone5_attempts import (
+    attempt_after_timeout,
+    continue_with,
+    drop_known_kinds,
+    move_ends_attempt,
+    send_row,
+)
 from checks.milestone5_steps import (
     HOP_MS,
     QUIET_MS,
@@ -30,6 +37,7 @@ from checks.milestone5_steps import (
     transact,
 )
 from labkit.nodes.program import Program
+from labkit.nodes.trace import NODE, PEER
 from labkit.runs.simulator.interception import Rule
 
 WHEN = "after a transaction met a lock, and its client stopped"
@@ -200,13 +208,11 @@ def messages_of_an_abort(driver: Driver, *, mirrored: bool = False) -> None:
 def attempt_after_conflict(driver: Driver, *, mirrored: bool, is_ended: bool) -> None:
     """c1's transaction meets a lock, which is then released. Each of its messages so far in turn is repeated.
 
-    That happens at each further step, or else when the next attempt `is_ended` by a move. With four groups,
-    the transaction has three, so one participant can vote yes in an attempt that the other refuses.
+    That happens at each further step, or else when the next attempt `is_ended` by a move.
     """
-    *free, one, other = start(driver, mirrored=mirrored)
-    y, partner = lockable_first(driver, one, other)
-    keys = by_group(driver, (*free, y))
-    groups = [owner_of(driver, key) for key in (*free, y)]
+    x, *rest = start(driver, mirrored=mirrored)
+    y, partner = lockable_first(driver, *rest)
+    keys, groups = by_group(driver, (x, y)), (owner_of(driver, x), owner_of(driver, y))
     for index in range(STEPS_MAX):
         blocker, since = lock(driver, y, partner), len(driver.run.trace)
         transact(driver, "c1", each("append", keys))
@@ -222,6 +228,35 @@ def attempt_after_conflict(driver: Driver, *, mirrored: bool, is_ended: bool) ->
             move_ends_attempt(driver, old[index], keys, silent=keys.index(y))
         else:
             continue_with(driver, old[index], keys)
+    complete(driver, when="after a lock was released")
+    audit(driver, keys)
+
+
+def yes_in_a_refused_attempt(driver: Driver, *, mirrored: bool) -> None:
+    """One of two participants refuses c1's transaction, so the other may have voted yes in vain.
+
+    At first, only one message of each kind arrives, so an immediate second attempt cannot renew that vote.
+    When the lock is gone, each of those messages in turn is repeated at each further step.
+    """
+    *free, one, other = start(driver, mirrored=mirrored)
+    y, partner = lockable_first(driver, one, other)
+    keys = by_group(driver, (*free, y))
+    groups = [owner_of(driver, key) for key in keys]
+    for index in range(STEPS_MAX):
+        blocker, since = lock(driver, y, partner), len(driver.run.trace)
+        repeats = drop_known_kinds(driver)
+        transact(driver, "c1", each("append", keys))
+        driver.wait(4 * HOP_MS)
+        repeats.lift()
+        lost = driver.drop(groups, groups)
+        blocker.release()
+        driver.wait(3 * HOP_MS)
+        lost.lift()
+        # Sort by link, because the two participants answer in a different order each time.
+        old = sorted(one_of_each_kind(driver, since, groups), key=itemgetter(NODE, PEER))
+        if index >= len(old):
+            break
+        continue_with(driver, old[index], keys)
     complete(driver, when="after a lock was released")
     audit(driver, keys)
 
@@ -277,7 +312,7 @@ def conflicts(program: Program) -> None:
         scenario = partial(attempt_after_conflict, mirrored=mirrored, is_ended=is_ended)
         drive(program, scenario, groups=(1, 1, 1), clients="c1 c2 c3")
     for mirrored in False, True:
-        scenario = partial(attempt_after_conflict, mirrored=mirrored, is_ended=False)
+        scenario = partial(yes_in_a_refused_attempt, mirrored=mirrored)
         drive(program, scenario, groups=(1,) * 4, clients="c1 c2 c3 c4")
 
 
