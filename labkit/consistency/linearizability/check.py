@@ -48,6 +48,8 @@ SHRINKING_BUDGET = 2_000  # search nodes allowed for each check while shrinking 
 LENGTHS_BUDGET = 40_000  # search nodes for all candidates together
 NODES_PER_OPERATION = 8  # added to that, and to each candidate's limit, for the sake of long histories
 WRITES_PER_NODE = 16  # a search node is charged once more for this many writes without a response
+SHORT_HISTORY = 100  # up to this many operations, nodes are cheap: each is charged once, to SHORT_BUDGET
+SHORT_BUDGET = 100_000
 
 Linearize = Callable[[], Sequence[Operation] | None]
 """A function that returns a linearization of one object's operations, or None if its budget runs out."""
@@ -134,7 +136,9 @@ class _Subhistory:
         self.key = operations[0].key if model.per_key else None
         self.initial = model.initial_for(self.key)
         self.has_lengths = type(model) is KeyValueWithLengths and any(op.f == "append" for op in operations)
-        self.lengths_budget = LENGTHS_BUDGET + NODES_PER_OPERATION * len(operations)
+        self.is_short = len(operations) <= SHORT_HISTORY
+        budget = SHORT_BUDGET if self.is_short else LENGTHS_BUDGET
+        self.lengths_budget = budget + NODES_PER_OPERATION * len(operations)
 
     def fast_conflict(self, operations: Sequence[Operation]) -> list[Operation] | None:
         """Return conflicting operations, [] if linearizable, or None if no specialized algorithm applies."""
@@ -180,13 +184,13 @@ class _Subhistory:
         return _Subhistory(self.operations, KeyValue(self.model.initial)).test_candidate(operations)
 
     def _test_lengths(self, operations: Sequence[Operation]) -> bool:
-        """Test a candidate whose appends return lengths. Search only while `LENGTHS_BUDGET` lasts."""
+        """Test a candidate whose appends return lengths. Search only while `lengths_budget` lasts."""
         if lengths.has_impossible_length(operations, self.initial):
             return True
         if self.lengths_budget <= 0:
             return False
         completed = sum(op.outcome == "ok" for op in operations)
-        node_cost = 1 + (len(operations) - completed) // WRITES_PER_NODE
+        node_cost = 1 if self.is_short else 1 + (len(operations) - completed) // WRITES_PER_NODE
         allowed = SHRINKING_BUDGET + NODES_PER_OPERATION * completed
         outcome = self.search(operations, allowed // node_cost)
         self.lengths_budget -= len(operations) + outcome.nodes * node_cost
