@@ -67,8 +67,8 @@ def type_hint(history: History) -> str:
     """
     written = {value: None for op in history for value in _scalars(op.value)}  # an ordered set
     by_text = {_text(value): value for value in written}
-    for operation in history:
-        for value in _scalars(operation.result):
+    for result in (op.result for op in history if op.f != "append"):  # an append returns a length
+        for value in _scalars(result):
             if value not in written and _text(value) in by_text:
                 return (
                     f"Hint: {short_json(by_text[_text(value)])} was written, "

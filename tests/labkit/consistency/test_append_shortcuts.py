@@ -8,6 +8,7 @@ import pytest
 
 from labkit import History, check_linearizable
 from labkit.consistency.linearizability.attempts import find_order
+from labkit.consistency.formats.warnings import type_hint
 from labkit.consistency.linearizability.lengths import has_impossible_length
 from labkit.consistency.linearizability.unread import merging_unread
 from labkit.consistency.models import KeyValue, KeyValueWithLengths
@@ -104,3 +105,22 @@ def test_a_wrong_length_after_some_puts_needs_only_those_and_two_appends():
     operations[-1] = replace(operations[-1], result=operations[-2].result)
     core = check_linearizable(operations, KeyValueWithLengths()).violation.core
     assert [op.f for op in core] == ["put"] * 4 + ["append"] * 2
+
+
+@pytest.mark.slow
+def test_a_wrong_length_in_a_short_history_with_many_puts_is_shrunk_fully():
+    model, append = KeyValueWithLengths(), unique("append", "{};")
+    draw = calls(GET, append, append, unique("put", "p{};"))
+    options = {"length": 100, "clients": 5, "unanswered": 0, "wrong": 0}
+    operations = list(brute_force.small_history(Random(1), model, draw, **options))
+    right = [op for op in operations if op.f == "append"][-8]
+    operations[operations.index(right)] = replace(right, result=right.result + 1)
+    assert len(check_linearizable(operations, model).violation.core) == 2
+
+
+def test_a_length_is_not_mistaken_for_a_read_of_the_appended_digit():
+    history = History()
+    history.ok(history.invoke("c1", "append", "x", "1").id, 1)
+    assert type_hint(history) == ""
+    history.ok(history.invoke("c1", "get", "x").id, 1)
+    assert '"1" was written, but 1 was read' in type_hint(history)
