@@ -96,9 +96,8 @@ def _read(lab: Lab) -> dict[str, Any]:
         return dict(EMPTY)
     try:
         stored = {**json.loads(path.read_text(encoding="utf-8"))}  # TypeError unless it is a JSON object
-        if not isinstance(stored.get("practice", {}), dict):  # drop a corrupt section; keep the answers
-            del stored["practice"]
-        return EMPTY | stored
+        # Drop an added section that is corrupt, such as "practice", and keep the answers.
+        return EMPTY | {name: one for name, one in stored.items() if name in EMPTY or isinstance(one, dict)}
     except (ValueError, TypeError):
         with suppress(OSError):
             path.replace(path.with_suffix(".damaged"))

@@ -7,8 +7,8 @@ from random import Random
 import pytest
 
 from labkit import History, check_linearizable
-from labkit.consistency.linearizability.attempts import find_order
 from labkit.consistency.formats.warnings import type_hint
+from labkit.consistency.linearizability.attempts import find_order
 from labkit.consistency.linearizability.lengths import has_impossible_length
 from labkit.consistency.linearizability.unread import merging_unread
 from labkit.consistency.models import KeyValue, KeyValueWithLengths
