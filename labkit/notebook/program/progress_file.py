@@ -38,6 +38,8 @@ EMPTY: dict[str, Any] = {"attempts": {}, "passed": {}, "hints": {}, "predictions
 - "predictions": the learner's guess for each prediction question.
 - "answers": for each exercise, {"source": the answer's cell, "own": the cells that the learner added}.
 """
+DISPENSABLE = ("practice", "failed_check", "latest_failed", "passed_code", "skipped_for")
+"""The sections that are dropped if they are corrupt, so that the answers stay readable."""
 
 
 def kept(lab: Lab) -> dict[str, Any]:
@@ -96,8 +98,10 @@ def _read(lab: Lab) -> dict[str, Any]:
         return dict(EMPTY)
     try:
         stored = {**json.loads(path.read_text(encoding="utf-8"))}  # TypeError unless it is a JSON object
-        # Drop an added section that is corrupt, such as "practice", and keep the answers.
-        return EMPTY | {name: one for name, one in stored.items() if name in EMPTY or isinstance(one, dict)}
+        for section in DISPENSABLE:
+            if not isinstance(stored.get(section, {}), dict):
+                del stored[section]
+        return EMPTY | stored
     except (ValueError, TypeError):
         with suppress(OSError):
             path.replace(path.with_suffix(".damaged"))
