@@ -101,6 +101,10 @@ def _read(lab: Lab) -> dict[str, Any]:
         for section in DISPENSABLE:
             if not isinstance(stored.get(section, {}), dict):
                 del stored[section]
+                _print_once(
+                    f'The section "{section}" of {path} is damaged, so it is ignored. '
+                    "Your answers are kept, but an earlier result may be missing or out of date."
+                )
         return EMPTY | stored
     except (ValueError, TypeError):
         with suppress(OSError):

@@ -242,13 +242,14 @@ def test_a_damaged_answers_file_is_renamed(notebook, course):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("section", ["failed_check", "latest_failed", "passed_code", "skipped_for"])
-def test_a_damaged_added_section_is_dropped_and_the_others_are_kept(notebook, course, section):
+def test_a_damaged_added_section_is_reported_and_the_others_are_kept(notebook, course, section, capsys):
     folder = course / ".labkit" / "answers"
     folder.mkdir(parents=True)
     (folder / "01.json").write_text(f'{{"{section}": null, "predictions": {{"lost": "no"}}}}')
     notebook("ex-01-1", solutions()["1.1"])
     assert check("1.1").passed
     assert answers.kept(lab_of("1.1"))["predictions"] == {"lost": "no"}
+    assert capsys.readouterr().out.count(f'The section "{section}" of {folder / "01.json"} is damaged') == 1
 
 
 def test_an_exercise_number_identifies_its_lab(course):
