@@ -5,15 +5,18 @@ from __future__ import annotations
 import os
 import shutil
 import signal
+import ssl
 import subprocess
 import sys
 import threading
 import zipfile
+from contextlib import contextmanager
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
+from tests.grading.hub.certificates import certificate
 from tests.project.project_metadata import ROOT
 
 pytestmark = pytest.mark.slow
@@ -67,15 +70,23 @@ class IndexHandler(SimpleHTTPRequestHandler):
             super().do_GET()
 
 
-@pytest.fixture
-def index(packages):
+@contextmanager
+def serve(packages, tls=None):
     with ThreadingHTTPServer(("127.0.0.1", 0), partial(IndexHandler, directory=packages)) as server:
-        server.url = f"http://127.0.0.1:{server.server_port}/"
+        if tls:
+            server.socket = tls.wrap_socket(server.socket, server_side=True)
+        server.url = f"{'https' if tls else 'http'}://127.0.0.1:{server.server_port}/"
         server.installers = set()
         server.refuses = lambda installer, path: False
         threading.Thread(target=server.serve_forever, daemon=True).start()
         yield server
         server.shutdown()
+
+
+@pytest.fixture
+def index(packages):
+    with serve(packages) as server:
+        yield server
 
 
 class Clone:
@@ -126,6 +137,26 @@ def test_uv_uses_pips_index_and_none_of_its_own_settings(clone, index):
     (clone.folder / "uv.toml").write_text("offline = true\n")
     variables = {"UV_OFFLINE": "1", "PIP_QUIET": "2", "PYTHONDONTWRITEBYTECODE": "1"}
     assert clone.installer(PIP_INDEX_URL=index.url, **variables) == "uv"
+
+
+@pytest.mark.parametrize(("main_version", "extra_version"), [(1, 2), (2, 1)])
+def test_uv_finds_the_pinned_version_in_either_index(clone, packages, tmp_path, main_version, extra_version):
+    for name, version in (("main", main_version), ("extra", extra_version)):
+        (tmp_path / name / "library").mkdir(parents=True)
+        write_wheel(tmp_path / name / "library", "library", version)
+    (tmp_path / "main" / "uv").symlink_to(packages / "uv")
+    with serve(tmp_path / "main") as main, serve(tmp_path / "extra") as extra:
+        assert clone.installer(PIP_INDEX_URL=main.url, PIP_EXTRA_INDEX_URL=extra.url) == "uv"
+
+
+def test_uv_trusts_the_certificate_that_pip_is_given(clone, packages, tmp_path):
+    certificate(tmp_path)
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(tmp_path / "cert.pem", tmp_path / "key.pem")
+    with serve(packages, tls) as index:
+        assert clone.make(PIP_INDEX_URL=index.url, PIP_RETRIES="0") != 0
+        assert index.installers == set()
+        assert clone.installer(PIP_INDEX_URL=index.url, PIP_CERT=str(tmp_path / "cert.pem")) == "uv"
 
 
 def test_the_install_section_of_pips_configuration_overrides_the_others(clone, index):
