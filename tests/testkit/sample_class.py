@@ -189,7 +189,7 @@ def surprises(record):
     found = [f"{id}: {got[id]} points, not {expected[id]}" for id in expected if got[id] != expected[id]]
     flags = "; ".join(record["flags"])
     attempted = set(list(lab.exercises)[: student.solved])
-    blank = [part for part in lab.parts if attempted.isdisjoint(part.exercises)]
+    blank = [part for part in lab.parts if not part.is_optional and attempted.isdisjoint(part.exercises)]
     flags, _, unanswered = flags.partition("no exercise is answered in ")
     names, _, later_flags = unanswered.partition("by mistake?")
     flags += later_flags
