@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import json
 import os
+import sys
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from functools import cache
@@ -38,7 +39,8 @@ EMPTY: dict[str, Any] = {"attempts": {}, "passed": {}, "hints": {}, "predictions
 - "predictions": the learner's guess for each prediction question.
 - "answers": for each exercise, {"source": the answer's cell, "own": the cells that the learner added}.
 """
-DISPENSABLE = ("practice", "failed_check", "latest_failed", "passed_code", "skipped_for")
+ADDED = ("practice", "position", "failed_check", "latest_failed", "passed_code", "skipped_for")
+DISPENSABLE = [section for section in (*EMPTY, *ADDED) if section != "answers"]
 """The sections that are dropped if they are corrupt, so that the answers stay readable."""
 
 
@@ -97,19 +99,34 @@ def _read(lab: Lab) -> dict[str, Any]:
     if is_under_nbgrader() or not os.path.exists(path):
         return dict(EMPTY)
     try:
-        stored = {**json.loads(path.read_text(encoding="utf-8"))}  # TypeError unless it is a JSON object
-        for section in DISPENSABLE:
-            if not isinstance(stored.get(section, {}), dict):
-                del stored[section]
-                _print_once(
-                    f'The section "{section}" of {path} is damaged, so it is ignored. '
-                    "Your answers are kept, but an earlier result may be missing or out of date."
-                )
-        return EMPTY | stored
+        stored = {**json.loads(path.read_text(encoding="utf-8-sig"))}  # TypeError unless it is an object
     except (ValueError, TypeError):
+        stored = None
+    if stored is None or not isinstance(stored.get("answers", {}), dict):
         with suppress(OSError):
-            path.replace(path.with_suffix(".damaged"))
+            path = _set_aside(path)
+        _print_once(
+            f"Lab {lab.id}'s progress file is damaged, so its saved answers cannot be loaded. "
+            f"The file is kept as {path}. Run lab {lab.id}'s checks again to save your answers."
+        )
         return dict(EMPTY)
+    for section in DISPENSABLE:
+        if not isinstance(stored.get(section, {}), dict):
+            del stored[section]
+            _print_once(
+                f'The section "{section}" of {path} is damaged, so it is ignored. '
+                "Your saved answers are not affected. If a result is missing, run its check again."
+            )
+    return EMPTY | stored
+
+
+def _set_aside(path: Path) -> Path:
+    """Rename a damaged file without replacing an earlier one, and return its new path."""
+    target, number = path.with_suffix(".damaged"), 1
+    while target.exists():
+        number += 1
+        target = path.with_suffix(f".{number}.damaged")
+    return path.replace(target)
 
 
 def _update_file(lab: Lab, change: Callable[[dict[str, Any]], T]) -> T:
@@ -143,7 +160,8 @@ def locked(path: Path) -> Iterator[None]:
 
 @cache
 def _print_once(sentence: str) -> None:
-    print(sentence)
+    encoding = getattr(sys.stdout, "encoding", None) or "utf-8"  # it may lack a character of a path
+    print(sentence.encode(encoding, "backslashreplace").decode(encoding))
 
 
 def _path(lab: Lab) -> Path:

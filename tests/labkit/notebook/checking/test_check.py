@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import io
 import json
 import re
 import shutil
+from contextlib import redirect_stdout
+from types import SimpleNamespace
 
 import pytest
 
@@ -231,18 +234,46 @@ def test_a_check_that_is_expected_to_fail_is_complete_once_it_fails(notebook):
 
 
 @pytest.mark.slow
-def test_a_damaged_answers_file_is_renamed(notebook, course):
+@pytest.mark.parametrize("text", ["{broken", "[]", '{"answers": null}', '{"answers": "x", "passed": 3}'])
+def test_a_damaged_answers_file_is_reported_and_renamed(notebook, course, text, capsys):
     folder = course / ".labkit" / "answers"
     folder.mkdir(parents=True)
-    (folder / "01.json").write_text("{broken")
     notebook("ex-01-1", solutions()["1.1"])
-    assert check("1.1").passed
-    assert (folder / "01.damaged").exists()
+    copies = {"01.damaged": text, "01.2.damaged": "", "01.3.damaged": text + " "}
+    for name, content in copies.items():
+        (folder / "01.json").write_text(content)
+        assert check("1.1").passed
+        printed = capsys.readouterr().out
+        assert printed.count("Lab 01's progress file is damaged") == 1
+        assert f"The file is kept as {folder / name}." in printed
+        assert "not affected" not in printed
+    assert {file.name: file.read_text() for file in folder.glob("*.damaged")} == copies
+
+
+def test_a_byte_order_mark_is_no_damage(course, capsys):
+    folder = course / ".labkit" / "answers"
+    folder.mkdir(parents=True)
+    (folder / "01.json").write_text('{"predictions": {"lost": "no"}}', encoding="utf-8-sig")
+    assert answers.kept(lab_of("1.1"))["predictions"] == {"lost": "no"}
+    assert capsys.readouterr().out == ""
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("section", ["failed_check", "latest_failed", "passed_code", "skipped_for"])
-def test_a_damaged_added_section_is_reported_and_the_others_are_kept(notebook, course, section, capsys):
+@pytest.mark.parametrize(
+    "section",
+    [
+        "attempts",
+        "passed",
+        "hints",
+        "practice",
+        "position",
+        "failed_check",
+        "latest_failed",
+        "passed_code",
+        "skipped_for",
+    ],
+)
+def test_a_damaged_section_is_reported_and_the_others_are_kept(notebook, course, section, capsys):
     folder = course / ".labkit" / "answers"
     folder.mkdir(parents=True)
     (folder / "01.json").write_text(f'{{"{section}": null, "predictions": {{"lost": "no"}}}}')
@@ -250,6 +281,18 @@ def test_a_damaged_added_section_is_reported_and_the_others_are_kept(notebook, c
     assert check("1.1").passed
     assert answers.kept(lab_of("1.1"))["predictions"] == {"lost": "no"}
     assert capsys.readouterr().out.count(f'The section "{section}" of {folder / "01.json"} is damaged') == 1
+
+
+def test_a_notice_that_the_output_cannot_encode_loses_no_answers(tmp_path):
+    lab = SimpleNamespace(id="01", is_standalone=False, root=tmp_path, own_folder=tmp_path / "Łukasz")
+    file = lab.own_folder / "answers" / "01.json"
+    file.parent.mkdir(parents=True)
+    file.write_text('{"predictions": null, "answers": {"1.1": {"source": "pass"}}}')
+    with io.TextIOWrapper(io.BytesIO(), encoding="cp1252") as output, redirect_stdout(output):
+        assert answers.kept(lab)["answers"] == {"1.1": {"source": "pass"}}
+        output.seek(0)
+        assert r"\u0141ukasz" in output.read()
+    assert file.exists()
 
 
 def test_an_exercise_number_identifies_its_lab(course):
