@@ -87,8 +87,11 @@ def remember_all(lab: Lab, section: str, entries: dict[str, Any]) -> None:
     _update_file(lab, put)
 
 
-def _read(lab: Lab) -> dict[str, Any]:
-    """Read a lab's progress file. A corrupt file gets the suffix ``.damaged`` and is treated as empty."""
+def _read(lab: Lab, *, is_saving: bool = False) -> dict[str, Any]:
+    """Read a lab's progress file. A corrupt file or section is reported and treated as empty.
+
+    If `is_saving`, the caller holds the lock and will replace the file, so a corrupt one is copied first.
+    """
     # Fall back on answers that were saved before the course folder became read-only, or by a release that
     # used the installed package's lab in place of a standalone one.
     former_folder = folder_in_home() if lab.is_standalone else lab.root / ".labkit"
@@ -98,35 +101,51 @@ def _read(lab: Lab) -> dict[str, Any]:
         path = former
     if is_under_nbgrader() or not os.path.exists(path):
         return dict(EMPTY)
+    modified = path.stat().st_mtime_ns
+    record, notices = _parse(lab, path)
+    for notice in notices:
+        _print_once(notice, modified)
+    if notices and is_saving and path == _path(lab):
+        _print_once(f"Lab {lab.id}'s damaged progress file is kept as {_copy_damaged(path)}.", modified)
+    return record
+
+
+def _parse(lab: Lab, path: Path) -> tuple[dict[str, Any], list[str]]:
+    """Return the usable data of a progress file, and a notice for each damaged part."""
     try:
         stored = {**json.loads(path.read_text(encoding="utf-8-sig"))}  # TypeError unless it is an object
     except (ValueError, TypeError):
         stored = None
     if stored is None or not isinstance(stored.get("answers", {}), dict):
-        with suppress(OSError):
-            path = _set_aside(path)
-        _print_once(
-            f"Lab {lab.id}'s progress file is damaged, so its saved answers cannot be loaded. "
-            f"The file is kept as {path}. Run lab {lab.id}'s checks again to save your answers."
+        notice = (
+            f"Lab {lab.id}'s progress file is damaged, so its saved answers and progress cannot be loaded: "
+            f"{path}. Run the check cells in lab {lab.id}'s notebooks again to save your answers."
         )
-        return dict(EMPTY)
+        return dict(EMPTY), [notice]
+    notices = []
     for section in DISPENSABLE:
         if not isinstance(stored.get(section, {}), dict):
             del stored[section]
-            _print_once(
+            notices.append(
                 f'The section "{section}" of {path} is damaged, so it is ignored. '
                 "Your saved answers are not affected. If a result is missing, run its check again."
             )
-    return EMPTY | stored
+    return EMPTY | stored, notices
 
 
-def _set_aside(path: Path) -> Path:
-    """Rename a damaged file without replacing an earlier one, and return its new path."""
+def _copy_damaged(path: Path) -> Path:
+    """Copy a damaged file without replacing a different earlier copy, and return the copy's path."""
+    content = path.read_bytes()
     target, number = path.with_suffix(".damaged"), 1
     while target.exists():
+        with suppress(OSError):  # an unreadable copy counts as different
+            if target.read_bytes() == content:
+                return target
         number += 1
         target = path.with_suffix(f".{number}.damaged")
-    return path.replace(target)
+    with open_atomic(target, sync=True) as file:
+        file.write(content)
+    return target
 
 
 def _update_file(lab: Lab, change: Callable[[dict[str, Any]], T]) -> T:
@@ -137,7 +156,7 @@ def _update_file(lab: Lab, change: Callable[[dict[str, Any]], T]) -> T:
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
         with locked(path.parent / "lock"):
-            record = _read(lab)
+            record = _read(lab, is_saving=True)
             result = change(record)
             with open_atomic(path, "w", encoding="utf-8") as file:
                 json.dump(record, file, indent=1, sort_keys=True)
@@ -159,7 +178,8 @@ def locked(path: Path) -> Iterator[None]:
 
 
 @cache
-def _print_once(sentence: str) -> None:
+def _print_once(sentence: str, modified: int = 0) -> None:  # noqa: ARG001 (part of the cache key)
+    """Print a notice once, or once for each modification time of the file that it describes."""
     encoding = getattr(sys.stdout, "encoding", None) or "utf-8"  # it may lack a character of a path
     print(sentence.encode(encoding, "backslashreplace").decode(encoding))
 

@@ -235,7 +235,7 @@ def test_a_check_that_is_expected_to_fail_is_complete_once_it_fails(notebook):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("text", ["{broken", "[]", '{"answers": null}', '{"answers": "x", "passed": 3}'])
-def test_a_damaged_answers_file_is_reported_and_renamed(notebook, course, text, capsys):
+def test_a_damaged_answers_file_is_reported_and_copied(notebook, course, text, capsys):
     folder = course / ".labkit" / "answers"
     folder.mkdir(parents=True)
     notebook("ex-01-1", solutions()["1.1"])
@@ -245,7 +245,7 @@ def test_a_damaged_answers_file_is_reported_and_renamed(notebook, course, text, 
         assert check("1.1").passed
         printed = capsys.readouterr().out
         assert printed.count("Lab 01's progress file is damaged") == 1
-        assert f"The file is kept as {folder / name}." in printed
+        assert f"damaged progress file is kept as {folder / name}." in printed
         assert "not affected" not in printed
     assert {file.name: file.read_text() for file in folder.glob("*.damaged")} == copies
 
