@@ -57,4 +57,6 @@ def parse_selection(text: str, course: Path) -> Selection:
         else:
             known = ", ".join(lab.id + letter for letter in files)
             raise CourseError(f"--only-lab names {name}, but lab {lab.id} has only the notebooks {known}.")
+    if text and lab is None:
+        raise CourseError(f"--only-lab {text!r} names no lab. Name one, such as 09, or leave the option out.")
     return Selection(lab, frozenset(lab.cells_by_notebook.keys() - chosen)) if lab else Selection()

@@ -7,7 +7,7 @@ import pytest
 from grading.classroom.configuration.adaptation import Adaptation
 from grading.classroom.configuration.weights import Weights, questions_in
 from grading.content.course import ROOT, open_lab
-from grading.nbval.selection import parse_selection
+from grading.nbval.selection import Selection, parse_selection
 from labkit.notebook.course.errors import CourseError
 from tests.grading.nbval.class_runs import JUDGE, run
 from tests.testkit.sample_class import prefixed, save, with_answers
@@ -41,6 +41,8 @@ def test_the_names_select_notebooks(text, letters):
         ("08a,09a", "labs 08 and 09"),
         ("77a", "77"),
         ("09a,b", "'b'"),
+        (",", "names no lab"),
+        (" ", "names no lab"),
         ("01b", "only optional notebooks"),
         ("09g", "only optional notebooks"),
     ],
@@ -49,6 +51,10 @@ def test_a_selection_that_cannot_be_graded_is_refused(text, message):
     adaptation = Adaptation(labs={"09": Weights(["09g_transfer.ipynb"])})
     with pytest.raises(CourseError, match=message):
         parse_selection(text, ROOT).narrowed(adaptation)
+
+
+def test_an_empty_option_selects_every_lab():
+    assert parse_selection("", ROOT) == Selection()
 
 
 def questions(row):
