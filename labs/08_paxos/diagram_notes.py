@@ -83,4 +83,4 @@ def preemptions(event: Event) -> str | None:
 
 def forgotten_promise(event: Event) -> str | None:
     """Add the crash to the notes of `decisions`."""
-    return "forgets its promise" if event.kind == "crash" else decisions(event)
+    return "loses its memory" if event.kind == "crash" else decisions(event)
