@@ -61,7 +61,7 @@ def reveal(key: str, outcome: Any, detail: str = "") -> Any:
 
     Compute `outcome` from the run: an option's key, or any value if the question has no options.
     `detail` is a sentence with the evidence, such as "5 of 8 reads were stale."
-    The outcome is withheld if an exception or the limit of events has stopped a run that it may depend on.
+    The outcome is withheld if an exception has stopped a run that it may depend on.
     """
     question = _asked.get(key)
     if question is None:
