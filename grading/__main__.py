@@ -21,11 +21,17 @@ if __name__ == "__main__":  # ``command`` imports this module again, once it han
 from grading.authoring import project_command
 from grading.authoring.answers import AnswersError
 from grading.authoring.attempt import as_json, as_line, try_answers
-from grading.authoring.build import both_ways, build, record, stale
+from grading.authoring.build import build
+from grading.authoring.build import record_clusters as record
+from grading.authoring.build import stale_files as stale
+from grading.authoring.build import verify_notebooks as both_ways
 from grading.authoring.conflicts import require_no_conflicts
 from grading.authoring.counts import write_counts
 from grading.authoring.course_map import write_map
 from grading.authoring.dependencies import import_warnings
+from grading.authoring.kill_matrix import find_kills as kills
+from grading.authoring.kill_matrix import format_matrix as matrix
+from grading.authoring.kill_matrix import late_kill_warnings as late
 from grading.authoring.mutants import survivors
 from grading.authoring.new import write_skeleton
 from grading.authoring.programs import is_project, open_project, open_unbuilt
@@ -33,7 +39,7 @@ from grading.authoring.project_command import BUDGET_HELP, LAB_HELP
 from grading.authoring.project_soak import SEEDS, soak_project, soak_variants
 from grading.authoring.reference import reference
 from grading.authoring.revisions import declarations
-from grading.authoring.soak import kills, late, matrix, soaked
+from grading.authoring.soak import soak_and_print as soaked
 from grading.authoring.validation import require_valid_sources
 from grading.classroom.configuration.settings import configured_roster
 from grading.classroom.reference_grade import verify_reference

@@ -53,17 +53,17 @@ if TYPE_CHECKING:  # the same names as in _HOME, for type checkers and editors
     from labkit.judging.directed.driver import Driver as Driver
     from labkit.judging.directed.driver import drive as drive
     from labkit.judging.model_based_testing import model_based_test as model_based_test
-    from labkit.judging.model_based_testing import questions as questions
-    from labkit.judging.node_harness import by_hand as by_hand
+    from labkit.judging.model_based_testing import model_based_test as questions
+    from labkit.judging.node_harness import node_harness as by_hand
     from labkit.judging.node_harness import node_harness as node_harness
     from labkit.judging.rules import linearizable as linearizable
-    from labkit.judging.verdict import dice as dice
     from labkit.judging.verdicts.assertions import checks as checks
     from labkit.judging.verdicts.assertions import expect as expect
     from labkit.judging.verdicts.assertions import expect_equal as expect_equal
     from labkit.judging.verdicts.check_types import CheckViolation as CheckViolation
     from labkit.judging.verdicts.check_types import Requirement as Requirement
     from labkit.judging.verdicts.goals import reach as reach
+    from labkit.judging.verdicts.trials import seeded_random as dice
     from labkit.judging.verdicts.trials import seeded_random as seeded_random
     from labkit.nodes.facts import Violation as Violation
     from labkit.nodes.history import History as History
@@ -82,7 +82,7 @@ if TYPE_CHECKING:  # the same names as in _HOME, for type checkers and editors
     from labkit.notebook.checking.verify import verify as verify
     from labkit.notebook.course.lab import load_lab as load_lab
     from labkit.notebook.datasets import dataset as dataset
-    from labkit.notebook.experiments import all_orders as all_orders
+    from labkit.notebook.experiments import model_check as all_orders
     from labkit.notebook.experiments import model_check as model_check
     from labkit.notebook.experiments import scenarios as scenarios
     from labkit.notebook.experiments import walks as walks

@@ -11,13 +11,13 @@ from labkit import (
     Link,
     System,
     Walk,
-    by_hand,
     check_linearizable,
     checks,
-    dice,
     expect,
     expect_equal,
+    node_harness,
     scenarios,
+    seeded_random,
     walks,
 )
 from labkit.consistency.models import KeyValue
@@ -30,9 +30,9 @@ def word(draw):
 
 @checks("1.1", "any text is echoed to its sender", points=1)
 def echo_any_text(program):
-    draw = dice()
+    draw = seeded_random()
     clients = tuple(f"k{n}" for n in range(9))
-    node = by_hand(program, "EchoServer", "n7", clients=clients)
+    node = node_harness(program, "EchoServer", "n7", clients=clients)
     for _ in range(60):
         client, text = draw.choice(clients), word(draw)
         before = len(node.sent)
@@ -46,11 +46,11 @@ def echo_any_text(program):
 
 @checks("1.2", "ids are unique across nodes, restarts and calls", points=2)
 def ids_differ(program):
-    draw, seen = dice(), {}
+    draw, seen = seeded_random(), {}
     names = [f"n{n}" for n in draw.sample(range(1, 130), 6)] + ["n1", "n11", "n111"]
     for name in dict.fromkeys(names):
         peers = tuple(other for other in names if other != name)
-        node = by_hand(program, "IdServer", name, peers=peers, clients=("c1",))
+        node = node_harness(program, "IdServer", name, peers=peers, clients=("c1",))
         for life in range(1, 13):
             for call in range(1, draw.randint(1, 25) + 1):
                 node.sent.clear()
@@ -64,8 +64,8 @@ def ids_differ(program):
 
 @checks("1.3", "the store behaves like a dict on random requests", points=2)
 def tabs_behave_like_a_dict(program):
-    draw, model = dice(), {}
-    node = by_hand(program, "KeyValueServer", "n1", clients=("c1",))
+    draw, model = seeded_random(), {}
+    node = node_harness(program, "KeyValueServer", "n1", clients=("c1",))
     for number in range(1, 200):
         f, key, value = draw.choice(("get", "put", "append")), f"table {draw.randint(1, 5)}", word(draw)
         wanted = None
@@ -82,8 +82,8 @@ def tabs_behave_like_a_dict(program):
 
 @checks("1.6", "each operation completes once, with its own reply", points=2)
 def client_keeps_its_head(program):
-    draw = dice()
-    node = by_hand(program, "RetryingClient", "c9", peers=("n1",))
+    draw = seeded_random()
+    node = node_harness(program, "RetryingClient", "c9", peers=("n1",))
     for number in range(1, 30):
         operation = node.invoke("get", f"table {number}")
         for _ in range(draw.randint(0, TRIES_MAX - 1)):
@@ -105,18 +105,18 @@ def client_keeps_its_head(program):
 
 @checks("1.7", "random new, duplicate and stale requests get the specified replies", points=3)
 def mixtures_run_once(program):
-    _mixture(program, "AtMostOnceServer", dice(), restarts=False)
+    _mixture(program, "AtMostOnceServer", seeded_random(), restarts=False)
 
 
 @checks("1.9", "random requests get the specified replies, despite crashes", points=3)
 def durable_mixtures_run_once(program):
-    _mixture(program, "DurableServer", dice(), restarts=True)
+    _mixture(program, "DurableServer", seeded_random(), restarts=True)
 
 
 def _mixture(program, role, draw, *, restarts):
     """New requests, copies and old copies of several sessions, against a model that knows all."""
     sessions = ("c1", "c2", "c3", "c4")
-    node = by_hand(program, role, "n1", clients=sessions)
+    node = node_harness(program, role, "n1", clients=sessions)
     sent, text = {session: [] for session in sessions}, ""
     for step in range(150):
         session = draw.choice(sessions)

@@ -1,6 +1,6 @@
 """Lab 01: right answers, written differently from the course's."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 def is_news(remembered, request):

@@ -1,6 +1,6 @@
 """Right answers for lab 28, designed differently from the reference solutions."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("28.1", variant="a named rule for each kind of pair")

@@ -2,5 +2,5 @@
 
 from importlib.util import find_spec
 
-# Use the old import path, so that passing ``-p grading.nbval_plugin`` does not register the plugin twice.
-pytest_plugins = ["grading.nbval_plugin"] if find_spec("nbval") else []
+# Use the old import path, so that passing ``-p grading.nbval.plugin`` does not register the plugin twice.
+pytest_plugins = ["grading.nbval.plugin"] if find_spec("nbval") else []

@@ -12,7 +12,7 @@ keeps whatever they need. Every other statement becomes ``pass``::
 This works like the mark phase of a garbage collector. The roots are *live*. A name that a live statement
 reads is *needed*, and a statement that defines or mutates a needed name is live too.
 
-Each top-level statement is wrapped in a ``Uses``, which has the global names that the statement defines
+Each top-level statement is wrapped in a ``TopLevelStatement``, which has the global names that the statement defines
 (``defined_names``) and those that it reads when it runs (``read_immediately``).
 """
 
@@ -25,12 +25,13 @@ from dataclasses import replace
 from itertools import chain
 from typing import NamedTuple
 
+from labkit.loading.analysis.def_use import TopLevelStatement
 from labkit.loading.analysis.effects import ANSWER
 from labkit.loading.analysis.mutations import Mutations
 from labkit.loading.analysis.needed_names import closure, defined_answers
 from labkit.loading.analysis.selection import Choice, select
 from labkit.loading.analysis.statement_kinds import ASSIGNMENTS, IMPORTS, imported_names
-from labkit.loading.analysis.statements import Uses, parsed, rewritten
+from labkit.loading.analysis.statements import parsed, rewritten
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section, main_file, own_sources
 
@@ -70,7 +71,7 @@ def pruned(bundle: Bundle) -> Bundle:
     return replace(bundle, sections=tuple(sections))
 
 
-def _loader_statements(section: Section, choices: Mapping[int, Choice]) -> list[Uses]:
+def _loader_statements(section: Section, choices: Mapping[int, Choice]) -> list[TopLevelStatement]:
     """Return the statements that the node's process would either run or report as skipped.
 
     The loader runs only some types of statements by default. `choices` overrides that, by statement index.
@@ -126,7 +127,7 @@ class LiveCode(NamedTuple):
     names: set[str]
 
 
-def find_live_code(program: list[Uses], modules: Collection[Section]) -> LiveCode | None:
+def find_live_code(program: list[TopLevelStatement], modules: Collection[Section]) -> LiveCode | None:
     """Return the live code, or None if it could read any global. `modules` are the student's other files."""
     liveness = _StatementLiveness(program)
     # Add the names that live statements read, until no further statement becomes live.
@@ -142,7 +143,7 @@ def find_live_code(program: list[Uses], modules: Collection[Section]) -> LiveCod
 class _StatementLiveness:
     """Decides which statements of a program are live."""
 
-    def __init__(self, program: list[Uses]) -> None:
+    def __init__(self, program: list[TopLevelStatement]) -> None:
         mutations = Mutations(program)
         self._affected_names = {id(use): use.defined_names | mutations.changed(use) for use in program}
         self._class_factories: set[str] = set()
@@ -150,13 +151,13 @@ class _StatementLiveness:
             if _is_decorated_factory(use.statement):
                 self._class_factories.update(use.defined_names)
 
-    def is_live(self, use: Uses, needed_names: set[str]) -> bool:
+    def is_live(self, use: TopLevelStatement, needed_names: set[str]) -> bool:
         """Whether a statement defines or mutates a needed name, or has a lasting effect of its own."""
         affects_needed_name = bool(self._affected_names[id(use)] & needed_names)
         uses_class_factory = bool(use.read_immediately & self._class_factories)
         return affects_needed_name or uses_class_factory or is_root(use.statement)
 
-    def live_statements(self, uses: list[Uses], needed_names: set[str]) -> set[ast.stmt]:
+    def live_statements(self, uses: list[TopLevelStatement], needed_names: set[str]) -> set[ast.stmt]:
         """Return the statements among `uses` that are live."""
         return {use.statement for use in uses if self.is_live(use, needed_names)}
 
@@ -214,7 +215,7 @@ def _creates_class(node: ast.AST) -> bool:
     return name in ("make_dataclass", "new_class") or is_type_constructor
 
 
-def root_names(program: list[Uses], modules: Collection[Section]) -> set[str]:
+def root_names(program: list[TopLevelStatement], modules: Collection[Section]) -> set[str]:
     """Return the names that are needed even if no statement reads them."""
     # Two pseudo-variables: every answer changes ANSWER, and star imports and logging setup change "*".
     roots = {ANSWER, "*", *defined_answers(program), *_names_in_evaluated_annotations(program)}
@@ -231,7 +232,7 @@ def _imports_any(statement: ast.stmt, files: Collection[str]) -> bool:
     return isinstance(statement, IMPORTS) and any(f"{name}.py" in files for name in imported_names(statement))
 
 
-def _names_in_evaluated_annotations(program: list[Uses]) -> Iterator[str]:
+def _names_in_evaluated_annotations(program: list[TopLevelStatement]) -> Iterator[str]:
     """Yield the names in the program's annotations, if it may evaluate those that are strings."""
     nodes = [node for use in program for node in ast.walk(use.statement)]
     identifiers = {getattr(node, field, None) for node in nodes for field in ("id", "attr", "name")}

@@ -33,4 +33,4 @@ def run_on_cluster(
     return cluster
 
 
-played = run_on_cluster  # the released name, in ``labkit.cluster.played``
+played = run_on_cluster  # the released name, in ``labkit.cluster.cluster_check``

@@ -23,7 +23,7 @@ from labkit.command.pytest_labs import pytest_runtest_setup as pytest_runtest_se
 from labkit.interpreter import breakpoints
 from labkit.interpreter.interrupts import Interrupt
 
-GRADER_PLUGIN = "grading.nbval_plugin"
+GRADER_PLUGIN = "grading.nbval.plugin"
 KIT_PLUGIN = "labkit.command.nbval_plugin"
 OPTIONS_WITH_VALUES = (
     "--course",

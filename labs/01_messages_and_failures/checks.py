@@ -23,18 +23,18 @@ from labkit import (
     Requirement,
     System,
     Walk,
-    by_hand,
     check_linearizable,
     checks,
     expect,
     expect_equal,
+    node_harness,
     scenarios,
     walks,
 )
 from labkit.consistency.models import KeyValue
 from labkit.judging.verdict import CheckViolation, trial
 from labkit.nodes.facts import Violation
-from labkit.nodes.plain import counted
+from labkit.nodes.plain_data.plain import counted
 from labkit.nodes.program import Unwritten
 
 ORDERS = ("espresso;", "tea;", "cake;", "soup;")
@@ -46,7 +46,7 @@ HOSTILE = Link(delay_ms=(1, 30), loss=0.15, duplication=0.15, tail=0.05, tail_ms
 
 @checks("1.1", "the reply carries the same text", points=1)
 def echo_returns_the_text(program):
-    node = by_hand(program, "EchoServer", "n1", clients=("c1",))
+    node = node_harness(program, "EchoServer", "n1", clients=("c1",))
     for text in ("hello", "", "naïve ☕", "  Two  spaces \n", "x" * 500):
         node.sent.clear()
         node.deliver("c1", Echo(text))
@@ -66,7 +66,7 @@ def _excerpt(text):
 
 @checks("1.1", "exactly one reply goes to the sender", points=1)
 def echo_answers_the_asker(program):
-    node = by_hand(program, "EchoServer", "n1", peers=("n2",), clients=("c1", "c2"))
+    node = node_harness(program, "EchoServer", "n1", peers=("n2",), clients=("c1", "c2"))
     for asker, again in (("c2", ""), ("c1", ""), ("c1", " with the same text again"), ("n2", "")):
         before = len(node.sent)
         node.deliver(asker, Echo("hello"))
@@ -144,7 +144,7 @@ def ids_differ_between_nodes(program):
     look_at="what differs between two calls on the same node",
 )
 def ids_differ_in_one_life(program):
-    ids = ids_of(by_hand(program, "IdServer", "n1", peers=("n2", "n3"), clients=("c1",)), 3_000)
+    ids = ids_of(node_harness(program, "IdServer", "n1", peers=("n2", "n3"), clients=("c1",)), 3_000)
     again = first_repeat(ids)
     end_at_repeat(again)
     expect(
@@ -155,7 +155,7 @@ def ids_differ_in_one_life(program):
 
 @checks("1.2", "ids stay unique across restarts", points=2)
 def ids_differ_over_restarts(program):
-    node = by_hand(program, "IdServer", "n1", peers=("n2", "n3"), clients=("c1",))
+    node = node_harness(program, "IdServer", "n1", peers=("n2", "n3"), clients=("c1",))
     first = ids_of(node, 1_100)
     node.restart()
     calls = [(1, made) for made in range(1, 1_101)] + list(product(range(2, 14), range(1, 13)))
@@ -179,7 +179,7 @@ def expect_unbounded_incarnations(program, first):
 
     def ids_in(boots, count):
         disk = {"boots": boots - 1}
-        node = by_hand(program, "IdServer", "n1", peers=("n2", "n3"), clients=("c1",), storage=disk)
+        node = node_harness(program, "IdServer", "n1", peers=("n2", "n3"), clients=("c1",), storage=disk)
         return ids_of(node, count)
 
     node = _id_node(program, "n1", ("n1", "n2", "n3"))
@@ -202,7 +202,7 @@ def expect_unbounded_incarnations(program, first):
 
 def expect_unbounded_counter(program):
     """Ids must stay unique when `self.made` outgrows any fixed number of digits or bits."""
-    node = by_hand(program, "BusyIdServer", "n1", peers=("n2", "n3"), clients=("c1",))
+    node = node_harness(program, "BusyIdServer", "n1", peers=("n2", "n3"), clients=("c1",))
     calls = [(1, made) for made in sorted({stop + more for stop in BusyIdServer.stops for more in (0, 1)})]
     calls += [(boots, 1) for boots in range(2, 13)]
     seen = {}
@@ -224,7 +224,7 @@ def expect_unbounded_counter(program):
 
 @checks("1.2", "generating an id needs no communication", points=1, look_at="the messages that new_id sends")
 def ids_need_nobody(program):
-    node = by_hand(program, "IdServer", "n1", peers=("n2", "n3"), clients=("c1",))
+    node = node_harness(program, "IdServer", "n1", peers=("n2", "n3"), clients=("c1",))
     for _ in range(3):
         ids_of(node, 1)
         asked = [peer for peer, _ in node.sent if peer != "c1"]
@@ -235,14 +235,14 @@ def ids_need_nobody(program):
 
 
 def _id_node(program, name, names):
-    return by_hand(program, "IdServer", name, peers=tuple(n for n in names if n != name), clients=("c1",))
+    return node_harness(program, "IdServer", name, peers=tuple(n for n in names if n != name), clients=("c1",))
 
 
 # -- 1.3 The tabs ------------------------------------------------------------------------------------
 
 
 def server_of(program, role):
-    return by_hand(program, role, "n1", clients=("c1", "c2", "c3"))
+    return node_harness(program, role, "n1", clients=("c1", "c2", "c3"))
 
 
 ANSWERED = Requirement("a new request, or a retry of a session's latest request, gets a reply")
@@ -383,12 +383,12 @@ def time_out(node, timer=None):
 
 
 def client_of(program):
-    return by_hand(program, "RetryingClient", "c1", peers=("n1",))
+    return node_harness(program, "RetryingClient", "c1", peers=("n1",))
 
 
 def client_of_two_servers(program):
     """A client whose self.server is n2."""
-    return by_hand(program, "RetryingClient", "c7", peers=("n2", "n3"))
+    return node_harness(program, "RetryingClient", "c7", peers=("n2", "n3"))
 
 
 CALLS = (
@@ -1093,7 +1093,7 @@ def expect_no_session_evicted(program, role, count=1_100):
     replies = [Reply(f"s{place:04}", 1, None) for place in range(count)]
     tabs = tuple((reply.session, "") for reply in replies) if role == "DurableServer" else ()
     saved = {"tabs": tabs, "answered": tuple((reply.session, reply) for reply in replies)}
-    node = by_hand(program, role, "n1", clients=("c1",), storage=saved)
+    node = node_harness(program, role, "n1", clients=("c1",), storage=saved)
     ask(node, 1, "put", "table 4", "tea;")
     if role == "DurableServer":
         with Requirement("the saved state contains every key and every session"):
@@ -1250,7 +1250,7 @@ def duplicates_get_the_same_reply(program):
     with suppress(Unwritten):  # without exercise 1.8 nothing comes back after a crash
         last = Reply("c1", 5, "tea;")
         saved = {"tabs": (("table 4", "tea;"),), "answered": (("c1", last),)}
-        node = by_hand(program, "RecoveringServer", "n1", clients=("c1",), storage=saved)
+        node = node_harness(program, "RecoveringServer", "n1", clients=("c1",), storage=saved)
         sent = node.deliver("c1", Request("c1", 5, "append", "table 4", "tea;"))
         expect_equal(
             sent,
@@ -1357,7 +1357,7 @@ SAVED = {
 
 def recovered(program):
     """A server that boots, and finds on the disk what an earlier life has saved."""
-    return by_hand(program, "RecoveringServer", "n1", clients=("c1", "c2", "c3"), storage=SAVED)
+    return node_harness(program, "RecoveringServer", "n1", clients=("c1", "c2", "c3"), storage=SAVED)
 
 
 @checks("1.8", "a new server starts empty", points=1)
@@ -1430,7 +1430,7 @@ def answers_are_recovered(program):
         f"the request returned 'cake;' before the crash, but its duplicate returned {again!r} afterwards",
     )
     only_read = {"tabs": (), "answered": (("c1", Reply("c1", 1, None)),)}
-    node = by_hand(program, "RecoveringServer", "n1", clients=("c1", "c2"), storage=only_read)
+    node = node_harness(program, "RecoveringServer", "n1", clients=("c1", "c2"), storage=only_read)
     ask(node, 1, "put", "table 4", "tea;", "c2")
     text = ask(node, 1, "get", "table 4")
     expect(
@@ -1441,7 +1441,7 @@ def answers_are_recovered(program):
     )
     replies = (Reply("c1", 12, ""), Reply("c10", 1, None), Reply("c2", 3, "tea;"), Reply("c3", 3, "tea;"))
     saved = {"tabs": SAVED["tabs"], "answered": tuple((reply.session, reply) for reply in replies)}
-    node = by_hand(program, "RecoveringServer", "n1", clients=("c1",), storage=saved)
+    node = node_harness(program, "RecoveringServer", "n1", clients=("c1",), storage=saved)
     for which in ("first", "second"):
         state = node.attributes()
         for name, pairs in saved.items():
@@ -1458,7 +1458,7 @@ def answers_are_recovered(program):
         "tabs": tuple((key, "") for key in keys),
         "answered": tuple((key, Reply(key, 1, "")) for key in keys),
     }
-    state = by_hand(program, "RecoveringServer", "n1", storage=saved).attributes()
+    state = node_harness(program, "RecoveringServer", "n1", storage=saved).attributes()
     for name in saved:
         got = len(state[name])
         expect(

@@ -6,7 +6,7 @@ from itertools import product
 
 from given import Clerk, Letter, Order
 
-from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, scenarios, walks
+from labkit import Link, Requirement, System, Walk, checks, expect, node_harness, scenarios, walks
 from labkit.nodes.facts import Violation
 from labkit.runs.network import Stream
 
@@ -20,7 +20,7 @@ EVENT_NAMES = {"works": "local event", "sends": "send", "gets": "receive"}
 def clerk(program, role, id="n1", count=3):
     """A clerk among `count` of them."""
     everyone = [f"n{number}" for number in range(1, count + 1)]
-    return by_hand(program, role, id, peers=[other for other in everyone if other != id])
+    return node_harness(program, role, id, peers=[other for other in everyone if other != id])
 
 
 def works(node):
@@ -129,7 +129,7 @@ def expect_vector(node, source, received, before, wanted):
 @checks("2.2", "a local event increments the node's own entry", points=1)
 def vector_counts_own(program):
     for id, *peers in (("n1", "n2", "n3"), ("n2", "n1", "n3"), ("bob", "eve", "ada", "n1", "zoe")):
-        node, everyone = by_hand(program, "VectorClerk", id, peers=peers), sorted([id, *peers])
+        node, everyone = node_harness(program, "VectorClerk", id, peers=peers), sorted([id, *peers])
         for number in (1, 2, 3):
             before, wanted = (tuple(n if member == id else 0 for member in everyone) for n in (number - 1, number))
             expect_vector(node, None, None, before, wanted)
@@ -144,7 +144,7 @@ def vector_merges(program):
         known = (merged[0], merged[1] + 1, merged[2])
         expect_vector(node, "n1", received, before, known)
     for id, *peers in (("n2", "n1"), ("n10", "n1", "n2", "n3"), ("n3", "n1", "n10", "n2", "n4", "n5", "n6")):
-        node, everyone = by_hand(program, "VectorClerk", id, peers=peers), sorted([id, *peers])
+        node, everyone = node_harness(program, "VectorClerk", id, peers=peers), sorted([id, *peers])
         place, known = everyone.index(id), (0,) * len(everyone)
         for turn, peer in enumerate(peers * 2):
             # Some entries are ahead and some behind. No sender is ahead in the receiver's own entry.

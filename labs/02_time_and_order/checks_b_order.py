@@ -8,10 +8,21 @@ from random import Random
 
 from given import BALANCE, Ack, Marker, Post, Request, Transfer
 
-from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, expect_equal, scenarios, walks
+from labkit import (
+    Link,
+    Requirement,
+    System,
+    Walk,
+    checks,
+    expect,
+    expect_equal,
+    node_harness,
+    scenarios,
+    walks,
+)
 from labkit.judging.verdict import monitored
 from labkit.nodes.facts import Violation
-from labkit.nodes.plain import counted
+from labkit.nodes.plain_data.plain import counted
 from labkit.nodes.program import Unwritten
 
 SNAPSHOT = "Chandy & Lamport 1985"
@@ -25,7 +36,7 @@ UNTIL_MS = 3_000
 def members(program, role, id, count):
     """One member of a group of `count`."""
     everyone = [f"n{number}" for number in range(1, count + 1)]
-    return by_hand(program, role, id, peers=[other for other in everyone if other != id])
+    return node_harness(program, role, id, peers=[other for other in everyone if other != id])
 
 
 GROUPS = (
@@ -99,7 +110,7 @@ def author_by_author(program):
     for post, wanted, why in steps:
         expect_read(node, post, wanted, why)
     for id, *peers in GROUPS:
-        node, everyone = by_hand(program, "ForgetfulForum", id, peers=peers), sorted([id, *peers])
+        node, everyone = node_harness(program, "ForgetfulForum", id, peers=peers), sorted([id, *peers])
         count = dict.fromkeys(everyone, 0)
         for author in (*[peers[0]] * 4, *peers[1:], peers[-1]):
             other = next((peer for peer in reversed(peers) if peer != author), None)
@@ -159,7 +170,7 @@ def author_had_read(program):
     look_at="the entries in which self.count is ahead of post.clock",
 )
 def reader_knows_more(program):
-    node = by_hand(program, "ForgetfulForum", "bob", peers=("ada", "eve", "zoe"))
+    node = node_harness(program, "ForgetfulForum", "bob", peers=("ada", "eve", "zoe"))
     node.fire("bob.1")
     for number in (1, 2):
         expect_read(node, Post("ada", (number, 0, 0, 0), f"ada.{number}"), True, "no dependency is missing")
@@ -268,7 +279,7 @@ def copies_are_dropped(program):
         posts = two_threads(everyone, peers)
         backwards = posts[::-1]
         for arrivals in (backwards[:-1] + backwards, posts[2::3] + posts[1::3] + posts[::3] + posts):
-            expect_causal_delivery(by_hand(program, "CausalForum", id, peers=peers), everyone, arrivals)
+            expect_causal_delivery(node_harness(program, "CausalForum", id, peers=peers), everyone, arrivals)
     node, count = members(program, "CausalForum", "n2", 2), 110
     for number in (*range(2, count + 1), 1):
         node.deliver("n1", Post("n1", (number, 0), f"n1.{number}"))
@@ -280,7 +291,7 @@ def copies_are_dropped(program):
         rule=HOLD_BACK,
     )
     for seed, (id, *peers) in enumerate((*GROUPS[1:], GROUPS[1], GROUPS[2])):
-        expect_equal_texts_delivered(by_hand(program, "CausalForum", id, peers=peers), peers, Random(seed))
+        expect_equal_texts_delivered(node_harness(program, "CausalForum", id, peers=peers), peers, Random(seed))
 
 
 def random_posts(everyone, authors, random):
@@ -438,7 +449,7 @@ def waits_for_all(program):
         "still precede it",
     )
     for id, *peers in GROUPS[1:]:
-        node = by_hand(program, "TotalForum", id, peers=peers)
+        node = node_harness(program, "TotalForum", id, peers=peers)
         tell = Numbered(node)
         for turn, slow in enumerate(peers):  # each peer in turn is the last to reach the request
             time, author, before = 10 * turn + 8, peers[turn - 1], feed(node)
@@ -484,7 +495,7 @@ def by_time_and_author(program):
         rule=None if got[place:] else not_for_ever,
     )
     for authors in permutations(("n1", "n10", "n3")):
-        node = by_hand(program, "TotalForum", "n2", peers=("n1", "n10", "n3"))
+        node = node_harness(program, "TotalForum", "n2", peers=("n1", "n10", "n3"))
         tell = Numbered(node)
         node.fire("n2.1")
         for author in authors:
@@ -656,7 +667,7 @@ def markers(sent):
 def expect_snapshots_follow_model(program, names):
     """Compare the attributes in `names` with a model while the network reorders and duplicates messages."""
     for seed, (id, *peers) in enumerate((*GROUPS, GROUPS[1], GROUPS[1], GROUPS[2])):
-        random, node = Random(seed), by_hand(program, "Bank", id, peers=peers)
+        random, node = Random(seed), node_harness(program, "Bank", id, peers=peers)
         streams = {}
         for peer in peers:
             at = random.randrange(2, 5)
@@ -721,7 +732,7 @@ def sends_markers_first(program):
         )
     expect(len(sent) == 3, f"n1 sent {sent}, expected one marker for each of its three peers")
     for peers in (("n2",), ("n10", "n2", "n3", "n4", "n5", "n6")):
-        node = by_hand(program, "Bank", "n1", peers=peers)
+        node = node_harness(program, "Bank", "n1", peers=peers)
         node.fire("snapshot")
         seen = node.observe()
         for what, got, wanted, rule in (
@@ -888,7 +899,7 @@ def later_markers_end(program):
             f"n1 had already sent its markers, but sent {node.sent[before:]} when {source}'s marker arrived",
         )
     for id, *peers in GROUPS:
-        node = by_hand(program, "Bank", id, peers=peers)
+        node = node_harness(program, "Bank", id, peers=peers)
         tell = Numbered(node)
         tell(peers[-1], Marker)
         with suppress(Unwritten):  # transfers need exercise 2.10

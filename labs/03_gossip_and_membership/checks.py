@@ -26,19 +26,19 @@ from given import (
     star,
 )
 
-from labkit import Link, Requirement, System, by_hand, checks, expect, expect_equal, scenarios
+from labkit import Link, Requirement, System, checks, expect, expect_equal, node_harness, scenarios
 from labkit.nodes.facts import Violation
-from labkit.nodes.plain import counted as count_of
-from labkit.nodes.plain import differences
-from labkit.runs.nemesis import calm
+from labkit.nodes.plain_data.plain import counted as count_of
+from labkit.nodes.plain_data.plain import differences
 from labkit.runs.network import Stream
+from labkit.runs.simulator.nemesis import calm
 
 DEMERS = "Demers et al. 1987"
 NINE = tuple(f"n{number}" for number in range(1, 10))
 
 
 def tower_of(program, role="Tower", id="n5", ids=NINE):
-    return by_hand(program, role, id, peers=tuple(i for i in ids if i != id), clients=("c1", "c2"))
+    return node_harness(program, role, id, peers=tuple(i for i in ids if i != id), clients=("c1", "c2"))
 
 
 def seen(origin, *numbers):
@@ -871,7 +871,7 @@ def no_parcel_for_the_source(program):
 
 
 def counter_of(program, own=0):
-    node = by_hand(program, "Counter", "n1", peers=("n2", "n3", "n4"), clients=("c1", "c2"))
+    node = node_harness(program, "Counter", "n1", peers=("n2", "n3", "n4"), clients=("c1", "c2"))
     if own:
         node.deliver("c1", Request(1, "add", own))
     return node
@@ -963,7 +963,7 @@ def counts_are_answered(program):
         f"n1 had a count of 1 and received empty counts from n2; it sent {got}, expected its count to "
         "go to n2",
     )
-    node = by_hand(program, "Counter", "n2", peers=("n1", "n10", "n3", "n4"), clients=("c1", "c2"))
+    node = node_harness(program, "Counter", "n2", peers=("n1", "n10", "n3", "n4"), clients=("c1", "c2"))
     known = {}
     for source, counts in (
         ("n1", {}),
@@ -987,7 +987,7 @@ def counts_are_answered(program):
         expect_equal(merged, known, f"{what}; its state is wrong", rule=merge_is_a_maximum)
         expect_equal(got, wanted, f"{what}; the list of messages that it sent is wrong")
     for seed, peers in enumerate((("n1",), ("n1", "n10", "n3"), (*NINE[2:], "n1", "n10"))):
-        node = by_hand(program, "Counter", "n2", peers=peers, clients=("c1",))
+        node = node_harness(program, "Counter", "n2", peers=peers, clients=("c1",))
         expect_counter_follows_model(node, peers, Random(seed))
 
 

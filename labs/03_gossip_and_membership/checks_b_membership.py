@@ -28,11 +28,11 @@ from given import (
     messages_between_nodes,
 )
 
-from labkit import Link, Requirement, System, by_hand, checks, expect, expect_equal, scenarios
-from labkit.nodes.plain import counted
+from labkit import Link, Requirement, System, checks, expect, expect_equal, node_harness, scenarios
+from labkit.nodes.plain_data.plain import counted
 from labkit.nodes.program import Unwritten
-from labkit.runs.nemesis import LINKS, NODES, calm, swarm
 from labkit.runs.network import Stream
+from labkit.runs.simulator.nemesis import LINKS, NODES, calm, swarm
 
 SWIM = "Das, Gupta & Motivala 2002"
 PHI = "Hayashibara et al. 2004"
@@ -43,7 +43,7 @@ ALIVE, SUSPECT, DEAD = Status.ALIVE, Status.SUSPECT, Status.DEAD
 
 
 def watching(program, role="Heartbeats"):
-    return by_hand(program, role, "n1", peers=("n2", "n3", "n4"))
+    return node_harness(program, role, "n1", peers=("n2", "n3", "n4"))
 
 
 def suspects(node):
@@ -130,7 +130,7 @@ def trust_returns(program):
         ("Heartbeats", TIMEOUT_MS, ("n1", "n10")),
         ("PatientHeartbeats", PatientHeartbeats.limit_ms, ("n1", "n10", "n3", "n4", "n5")),
     ):
-        node = by_hand(program, role, "n2", peers=peers)
+        node = node_harness(program, role, "n2", peers=peers)
         for _ in ("first start", "restart"):
             silent = dict.fromkeys(peers, 0)
             for peer, other in pairwise(peers * 2):
@@ -159,7 +159,7 @@ def beaten(program, intervals, peer="n2", *, alone=False):
 
     Its other peers stay silent, so their φ reaches the cap. With `alone`, it has no other peers.
     """
-    node = by_hand(program, "PhiDetector", "n1", peers=(peer,)) if alone else watching(program, "PhiDetector")
+    node = node_harness(program, "PhiDetector", "n1", peers=(peer,)) if alone else watching(program, "PhiDetector")
     for interval in intervals:
         node.pass_ms(interval)
         node.deliver(peer, Heartbeat())
@@ -275,7 +275,7 @@ def expect_levels(program, steps, *, skip=0):
 
     φ is compared before and after each heartbeat, except during the first `skip` steps.
     """
-    node = by_hand(program, "PhiDetector", "n1", peers=("n10", "n2"))
+    node = node_harness(program, "PhiDetector", "n1", peers=("n10", "n2"))
     intervals, silent = {"n10": [75, 125], "n2": [75, 125]}, {"n10": 0, "n2": 0}
 
     def compare():
@@ -352,7 +352,7 @@ PIGGYBACKED = Requirement("each request carries self.updates_for(helper)")
 
 def member_of(program, count=8, id="n1"):
     ids = [f"n{number}" for number in range(1, count + 1)]
-    return by_hand(program, "Swim", id, peers=tuple(i for i in ids if i != id), clients=("c1",))
+    return node_harness(program, "Swim", id, peers=tuple(i for i in ids if i != id), clients=("c1",))
 
 
 def unanswered(node):
@@ -454,7 +454,7 @@ def few_helpers(program):
             )
             answer_it(node, target, number)
     for peers in (("n1", "n10", "n11"), ("n1", "n10", "n3", "n4"), tuple(f"n{n}" for n in range(3, 23))):
-        node = by_hand(program, "Swim", "n2", peers=peers, clients=("c1",))
+        node = node_harness(program, "Swim", "n2", peers=peers, clients=("c1",))
         for _ in range(8):
             target, number, asked = unanswered(node)
             others, able = [to for to, _ in asked], by_number(set(peers) - {target})
@@ -630,7 +630,7 @@ def incarnations_survive(program):
             "expected a higher one; otherwise its updates look stale",
             look_at="whether every refutation saves the new incarnation",
         )
-    node, current = by_hand(program, "Swim", "n10", peers=("n1", "n2", "n3"), storage={"incarnation": 7}), 8
+    node, current = node_harness(program, "Swim", "n10", peers=("n1", "n2", "n3"), storage={"incarnation": 7}), 8
     for status, said in (
         (SUSPECT, 7),
         (DEAD, 8),
@@ -822,7 +822,7 @@ def suspicion_has_a_timer(program):
         rule=precedence_is_kept,
     )
     peers = ("n1", "n10", "n3")
-    node = by_hand(program, "Swim", "n2", peers=("n4", *peers), storage={"incarnation": 4})
+    node = node_harness(program, "Swim", "n2", peers=("n4", *peers), storage={"incarnation": 4})
     table = {peer: Update(peer, ALIVE, 0) for peer in ("n4", *peers)}
     for update in (
         Update("n10", SUSPECT, 9),

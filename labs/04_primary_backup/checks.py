@@ -23,10 +23,21 @@ from given import (
     members,
 )
 
-from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, questions, scenarios, walks
+from labkit import (
+    Link,
+    Requirement,
+    System,
+    Walk,
+    checks,
+    expect,
+    model_based_test,
+    node_harness,
+    scenarios,
+    walks,
+)
 from labkit.judging.verdict import trial
 from labkit.nodes.facts import Violation
-from labkit.nodes.plain import counted, differences
+from labkit.nodes.plain_data.plain import counted, differences
 from labkit.nodes.program import Unwritten
 from labkit.runs.network import Stream
 
@@ -40,7 +51,7 @@ REPLY_FIELDS = Requirement("the Reply goes to the source, with the request's ses
 
 
 def async_store(program):
-    return by_hand(program, "AsyncStore", "n1", peers=("n2",), clients=("c1", "c2"))
+    return node_harness(program, "AsyncStore", "n1", peers=("n2",), clients=("c1", "c2"))
 
 
 def ask(node, client, number, f, key, value=None):
@@ -170,7 +181,7 @@ SERVERS = ("n1", "n2", "n3", "n10")
 
 def hearing(program, role="RollCall", storage=None):
     """A view service of some kind, and the servers that may ping it."""
-    return by_hand(program, role, VIEW_SERVICE, peers=SERVERS, clients=("c1",), storage=storage)
+    return node_harness(program, role, VIEW_SERVICE, peers=SERVERS, clients=("c1",), storage=storage)
 
 
 def ping(node, id, life=1, number=0):
@@ -564,7 +575,7 @@ def dead_backup_is_removed(program):
     tick(node, DEAD_TICKS, *keep(node, "n2", "n3"))
     tick(node, DEAD_TICKS, *keep(node, "n2", "n1"))
     expect_view(node, "n2", "n1", "the backup n3 is dead, and the deposed primary n1 is pinging again")
-    questions(program, ViewChanges, nodes=3, longest=30)
+    model_based_test(program, ViewChanges, nodes=3, longest=30)
 
 
 @checks(
@@ -747,7 +758,7 @@ def acknowledges_one_view(program):
     expect_view(
         node, "n1", "n3", f"n1 acknowledged view {old} with the backup n2, but died before it acknowledged n3"
     )
-    questions(program, AcknowledgedViewChanges, nodes=3, longest=30)
+    model_based_test(program, AcknowledgedViewChanges, nodes=3, longest=30)
 
 
 # -- Part V: the view service --------------------------------------------------------------------

@@ -26,19 +26,19 @@ from labkit import (
     Requirement,
     System,
     Walk,
-    by_hand,
     checks,
     expect,
     expect_equal,
     linearizable,
+    node_harness,
     scenarios,
     walks,
 )
 from labkit.consistency.models import KeyValue
-from labkit.nodes.plain import counted
+from labkit.nodes.plain_data.plain import counted
 from labkit.nodes.program import Unwritten
-from labkit.runs.nemesis import Nemesis, calm
 from labkit.runs.network import Stream
+from labkit.runs.simulator.nemesis import Nemesis, calm
 
 SETTLE_MS = 600
 """From a crash or a restart until both seats are filled, and the backup is up to date."""
@@ -50,7 +50,7 @@ NEW_REQUEST = Requirement("a new request is executed, and its Reply has its sess
 
 
 def alone(program):
-    return by_hand(program, "Alone", "n1", peers=("n2", VIEW_SERVICE), clients=("c1", "c2"))
+    return node_harness(program, "Alone", "n1", peers=("n2", VIEW_SERVICE), clients=("c1", "c2"))
 
 
 def one(node, client, number, f, key, value=None):
@@ -223,7 +223,7 @@ def brought_up_to_date(program):
 def store(program, role="Pair", id="n1", storage=None):
     others = [other for other in ("n1", "n2", "n3") if other != id]
     peers = (*others, VIEW_SERVICE)
-    return by_hand(program, role, id, peers=peers, clients=("c1", "c2", "c3"), storage=storage)
+    return node_harness(program, role, id, peers=peers, clients=("c1", "c2", "c3"), storage=storage)
 
 
 def tell(node, number, primary, backup=None):

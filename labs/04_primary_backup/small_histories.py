@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from labkit import check_linearizable, history_figure
 from labkit.consistency.models import Register
-from labkit.figures.history import HistoryFigure
+from labkit.figures.diagrams.history import HistoryFigure
 from labkit.nodes.history import History
 
 

@@ -13,11 +13,11 @@ from labkit import (
     Requirement,
     System,
     Walk,
-    by_hand,
     checks,
     expect,
     expect_equal,
-    questions,
+    model_based_test,
+    node_harness,
     scenarios,
     walks,
 )
@@ -65,7 +65,7 @@ def shelves(count):
 
 
 def store_of(program, role, count=3, id="c1"):
-    return by_hand(program, role, id, peers=shelves(count))
+    return node_harness(program, role, id, peers=shelves(count))
 
 
 def outcome_rule(got, wanted):
@@ -262,7 +262,7 @@ def confirmations_are_replicas(program):
         look_at="whether your count starts again for each write",
         rule=Requirement("a write counts only its own acknowledgements"),
     )
-    questions(program, Calls)
+    model_based_test(program, Calls)
 
 
 # -- 5.2 A read waits for R ----------------------------------------------------------------------
@@ -406,7 +406,7 @@ def reads_are_apart(program):
         f"R = 2: n1 replied {NEW} to a read that timed out, and both replies to the next read were {OLD}; its "
         f"outcome is {got}, expected ('ok', 'old')",
     )
-    questions(program, Reads)
+    model_based_test(program, Reads)
 
 
 class Reads(Calls):
@@ -503,7 +503,7 @@ def tag_outbids_its_own(program):
         f"c1's write with tag {tag} timed out, and its next query found only {OLD[0]}; it chose {later}, "
         f"expected a number above {tag[0]}",
     )
-    questions(program, Shared)
+    model_based_test(program, Shared)
     repeated_writes(store_of(program, "ManyR2W2"))
 
 
@@ -707,7 +707,7 @@ def repair_of_latecomers(program):
     for turn, order in enumerate(sorted(set(permutations((0, 1, 2, 2, 2))))):
         tags = (turn + 9, "c9"), (turn + 10, "c10"), (turn + 10, "c9")
         expect_repairs(node, [(tags[rank], f"written with {tags[rank]}") for rank in order])
-    questions(program, Repairs)
+    model_based_test(program, Repairs)
 
 
 def expect_repairs(node, pairs):
@@ -913,7 +913,7 @@ MEETING = ((3, 2, 2), (3, 1, 3), (3, 3, 1), (5, 2, 4), (5, 3, 3))
 )
 def regular_in_any_order(program):
     for model in (Calls, Reads, Shared, Repairs):
-        questions(program, model, nodes=12, longest=60)
+        model_based_test(program, model, nodes=12, longest=60)
     for n, r, w in MEETING:
         limits = Walk(steps_max=90, duplicates=True, timers=2)
         walks(program, shop(f"OneR{r}W{w}", n, "wwww", "rrrr"), count=40, limits=limits, judge=is_regular)

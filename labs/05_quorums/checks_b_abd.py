@@ -22,17 +22,18 @@ from labkit import (
     Requirement,
     System,
     Walk,
-    by_hand,
     checks,
     expect,
     expect_equal,
     linearizable,
-    questions,
+    model_based_test,
+    node_harness,
     scenarios,
     walks,
 )
 from labkit.consistency.models import Register
-from labkit.judging.verdict import Broken, monitored, trial
+from labkit.judging.verdict import monitored, trial
+from labkit.judging.verdicts.check_types import CheckViolation
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import Unwritten
 from labkit.runs.network import Stream
@@ -94,7 +95,7 @@ ATOMIC = {
 
 
 def replica_of(program):
-    return by_hand(program, "Replica", "n1", peers=("n2", "n3"), clients=("c1", "c2", "c9", "c10"))
+    return node_harness(program, "Replica", "n1", peers=("n2", "n3"), clients=("c1", "c2", "c9", "c10"))
 
 
 def asked(node, client="c2"):
@@ -205,7 +206,7 @@ def replica_survives(program):
         got == ((3, "c1"), "value 3"),
         f"after three updates and three restarts, n1 has {got}, expected ((3, 'c1'), 'value 3')",
     )
-    node = by_hand(program, "StandIn", "n1", peers=("n2", "n3"), clients=("c1", "c2"))
+    node = node_harness(program, "StandIn", "n1", peers=("n2", "n3"), clients=("c1", "c2"))
     node.deliver("c1", Update(1, (1, "c1"), "value 1"))
     node.deliver("n2", Handoff((9, "c1"), "value 9"))  # in part c a replica gets its values on this way, too
     node.deliver("c1", Update(2, (5, "c1"), "value 5"))
@@ -268,7 +269,7 @@ def signs(count):
 
 def writer_of(program, count=3):
     """A client whose operations have one phase, so that 5.9 and 5.10 are not needed."""
-    return by_hand(program, "SingleWriter", "c1", peers=signs(count))
+    return node_harness(program, "SingleWriter", "c1", peers=signs(count))
 
 
 def answer(node, *replicas):
@@ -282,11 +283,11 @@ def deliver_reply(node, replica, reply):
     is_over = node.attributes()["pending"] is None
     try:
         node.deliver(replica, reply)
-    except Broken as broken:
+    except CheckViolation as broken:
         if not is_over:
             raise
         what = f"a reply arrived after c1's operation had ended, when self.pending was None; {broken.what}"
-        raise Broken(what, rule=replies_after_the_end) from None
+        raise CheckViolation(what, rule=replies_after_the_end) from None
 
 
 class Writes(Calls):
@@ -358,7 +359,7 @@ def majority_ends_the_phase(program):
 
 def replies_during_attempt(program, attempt):
     """Replies count in every attempt of both phases, and leave `self.tries` to the timeout handler."""
-    node = by_hand(program, "TwoPhaseWriter", "c1", peers=signs(3))
+    node = node_harness(program, "TwoPhaseWriter", "c1", peers=signs(3))
     operation = node.invoke("write", None, "value")
     for reply, delayed in ((QueryReply(1, *OLD), None), (UpdateReply(2), QueryReply(1, *OLD))):
         for _ in range(attempt - 1):
@@ -491,7 +492,7 @@ def stale_replies_do_not_count(program):
             f"{got}, expected it to be pending",
             look_at="any count of replies that you keep besides self.replies",
         )
-    node = by_hand(program, "TwoPhaseWriter", "c1", peers=signs(3))
+    node = node_harness(program, "TwoPhaseWriter", "c1", peers=signs(3))
     operation = node.invoke("write", None, "value")
     tell(node, n3=OLD, n1=NEW)
     expect(
@@ -523,7 +524,7 @@ def stale_replies_do_not_count(program):
         f"n3 and n1 replied in both phases; the outcome is {got}, expected ('ok', None)",
         rule=majority_ends_the_phase,
     )
-    questions(program, Writes)
+    model_based_test(program, Writes)
 
 
 def let_it_give_up(node):
@@ -630,7 +631,7 @@ def retransmits(program):
         f"none of five replicas has replied; after a timeout, c1 retransmitted to {asked_again}, expected "
         "all five",
     )
-    node = by_hand(program, "TwoPhaseWriter", "c1", peers=signs(10))
+    node = node_harness(program, "TwoPhaseWriter", "c1", peers=signs(10))
     node.invoke("write", None, "value")
     for kind in (Query, Update):
         request, silent = node.sent_to("n1", kind), set(signs(10))
@@ -690,7 +691,7 @@ def silence_is_unknown(program):
             "('info', None), which means unknown",
             rule=None if got else ATTEMPTS,
         )
-    node = by_hand(program, "TwoPhaseWriter", "c1", peers=signs(3))
+    node = node_harness(program, "TwoPhaseWriter", "c1", peers=signs(3))
     for f in ("read", "write"):
         operation = node.invoke(f, None, "value" if f == "write" else None)
         node.fire()
@@ -734,14 +735,14 @@ def goes_on_after_giving_up(program):
         node.outcome(second) == ("ok", None),
         f"c1 gave up on one write; the outcome of the next is {node.outcome(second)}, expected ('ok', None)",
     )
-    questions(program, Tries)
+    model_based_test(program, Tries)
 
 
 # -- 5.9 Reading ---------------------------------------------------------------------------------
 
 
 def client_of(program, count=3, id="c1"):
-    return by_hand(program, "RegisterClient", id, peers=signs(count))
+    return node_harness(program, "RegisterClient", id, peers=signs(count))
 
 
 def tell(node, **found):
@@ -983,7 +984,7 @@ def read_waits_for_the_write_back(program):
             f"c1's last write timed out, and its next read found that write on n1 alone; the read ended as "
             f"{node.outcome(operation)}, expected a write-back first",
         )
-    questions(program, RegisterReads)
+    model_based_test(program, RegisterReads)
 
 
 @STARTS_UPDATE
@@ -1144,7 +1145,7 @@ def unfinished_tags_are_not_reused(program):
         f"chose {second}, expected a number above {first[0]}",
         rule=NUMBERS_RISE,
     )
-    questions(program, RegisterCalls)
+    model_based_test(program, RegisterCalls)
     repeated_writes(client_of(program))
 
 
@@ -1194,7 +1195,7 @@ def is_atomic(run):
 )
 def atomic_in_any_order(program):
     for model in (Tries, RegisterCalls):
-        questions(program, model, nodes=20, longest=60)
+        model_based_test(program, model, nodes=20, longest=60)
     any_order = Walk(steps_max=100, duplicates=True)
     walks(
         program,

@@ -25,11 +25,11 @@ from labkit import (
     Requirement,
     System,
     Walk,
-    by_hand,
     checks,
     expect,
     expect_equal,
-    questions,
+    model_based_test,
+    node_harness,
     scenarios,
     walks,
 )
@@ -71,7 +71,7 @@ DURABLE = {"the newest acknowledged write is not lost": Requirement("the newest 
 )
 def homes_first(program):
     for count in (3, 5, 7):
-        node = by_hand(program, "SloppyStore", "c1", peers=shelves(count))
+        node = node_harness(program, "SloppyStore", "c1", peers=shelves(count))
         for turn in range(2):
             before = len(node.sent)
             operation = node.invoke("write", None, f"value {turn}")
@@ -136,7 +136,7 @@ def stand_ins_in_order(program):
             f"with {', '.join(down)} down out of {count} replicas, c1's writes (replica: owner) are wrong",
             rule=targets_rule(got, wanted),
         )
-    node = by_hand(program, "SafeStore", "c1", peers=shelves(6))
+    node = node_harness(program, "SafeStore", "c1", peers=shelves(6))
     for down, wanted in ((("n1", "n4"), {"n2": None, "n3": None, "n5": "n1"}), (("n2",), {"n1": None, "n3": None, "n4": "n2"})):
         got = chosen(program, 6, down, node)
         expect_equal(
@@ -146,7 +146,7 @@ def stand_ins_in_order(program):
             rule=targets_rule(got, wanted),
         )
     peers = ("n10", "n11", "n2", "n30", "n4", "n5", "n7")
-    node = by_hand(program, "SafeStore", "c1", peers=peers)
+    node = node_harness(program, "SafeStore", "c1", peers=peers)
     for down, wanted in (
         (("n10", "n11", "n2"), {"n30": "n10", "n4": "n11", "n5": "n2"}),
         (("n10", "n2", "n4"), {"n11": None, "n30": "n10", "n5": "n2"}),
@@ -162,7 +162,7 @@ def stand_ins_in_order(program):
             look_at="the order of self.peers, which need not be the numeric order of the ids",
             rule=targets_rule(got, wanted),
         )
-    node = by_hand(program, "SloppyStore", "c1", peers=shelves(6))
+    node = node_harness(program, "SloppyStore", "c1", peers=shelves(6))
     node.invoke("write", None, "mine")
     answers(node, "n1")
     node.fire()
@@ -212,7 +212,7 @@ def sent_again(node, down):
 
 def chosen(program, count, down, node=None):
     """Where a client that wants N confirmations writes when these stay silent: {replica: owner or None}."""
-    node = node or by_hand(program, "SafeStore", "c1", peers=shelves(count))
+    node = node or node_harness(program, "SafeStore", "c1", peers=shelves(count))
     node.sent.clear()
     operation, heard = node.invoke("write", None, "mine"), 0
     for _ in range(TRIES_MAX):
@@ -245,7 +245,7 @@ def _answer(message):
 
 
 def stand_in(program, storage=None):
-    return by_hand(program, "StandIn", "n4", peers=shelves(6), clients=("c1", "c2"), storage=storage)
+    return node_harness(program, "StandIn", "n4", peers=shelves(6), clients=("c1", "c2"), storage=storage)
 
 
 def handed_off(node):
@@ -511,7 +511,7 @@ def hints_survive(program):
             look_at="whether you save after every change" if was_held else "",
             rule=None if was_held else HINT_PER_OWNER,
         )
-    questions(program, Hints)
+    model_based_test(program, Hints)
 
 
 # -- 5.13 A hint is let go ------------------------------------------------------------------------
@@ -638,7 +638,7 @@ def confirmations_come_twice(program):
         f"n1 acknowledged twice, and n3 acknowledged a hint that n4 never held; n4 handed off {got}, "
         "expected only the hint for n2",
     )
-    questions(program, Hints)
+    model_based_test(program, Hints)
 
 
 # -- 5.14 Answering for others -------------------------------------------------------------------
@@ -709,7 +709,7 @@ def answers_with_the_newest(program):
         node.deliver("c2", Query(9))
         got, wanted = node.sent_to("c2", QueryReply), QueryReply(9, message.tag, message.value)
         expect_equal(got, wanted, f"after {message}, n4's reply to a query is wrong")
-    questions(program, Holding)
+    model_based_test(program, Holding)
 
 
 # -- Part H: stand-ins and hints -------------------------------------------------------------------
@@ -818,7 +818,7 @@ def reads_its_writes(program):
     invariants=DURABLE,
 )
 def hints_reach_home(program):
-    questions(program, Holding, nodes=20, longest=60)
+    model_based_test(program, Holding, nodes=20, longest=60)
 
     def play(run):
         chance = Stream(run.seed, "homes")

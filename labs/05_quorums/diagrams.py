@@ -8,7 +8,7 @@ from given import Handoff, HandoffReply, HintedUpdate, Query, QueryReply, Update
 
 from labkit import Node, NodeId, simulate
 from labkit.nodes.trace import Trace
-from labkit.runs.simulation import Simulation
+from labkit.runs.simulator.simulation import Simulation
 
 Script = list[tuple[float, NodeId, NodeId, Any]]
 """Messages as (time in ms, sender, recipient, message)."""

@@ -20,7 +20,18 @@ from given import (
     joined,
 )
 
-from labkit import Link, Requirement, System, Walk, checks, dice, expect, expect_equal, scenarios, walks
+from labkit import (
+    Link,
+    Requirement,
+    System,
+    Walk,
+    checks,
+    expect,
+    expect_equal,
+    scenarios,
+    seeded_random,
+    walks,
+)
 from labkit.judging.verdict import trial
 from labkit.nodes.facts import Violation
 from labkit.runs.network import Stream
@@ -76,7 +87,7 @@ class Scenario:
 
 def expect_laws(program, values, count):
     """Merging any of these values is commutative, associative and idempotent."""
-    draw = dice("laws")
+    draw = seeded_random("laws")
     for _ in range(trial().count(count)):
         a, b, c = (draw.choice(values) for _ in range(3))
         ab = call(program, a, "merge", b)
@@ -321,7 +332,7 @@ def is_covered(old, new):
 
 @checks("6.2", "merging siblings is commutative, associative, idempotent", points=2)
 def siblings_merge_lawfully(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(trial().count(8)):
         states = random_siblings(draw, 7)
         for a, b in (draw.sample(states, 2) for _ in range(6)):
@@ -441,7 +452,7 @@ def described(versions):
 )
 def dots_are_unique(program):
     state, used = DottedSiblings(), set()
-    draw = dice()
+    draw = seeded_random()
     for turn in range(12):
         context = draw.choice((vector(), state.context()))
         before, replica = state.versions, draw.choice(("n1", "n2"))
@@ -507,7 +518,7 @@ def history_of_puts(program, draw, steps):
 @checks("6.3", "random writes and merges keep exactly the versions that were not overwritten", points=2)
 def dotted_histories(program):
     for number in range(trial().count(20)):
-        for id, state, wanted in history_of_puts(program, dice(number), 14):
+        for id, state, wanted in history_of_puts(program, seeded_random(number), 14):
             expect_equal(
                 sorted(state.values()),
                 wanted,
@@ -640,7 +651,7 @@ def deletions_are_empty(program):
 
 @checks("6.4", "resolution does not depend on order, grouping or duplicates", points=2)
 def resolving_is_lawful(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(trial().count(30)):
         key, pool = draw.choice((("cart/x", CARTS), ("account/x", ACCOUNTS)))
         a, b, c = (draw.choice(pool) for _ in range(3))

@@ -19,10 +19,10 @@ from given import (
     VersionVector,
 )
 
-from labkit import Requirement, System, Walk, checks, dice, expect, scenarios, walks
+from labkit import Requirement, System, Walk, checks, expect, scenarios, seeded_random, walks
 from labkit.judging.verdict import trial
 from labkit.nodes.facts import Violation
-from labkit.nodes.plain import counted
+from labkit.nodes.plain_data.plain import counted
 
 BIENIUSA = "Bieniusa et al. 2012"
 ROH = "Roh et al. 2011"
@@ -68,7 +68,7 @@ class Life:
 def expect_strong_convergence(program, empty, change, wanted, *, lives, steps):
     """Replicas that have heard the same changes have equal states, and read what is `wanted` of them."""
     for number in range(trial().count(lives)):
-        life, seen = Life(program, empty, change, dice(number)), {}
+        life, seen = Life(program, empty, change, seeded_random(number)), {}
         for _ in range(steps):
             id = life.step()
             state = life.states[id]
@@ -651,7 +651,7 @@ def as_written(life, heard):
 
 @checks("6.8", "a local edit takes effect at the requested position", points=2)
 def typed_where_it_was_typed(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(trial().count(8)):
         life = Life(program, Text(), typing, draw)
         for _ in range(24):

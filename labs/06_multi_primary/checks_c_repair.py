@@ -23,11 +23,11 @@ from given import (
     repair_cost,
 )
 
-from labkit import Link, Requirement, System, by_hand, checks, dice, expect, scenarios
-from labkit.judging.error_attribution import COPY_NOTE
+from labkit import Link, Requirement, System, checks, expect, node_harness, scenarios, seeded_random
 from labkit.judging.verdict import trial
+from labkit.judging.verdicts.error_attribution import COPY_NOTE
 from labkit.nodes.facts import Violation
-from labkit.nodes.plain import counted
+from labkit.nodes.plain_data.plain import counted
 from labkit.runs.network import Stream
 
 JUPITER = "Nichols et al. 1995"
@@ -199,7 +199,7 @@ def carried(program, edit, others):
 
 @checks("6.9", "two editors converge after several concurrent edits each", points=2)
 def tp1_of_sequences(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(trial().count(120)):
         text = "abcdefgh"[: draw.randint(0, 8)]
         mine, left = sequence(draw, text, "n1", draw.randint(1, 4))
@@ -318,7 +318,7 @@ CURRENT_DATA = Requirement(
 
 
 def store(program, shelf, id="n1", peers=("n2", "n3")):
-    return by_hand(program, "MerkleStore", id, peers=peers, storage={"items": shelf.items})
+    return node_harness(program, "MerkleStore", id, peers=peers, storage={"items": shelf.items})
 
 
 def hashes(levels, level, places):
@@ -564,7 +564,7 @@ def typists(*works, reads=45):
 
 def two_texts(chance_name):
     """What two people type: letters of their own, at random places, with a few deletions."""
-    draw, works = dice(chance_name), []
+    draw, works = seeded_random(chance_name), []
     for letters in ("abcdefghij", "klmnopqrst"):
         work = []
         for letter in letters:

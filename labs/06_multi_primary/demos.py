@@ -20,7 +20,7 @@ from given import (
     bucket_of,
 )
 
-from labkit import by_hand, simulate
+from labkit import node_harness, simulate
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.demonstrations import Scripted, Step
 from labkit.notebook.demonstrations import your_code as your_code
@@ -77,7 +77,7 @@ def exchange(items_of_n1: dict[str, int], items_of_n2: dict[str, int]) -> list[A
     """Run one anti-entropy exchange between two MerkleStores, and return its first 100 messages."""
     program = LocalProgram.of(MerkleStore)
     nodes = {
-        id: by_hand(program, "MerkleStore", id, peers=[peer], storage={"items": as_pairs(items)})
+        id: node_harness(program, "MerkleStore", id, peers=[peer], storage={"items": as_pairs(items)})
         for id, peer, items in (("n1", "n2", items_of_n1), ("n2", "n1", items_of_n2))
     }
     in_flight = [("n1", "n2", message) for message in nodes["n1"].fire("repair")]

@@ -29,9 +29,9 @@ from given import (
 from labkit import Link, Operation, Requirement, System, check_linearizable, checks, expect, scenarios
 from labkit.consistency import check_causal, check_convergence, check_sequential, check_sessions
 from labkit.consistency.models import Register
-from labkit.judging.error_attribution import COPY_NOTE
 from labkit.judging.verdict import trial
-from labkit.nodes.plain import counted
+from labkit.judging.verdicts.error_attribution import COPY_NOTE
+from labkit.nodes.plain_data.plain import counted
 from labkit.nodes.program import Unwritten
 from labkit.runs.network import Stream
 

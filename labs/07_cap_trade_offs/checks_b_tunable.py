@@ -24,20 +24,20 @@ from labkit import (
     Requirement,
     System,
     Walk,
-    by_hand,
     checks,
     expect,
     expect_equal,
     linearizable,
-    questions,
+    model_based_test,
+    node_harness,
     scenarios,
     walks,
 )
 from labkit.consistency import check_bounded_staleness, check_sessions
 from labkit.consistency.models import Register
-from labkit.judging.verdict import Broken
+from labkit.judging.verdicts.check_types import CheckViolation
 from labkit.nodes.facts import Violation
-from labkit.nodes.plain import counted
+from labkit.nodes.plain_data.plain import counted
 from labkit.nodes.program import Unwritten
 from labkit.runs.network import Stream
 
@@ -77,7 +77,7 @@ def in_words(outcome):
 
 
 def client_of(program, role="TunableClient", count=5, id="c1"):
-    return by_hand(program, role, id, peers=replicas(count))
+    return node_harness(program, role, id, peers=replicas(count))
 
 
 def found(node, **answers):
@@ -574,7 +574,7 @@ def operations_end_with_their_tag(program):
                 confirm(node, *replicas(count))
             tag, _ = node.observe()["ended"]
             expect(tag == wanted, f"a {call[0]} completed with the tag {tag}, expected {wanted}")
-    questions(program, Operations, nodes=2, longest=50)
+    model_based_test(program, Operations, nodes=2, longest=50)
 
 
 # -- 7.6 Too few answers --------------------------------------------------------------------------------
@@ -732,7 +732,7 @@ def goes_on_afterwards(program):
         node.fire("patience")
         got = node.outcome(operation)
         expect(got == ("fail", None), f"a {call[0]} had ended as {in_words(ended)}; the next write timed out in the query phase and ended as {in_words(got)}, expected 'failed'")
-    questions(program, Timeouts, nodes=2, longest=40)
+    model_based_test(program, Timeouts, nodes=2, longest=40)
 
 
 class Timeouts(Operations):
@@ -800,7 +800,7 @@ def keys_are_remembered_apart(program):
     read_one(node, "milk", OLD)
     told = seen_by(node, "tea"), seen_by(node, "milk")
     expect(told == (NEW[0], OLD[0]), f"tea was read as {NEW} and milk as {OLD}, but self.seen has {told}")
-    questions(program, SeenTags, nodes=2, longest=40)
+    model_based_test(program, SeenTags, nodes=2, longest=40)
 
 
 class SeenTags(Operations):
@@ -967,9 +967,9 @@ def sessions_at_every_level(program):
                 node.sent_to("n1", Keep)
             try:
                 confirm(node, "n1", "n2", "n3")
-            except Broken as broken:
+            except CheckViolation as broken:
                 what = f"the read was in its update phase, whose replies have no tags; {broken.what}"
-                raise Broken(what, rule=GOES_ON) from None
+                raise CheckViolation(what, rule=GOES_ON) from None
         expect(
             node.outcome(operation) == ("ok", "new"),
             f"a read at {level} got a reply that is new enough, and every acknowledgement that it needs; its outcome "
@@ -989,7 +989,7 @@ def sessions_at_every_level(program):
             look_at="whether your decision depends on the level" if continued else "",
             rule=None if continued else GOES_ON,
         )
-    questions(program, Sessions, nodes=2, longest=50)
+    model_based_test(program, Sessions, nodes=2, longest=50)
 
 
 class Sessions(SeenTags):

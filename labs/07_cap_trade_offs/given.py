@@ -210,9 +210,9 @@ STORES = {
 
 def raft_store() -> Made:
     """Lab 10's Raft store. After that lab, add it with ``STORES["raft"] = raft_store()``."""
-    from labkit.nodes.bundle import base_module
-    from labkit.notebook.answers import program
-    from labkit.notebook.lab import load_lab
+    from labkit.loading.bundle import base_module
+    from labkit.notebook.course.lab import load_lab
+    from labkit.notebook.program.answers import program
 
     lab10 = base_module(program(load_lab("10")))
 
@@ -226,8 +226,8 @@ def raft_store() -> Made:
 
 def whose_stores() -> None:
     """Print how many exercises of labs 04 to 06 use your answers, and how many use other solutions."""
-    from labkit.notebook.answers import NOBODY, find
-    from labkit.notebook.lab import load_lab
+    from labkit.notebook.course.lab import load_lab
+    from labkit.notebook.program.answers import NOBODY, find
 
     for lab in map(load_lab, ("04", "05", "06")):
         whose = Counter(find(lab, id)[0] for id in lab.questions() if id[-1].isdigit())
@@ -384,8 +384,8 @@ def classify(store: str) -> Any:
 
 def verdicts(runs: Mapping[str, Any]) -> str:
     """A table of each store's predicted model and the result of `Evidence.level`."""
-    from labkit.notebook.answers import kept
-    from labkit.notebook.lab import load_lab
+    from labkit.notebook.course.lab import load_lab
+    from labkit.notebook.program.answers import kept
 
     guesses = kept(load_lab("07"))["predictions"]
     lines = [f"{'':18} {'your guess':14} its history"]
@@ -916,9 +916,9 @@ def each_of(function: Any, tasks: Iterable[tuple[Any, ...]]) -> list[dict[str, A
     """
     from labkit.cluster import ClusterError
     from labkit.cluster.tasks import measure
-    from labkit.nodes.bundle import Section, loading
-    from labkit.notebook.exercise import current_bundle
-    from labkit.notebook.lab import load_lab
+    from labkit.loading.bundle import Section, loading
+    from labkit.notebook.course.lab import load_lab
+    from labkit.notebook.program.exercise import current_bundle
 
     if loading():  # each task loads the program again, so this call would never end
         raise RuntimeError("each_of cannot run while the program is loaded for a check or task; the cell is skipped")

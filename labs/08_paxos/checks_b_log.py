@@ -37,23 +37,23 @@ from labkit import (
     Requirement,
     System,
     Walk,
-    all_orders,
-    by_hand,
     checks,
     expect,
     expect_equal,
     linearizable,
+    model_check,
+    node_harness,
     scenarios,
     walks,
 )
 from labkit.consistency.models import KeyValue
 from labkit.judging.verdict import trial
 from labkit.nodes.facts import Violation
-from labkit.nodes.plain import counted
+from labkit.nodes.plain_data.plain import counted
 from labkit.nodes.program import Unwritten
-from labkit.runs.nemesis import recovers
+from labkit.runs.model_checker.search import Bounds, Stage
 from labkit.runs.network import Stream
-from labkit.runs.search import Bounds, Stage
+from labkit.runs.simulator.nemesis import recovers
 
 UNRELIABLE = Link(delay_ms=(1, 25), loss=0.1, duplication=0.1, tail=0.05, tail_ms=400)
 
@@ -115,7 +115,7 @@ def votes(**by_slot):
 
 def replica_of(program, count=3, *, role="Replica", **disk):
     """n1 of so many replicas, booted from what `disk` says, and two clients."""
-    return by_hand(program, role, "n1", peers=replicas(count)[1:], clients=("c1", "c2", "c3", "c4", "c5"), storage=disk)
+    return node_harness(program, role, "n1", peers=replicas(count)[1:], clients=("c1", "c2", "c3", "c4", "c5"), storage=disk)
 
 
 def ballot_of(node):
@@ -953,7 +953,7 @@ def passes_on_once(program):
         "nothing, because a request could loop forever",
     )
     peers = ("oslo", "cairo", "n10")
-    node = by_hand(program, "Replica", "n1", peers=peers, clients=("nina",), storage={"promised": (3, "oslo")})
+    node = node_harness(program, "Replica", "n1", peers=peers, clients=("nina",), storage={"promised": (3, "oslo")})
     node.deliver("oslo", Heartbeat((3, "oslo"), 0))
     request, why = Request(append(1, "nina")), f"n1's peers are {', '.join(peers)}, of which oslo leads"
     for peer in peers:
@@ -1592,9 +1592,9 @@ def chosen_stays(program):
     first = Stage(leads("n1"), only=("n1", "n2"))
     chosen = Stage(has_applied("n1"), only=("n1", "n2", "c1"))
     bounds = Bounds(restarts=1, states_max=trial().count(20_000), within=ballots_below(2))
-    all_orders(program, board(3, "a", "a"), bounds, "after a command is chosen", derive=[slots_of], stages=[first, chosen])
+    model_check(program, board(3, "a", "a"), bounds, "after a command is chosen", derive=[slots_of], stages=[first, chosen])
     other = [Stage(leads("n3", 2), only=("n2", "n3")), Stage(has_voted("n3", 2), only=("n3", "c2"))]
-    all_orders(program, board(3, "a", "a"), bounds, "after a leader change", derive=[slots_of], stages=[first, chosen, *other])
+    model_check(program, board(3, "a", "a"), bounds, "after a leader change", derive=[slots_of], stages=[first, chosen, *other])
 
 
 @checks("8.L", "promises survive crashes", points=2, invariants=LOG_INVARIANTS)
@@ -1605,7 +1605,7 @@ def promises_survive(program):
         Stage(votes_below("n2", (1, "n3")), only=("n2",)), *choice("n1", number=1),
     ]  # fmt: skip
     bounds = Bounds(restarts=1, cuts=True, states_max=15_000, within=ballots_below(1))
-    all_orders(
+    model_check(
         program,
         board(3, "a", "a"),
         bounds,
@@ -1628,7 +1628,7 @@ def leaders_in_turn(program):
         outbid("n5", "n3"), *reign(*right), *choice(*right, number=3),
     ]  # fmt: skip
     bounds = Bounds(states_max=3_000, within=ballots_below(3))
-    all_orders(program, board(5, "a", "a"), bounds, "with the leaders n1, n5, n1, n5", derive=[slots_of], stages=hunt)
+    model_check(program, board(5, "a", "a"), bounds, "with the leaders n1, n5, n1, n5", derive=[slots_of], stages=hunt)
 
     def play(run):
         for turn in range(4):

@@ -23,7 +23,7 @@ from given import (
     Request,
 )
 
-from labkit import Node, NodeId, by_hand, simulate
+from labkit import Node, NodeId, node_harness, simulate
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.trace import Trace
 from labkit.notebook.demonstrations import Scripted, Step, scripted
@@ -102,7 +102,7 @@ def standalone(role: type[Node], id: NodeId, peers: Iterable[NodeId], **storage:
     ``node.deliver(source, message)`` and ``node.fire(timer)`` return the messages that it sends.
     """
     clients = [client for client in ("p1", "p2", "c1") if client != id]
-    return by_hand(LocalProgram.of(role), role.__name__, id, peers=peers, clients=clients, storage=storage)
+    return node_harness(LocalProgram.of(role), role.__name__, id, peers=peers, clients=clients, storage=storage)
 
 
 def later_ballots(run: Any) -> Any:

@@ -51,8 +51,8 @@ from given import (
     one_crash,
 )
 
-from labkit import Link, Requirement, Walk, by_hand, checks, expect, expect_equal, walks
-from labkit.nodes.plain import counted
+from labkit import Link, Requirement, Walk, checks, expect, expect_equal, node_harness, walks
+from labkit.nodes.plain_data.plain import counted
 from labkit.nodes.program import Unwritten
 from labkit.runs.network import Stream
 
@@ -63,7 +63,7 @@ PROMISED = ("current_term", "voted_for", "log")
 
 
 def booted(program, **storage):
-    return by_hand(program, ROLE, "n1", peers=("n2", "n3"), clients=("c1",), storage=storage)
+    return node_harness(program, ROLE, "n1", peers=("n2", "n3"), clients=("c1",), storage=storage)
 
 
 @checks(

@@ -58,8 +58,20 @@ from given import (
     SubmitReply,
 )
 
-from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, expect_equal, scenarios, walks
-from labkit.judging.verdict import Broken, trial
+from labkit import (
+    Link,
+    Requirement,
+    System,
+    Walk,
+    checks,
+    expect,
+    expect_equal,
+    node_harness,
+    scenarios,
+    walks,
+)
+from labkit.judging.verdict import trial
+from labkit.judging.verdicts.check_types import CheckViolation
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import Unwritten
 from labkit.runs.network import Stream
@@ -89,7 +101,7 @@ def node_in(program, term, *, gone=(), terms=(), id="n1", role=ROLE):
         "log": entries_of(*terms, first=len(gone) + 1),
         "snapshot": snapshot_of(*gone),
     }
-    return by_hand(program, role, id, peers=peers, clients=("c1", "c2"), storage=disk)
+    return node_harness(program, role, id, peers=peers, clients=("c1", "c2"), storage=disk)
 
 
 def commit(node, index, leader="n3"):
@@ -280,7 +292,7 @@ def blames_earlier_answers(function):
     def check(program):
         try:
             function(program)
-        except Broken:
+        except CheckViolation:
             if trial().explains:
                 steps = len(trial().taken)
                 with suppress(Unwritten):
@@ -937,7 +949,7 @@ def compacted(program, term, base, terms, *, nodes=3):
     log = tuple(LogEntry(of, "tea") for of in terms)
     disk = {"current_term": term, "snapshot": Snapshot(base, 2, ()), "log": log}
     peers = [f"n{n}" for n in range(2, nodes + 1)]
-    return by_hand(program, "Compacted", "n1", peers=peers, clients=("c1",), storage=disk)
+    return node_harness(program, "Compacted", "n1", peers=peers, clients=("c1",), storage=disk)
 
 
 def after_compaction(base, terms):
@@ -1051,12 +1063,12 @@ def earlier_answers_survive_compaction(program):
     for exercise, (_, _, cases) in EARLIER_EXERCISES.items():
         try:
             cases(program)
-        except Broken as broken:
+        except CheckViolation as broken:
             # One handler calls several answers, so an exception may come from one that is still untested.
             raised_in = [id for id in re.findall(r"exercise (9\.\d+)", broken.what) if id in untested]
             faulty = raised_in[0] if raised_in else exercise
             method, notebook, _ = EARLIER_EXERCISES[faulty]
-            raise Broken(
+            raise CheckViolation(
                 f"your answer to exercise {faulty} ({method}) fails on a compacted log: {broken.what}",
                 look_at=f"exercise {faulty} in notebook {notebook}: replace any direct use of self.log with the "
                 "log helpers, run that cell, and then run this notebook again from the top",

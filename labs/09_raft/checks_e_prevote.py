@@ -35,9 +35,9 @@ from given import (
     Role,
 )
 
-from labkit import Requirement, System, Walk, by_hand, checks, expect, scenarios, walks
+from labkit import Requirement, System, Walk, checks, expect, node_harness, scenarios, walks
 from labkit.nodes.facts import Violation
-from labkit.nodes.plain import counted
+from labkit.nodes.plain_data.plain import counted
 
 ROLE = "PreVoteRaft"
 MAY_BECOME = {"role": (Role.FOLLOWER,), "leader_id": (None,), "hears_leader": (False,)}
@@ -71,7 +71,7 @@ def node_in(program, term, *, voted_for=None, terms_of_log=(), nodes=3):
     """n1 of so many nodes, booted from such a disk; it has heard of no leader."""
     log = tuple(LogEntry(t, f"command {n}") for n, t in enumerate(terms_of_log, 1))
     disk = {"current_term": term, "voted_for": voted_for, "log": log}
-    return by_hand(program, ROLE, "n1", peers=[f"n{n}" for n in range(2, nodes + 1)], storage=disk)
+    return node_harness(program, ROLE, "n1", peers=[f"n{n}" for n in range(2, nodes + 1)], storage=disk)
 
 
 def willing(node, *voters, next_term):

@@ -37,7 +37,7 @@ from given import (
     SubmitReply,
 )
 
-from labkit import Requirement, System, Walk, by_hand, checks, expect, scenarios, walks
+from labkit import Requirement, System, Walk, checks, expect, node_harness, scenarios, walks
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import Unwritten
 from labkit.runs.network import Stream
@@ -60,7 +60,7 @@ def node_with(program, *log, term=5, everyone=("n1", "n2", "n3", "s1", "s2"), id
     """A node booted from a disk with this log, of which it does not know what is committed."""
     peers = [peer for peer in everyone if peer != id]
     disk = {"current_term": term, "voted_for": None, "log": tuple(log)}
-    return by_hand(program, ROLE, id, peers=peers, clients=("c1", "c2"), storage=disk)
+    return node_harness(program, ROLE, id, peers=peers, clients=("c1", "c2"), storage=disk)
 
 
 def fire(node, timer):

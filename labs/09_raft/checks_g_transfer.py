@@ -50,8 +50,8 @@ from given import (
 )
 
 from labkit import Requirement, System, Walk, checks, expect, expect_equal, scenarios, walks
-from labkit.judging.verdict import Broken
-from labkit.nodes.plain import counted
+from labkit.judging.verdicts.check_types import CheckViolation
+from labkit.nodes.plain_data.plain import counted
 from labkit.runs.network import Stream
 
 ROLE = "TransferRaft"
@@ -202,7 +202,7 @@ def no_such_transfer(program):
         node = leader(program, 1, 1)
         try:
             done = ask(node, target)
-        except Broken:
+        except CheckViolation:
             became = node.attributes()["transfer_to"]
             story = f"n1 leads n1, n2 and n3 and was asked to transfer to {target}"
             expect(became is None, f"{story}; transfer_to is {became}, expected None")

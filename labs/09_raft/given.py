@@ -18,11 +18,11 @@ from labkit import Client, Node, NodeId, Operation, System, message, unwritten
 from labkit.nodes.facts import UNWRITTEN, Violation
 from labkit.nodes.message import canonical, encode
 from labkit.nodes.program import LocalProgram, Unwritten
-from labkit.runs.explorer import Experiment, Walk, random_walk
-from labkit.runs.search import Bounds, Goal, Stage, search
-from labkit.runs.shrink import shrink
-from labkit.runs.states import Within
-from labkit.runs.world import World
+from labkit.runs.model_checker.search import Bounds, Goal, Stage, search
+from labkit.runs.model_checker.states import Within
+from labkit.runs.schedules.explorer import Experiment, Walk, random_walk
+from labkit.runs.schedules.world import World
+from labkit.shrinking.shrink import shrink
 
 ELECTION_MS = (150, 300)
 HEARTBEAT_MS = 50

@@ -28,19 +28,19 @@ from labkit import (
     Requirement,
     System,
     Walk,
-    by_hand,
     checks,
     expect,
     expect_equal,
     linearizable,
-    questions,
+    model_based_test,
+    node_harness,
     scenarios,
     walks,
 )
 from labkit.consistency.models import KeyValue
 from labkit.judging.verdict import CheckViolation, trial
 from labkit.nodes.facts import Violation
-from labkit.nodes.plain import counted
+from labkit.nodes.plain_data.plain import counted
 from labkit.nodes.program import Unwritten
 from labkit.runs.network import Stream
 
@@ -85,7 +85,7 @@ ENDS_CLEANLY = Requirement(
 def replica(program, role="Store"):
     """n1, a follower of n3 in term 1, with an empty log."""
     peers = ("n2", "n3")
-    return by_hand(program, role, "n1", peers=peers, clients=("c1", "c2"), storage={"current_term": 1})
+    return node_harness(program, role, "n1", peers=peers, clients=("c1", "c2"), storage={"current_term": 1})
 
 
 def commit(node, *commands, leader="n3", term=1):
@@ -380,7 +380,7 @@ def keeps_the_table(program):
 def leader(program, role="Store", nodes=3):
     """n1, which has just been elected in term 2; its log is empty."""
     peers = [f"n{n}" for n in range(2, nodes + 1)]
-    node = by_hand(program, role, "n1", peers=peers, clients=("c1", "c2"), storage={"current_term": 1})
+    node = node_harness(program, role, "n1", peers=peers, clients=("c1", "c2"), storage={"current_term": 1})
     node.fire("election")
     for peer in peers[: nodes // 2]:
         node.deliver(peer, RequestVoteReply(2, True))
@@ -543,7 +543,7 @@ def answers_both_copies(program):
 
 
 def clerk(program):
-    return by_hand(program, "Clerk", "c1", peers=("n1", "n2", "n3"))
+    return node_harness(program, "Clerk", "c1", peers=("n1", "n2", "n3"))
 
 
 def asked(node):
@@ -722,7 +722,7 @@ def goes_on_after_silence(program):
             f"the client sent {request}, expected the same request with the same sequence number",
         )
     for peers in (("n1",), ("n1", "n2"), ("n1", "n2", "n3", "n4"), ("cairo", "lima", "oslo", "rome", "tokyo")):
-        node = by_hand(program, "Clerk", "c1", peers=peers)
+        node = node_harness(program, "Clerk", "c1", peers=peers)
         node.invoke("append", "x", "a")
         for count in range(2, 2 * len(peers) + 3):
             last, wanted = asked(node)[-1][0], peers[(count - 1) % len(peers)]
@@ -792,7 +792,7 @@ def ignores_late_replies(program):
         f"tried {whom}, expected n2",
     )
     expect_ignored(node, 3, "request #3 was pending")
-    questions(program, Errands)
+    model_based_test(program, Errands)
 
 
 def expect_ignored(node, number, story):
@@ -1111,7 +1111,7 @@ def under_trouble(program, role, *, nodes=5, clients=1, each=12, link=CALM, runs
 
 @checks("10.S", "one client completes its operations and the replicas agree (Basic)", points=1, invariants=INVARIANTS)
 def basic(program, role="Store"):
-    questions(program, Errands, nodes=20, longest=60)
+    model_based_test(program, Errands, nodes=20, longest=60)
 
     def play(run):
         expect_all_done(run, "three nodes served one client without faults")

@@ -47,8 +47,8 @@ from given import (
     Role,
 )
 
-from labkit import Requirement, System, Walk, by_hand, checks, expect, expect_equal, walks
-from labkit.nodes.plain import counted
+from labkit import Requirement, System, Walk, checks, expect, expect_equal, node_harness, walks
+from labkit.nodes.plain_data.plain import counted
 from labkit.nodes.program import Unwritten
 from labkit.runs.network import Link, Stream
 
@@ -106,7 +106,7 @@ def elected(program, role="IndexStore", nodes=3, log=(), at_ms=0, known=0):
     """n1, elected in term 2, with these entries of term 1 in its log; it knew `known` of them as committed."""
     peers = [f"n{n}" for n in range(2, nodes + 1)]
     disk = {"current_term": 1, "log": tuple(LogEntry(1, command) for command in log)}
-    node = by_hand(program, role, "n1", peers=peers, clients=("c1", "c2"), storage=disk)
+    node = node_harness(program, role, "n1", peers=peers, clients=("c1", "c2"), storage=disk)
     node.pass_ms(at_ms)
     if known:
         node.deliver("n2", AppendEntries(1, "n2", len(log), 1, (), known))

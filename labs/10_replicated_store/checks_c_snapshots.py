@@ -49,7 +49,7 @@ from given import (
     size_of,
 )
 
-from labkit import Requirement, System, Walk, by_hand, checks, expect, expect_equal, walks
+from labkit import Requirement, System, Walk, checks, expect, expect_equal, node_harness, walks
 from labkit.nodes.program import Unwritten
 
 InstallSnapshot, Snapshot = lab09.InstallSnapshot, lab09.Snapshot
@@ -77,7 +77,7 @@ ONE_REPLY_EACH = Requirement(
 
 def replica(program, role, disk=None):
     """n1, a follower of n3 in term 1, with this on its disk."""
-    return by_hand(program, role, "n1", peers=("n2", "n3"), clients=("c1", "c2"), storage={"current_term": 1} | (disk or {}))
+    return node_harness(program, role, "n1", peers=("n2", "n3"), clients=("c1", "c2"), storage={"current_term": 1} | (disk or {}))
 
 
 def hear(node, *commands):
@@ -333,7 +333,7 @@ class Committed:
 def expect_restored_repeatedly(program, draw):
     """n1 leads, falls behind with clients still waiting, installs a snapshot and restarts, several times."""
     clients, model = ("c1", "c2", "c3", "c4"), Committed()
-    node = by_hand(program, "CountingStore", "n1", peers=("n2", "n3"), clients=clients, storage={"current_term": 1})
+    node = node_harness(program, "CountingStore", "n1", peers=("n2", "n3"), clients=clients, storage={"current_term": 1})
     for term in range(2, 18, 2):
         node.fire("election")
         node.deliver("n2", RequestVoteReply(term, True))

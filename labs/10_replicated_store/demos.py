@@ -31,7 +31,7 @@ from given import (
     size_of,
 )
 
-from labkit import History, Node, Operation, by_hand
+from labkit import History, Node, Operation, node_harness
 from labkit.nodes.history import Annotation
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.trace import Event, Trace
@@ -168,7 +168,7 @@ async def progress(cluster: Any, count: int, *clients: str) -> None:
 def _follower(role: type[Node], **storage: Any) -> Any:
     disk = {"current_term": 1, **storage}
     program = LocalProgram.of(role)
-    return by_hand(program, role.__name__, "n1", peers=("n2", "n3"), clients=("ana", "ben"), storage=disk)
+    return node_harness(program, role.__name__, "n1", peers=("n2", "n3"), clients=("ana", "ben"), storage=disk)
 
 
 def _leader(role: type[Node], *commands: Command) -> Any:
@@ -201,7 +201,7 @@ def replaced_entry() -> Outcome:
 
 def retry_number() -> Outcome:
     """A client times out and retries."""
-    client = by_hand(LocalProgram.of(Clerk), "Clerk", "ana", peers=("n1", "n2", "n3"))
+    client = node_harness(LocalProgram.of(Clerk), "Clerk", "ana", peers=("n1", "n2", "n3"))
     client.invoke("append", "x", "a")
     client.fire("patience")
     client.fire("pause")
@@ -301,7 +301,7 @@ def moved_entry() -> Outcome:
 
 def late_success() -> Outcome:
     """The reply to a client's first attempt arrives after its second attempt was refused."""
-    client = by_hand(LocalProgram.of(Clerk), "Clerk", "ana", peers=("n1", "n2", "n3"))
+    client = node_harness(LocalProgram.of(Clerk), "Clerk", "ana", peers=("n1", "n2", "n3"))
     operation = client.invoke("get", "x")
     client.fire("patience")
     client.fire("pause")

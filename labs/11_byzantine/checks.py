@@ -28,21 +28,22 @@ from labkit import (
     Requirement,
     System,
     Walk,
-    all_orders,
-    by_hand,
     checks,
-    dice,
     expect,
     expect_equal,
     linearizable,
+    model_check,
+    node_harness,
     scenarios,
+    seeded_random,
     walks,
 )
 from labkit.consistency.models import Model
-from labkit.judging.verdict import Broken, monitored
-from labkit.nodes.plain import counted
+from labkit.judging.verdict import monitored
+from labkit.judging.verdicts.check_types import CheckViolation
+from labkit.nodes.plain_data.plain import counted
 from labkit.runs.byzantine import Byzantine
-from labkit.runs.search import Bounds
+from labkit.runs.model_checker.search import Bounds
 
 X, Y = asked("c1", 1, "x"), asked("c2", 1, "y")
 SIZES = (*range(4, 26), 59, 100, 3, 2, 1)
@@ -135,7 +136,7 @@ def primary_of(view, count=4):
 
 def replica(program, role="Replica", id="n2", count=4):
     """One replica of so many, and two clients."""
-    return by_hand(program, role, id, peers=tuple(name for name in names(count) if name != id), clients=("c1", "c2"))
+    return node_harness(program, role, id, peers=tuple(name for name in names(count) if name != id), clients=("c1", "c2"))
 
 
 def prepare(by, request, view=0, number=1):
@@ -776,7 +777,7 @@ def takes_early_votes(program):
 
 def asker(program, count=4):
     """A client whose first request is under way."""
-    node = by_hand(program, "Asker", "c1", peers=names(count))
+    node = node_harness(program, "Asker", "c1", peers=names(count))
     node.operation = node.invoke("write", None, "x")
     return node
 
@@ -789,7 +790,7 @@ def expect_outcome(got, wanted, story):
 
 def outvotes_the_liars(program, count):
     """Run several requests on one client, with f replicas that lie in various ways, and compare with a model."""
-    node, draw, liars = by_hand(program, "Asker", "c1", peers=names(count)), Random(count), faulty(count)
+    node, draw, liars = node_harness(program, "Asker", "c1", peers=names(count)), Random(count), faulty(count)
     for number in range(1, 7):
         operation, members, result = node.invoke("write", None, "x"), draw.sample(names(count), count), 10 + number
         false = [line for line in range(result - 3, result + 4) if line != result]
@@ -816,12 +817,12 @@ def deliver_reply(node, operation, source, reply):
     is_over = node.outcome(operation) is not None
     try:
         node.deliver(source, reply)
-    except Broken as broken:
+    except CheckViolation as broken:
         if not is_over:
             raise
         late = "another reply arrived after the operation had completed, when self.pending was None"
         expect("tried to end" not in broken.what, f"{late}; c1 tried to complete it again")
-        raise Broken(f"{late}; {broken.what}") from None
+        raise CheckViolation(f"{late}; {broken.what}") from None
 
 
 @checks(
@@ -939,7 +940,7 @@ def in_views_to(last):
 @checks("11.N", "an equivocating primary cannot make the logs diverge", points=4, invariants=INVARIANTS)
 def one_order_wins(program):
     whole = Bounds(states_max=60_000, within=in_views_to(0))
-    all_orders(program, beside("Talker"), whole, "a primary that sends x to two backups and y to the third")
+    model_check(program, beside("Talker"), whole, "a primary that sends x to two backups and y to the third")
     walks(program, beside("Talker"), count=200, limits=Walk(steps_max=60, duplicates=True))
 
 
@@ -964,7 +965,7 @@ def endures_a_liar(program):
 @checks("11.N", "all correct replicas end up with the same log", points=2, invariants=INVARIANTS)
 def same_book(program):
     def play(run):
-        draw = dice(run.seed)
+        draw = seeded_random(run.seed)
         for node in names():
             run.network.set_link("c1", node, delay_ms=(draw.randint(1, 40),) * 2)
         run.run(2_500)

@@ -42,20 +42,20 @@ from labkit import (
     Requirement,
     System,
     Walk,
-    all_orders,
     checks,
-    dice,
     expect,
     expect_equal,
     linearizable,
+    model_check,
     scenarios,
+    seeded_random,
     walks,
 )
 from labkit.judging.verdict import monitored
-from labkit.nodes.plain import counted
+from labkit.nodes.plain_data.plain import counted
 from labkit.nodes.program import Unwritten
 from labkit.runs.byzantine import Byzantine
-from labkit.runs.search import Bounds, Stage
+from labkit.runs.model_checker.search import Bounds, Stage
 
 Z = asked("c1", 2, "z")
 
@@ -636,11 +636,11 @@ def survives_the_next_view(program):
     bounds = Bounds(states_max=60_000, within=in_views_to(1))
     ahead = Stage(executed_by("n3", "n2"))
     begun = Stage(lambda views: views["n2"].get("view") == 1 and views["n2"].get("is_active"), only=("n2", "n3", "n4"))
-    all_orders(program, beside("Talker", "Waiting"), bounds, "an equivocating primary, then a view change",
+    model_check(program, beside("Talker", "Waiting"), bounds, "an equivocating primary, then a view change",
                stages=[ahead, begun])  # fmt: skip
     roles = {"n1": "Waiting", "n2": "Usurper", "n3": "Waiting", "n4": "Waiting"}
     usurped = System.of(roles, client="Asker", workload={"c1": [], "c2": []})
-    all_orders(program, usurped, bounds, "a faulty new primary", stages=[Stage(executed_by("n3", "n1"))])
+    model_check(program, usurped, bounds, "a faulty new primary", stages=[Stage(executed_by("n3", "n1"))])
     for system in (beside("Talker", "Waiting"), usurped):
         walks(program, system, count=300, limits=Walk(steps_max=80, timers=6, demotions=3))
 
@@ -671,7 +671,7 @@ def replaces_the_primary(program):
 )
 def outlasts_slow_links(program):
     def play(run):
-        draw = dice(run.seed)
+        draw = seeded_random(run.seed)
         run.network.set_link(delay_ms=(250, 400 + draw.randint(0, 100)))
         run.run(20_000)
         done = [op for op in run.history if op.outcome == "ok"]

@@ -8,11 +8,22 @@ from checks import INVARIANTS, PROGRESS, X, Y, commit, lines, names, order, prep
 from checks_b_next_view import change
 from given import CHECKPOINT, WINDOW, Checkpoint, Commit, NewView, Prepare, PrePrepare, Seal, Stable, digest
 
-from labkit import Link, Requirement, System, Walk, by_hand, checks, expect, expect_equal, scenarios, walks
+from labkit import (
+    Link,
+    Requirement,
+    System,
+    Walk,
+    checks,
+    expect,
+    expect_equal,
+    node_harness,
+    scenarios,
+    walks,
+)
 from labkit.judging.verdict import CheckViolation, trial
 from labkit.nodes.facts import RAISED
 from labkit.nodes.program import Unwritten
-from labkit.runs.explorer import Experiment, random_walk
+from labkit.runs.schedules.explorer import Experiment, random_walk
 
 ATTACKS = 200
 
@@ -333,7 +344,7 @@ def expect_divergence(program):
 def breaks_three(program):
     expect_divergence(program)
     try:
-        node = by_hand(program, "Traitor", "n1", peers=names()[1:], clients=("c1", "c2"))
+        node = node_harness(program, "Traitor", "n1", peers=names()[1:], clients=("c1", "c2"))
         for request in (X, Y):
             node.deliver(request.client, request)
     except CheckViolation as error:

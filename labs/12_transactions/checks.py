@@ -12,25 +12,26 @@ from labkit import (
     Requirement,
     System,
     Walk,
-    all_orders,
-    by_hand,
     checks,
-    dice,
     expect,
     expect_equal,
     linearizable,
+    model_check,
+    node_harness,
     scenarios,
+    seeded_random,
     walks,
 )
 from labkit.consistency.models import Model
-from labkit.judging.verdict import Broken, trial
-from labkit.nodes.counterexample import Counterexample
+from labkit.judging.verdict import trial
+from labkit.judging.verdicts.check_types import CheckViolation
 from labkit.nodes.program import LocalProgram
-from labkit.runs.explorer import Experiment
-from labkit.runs.frozen import NotComparable
-from labkit.runs.nemesis import calm
-from labkit.runs.search import Bounds, stuck
-from labkit.runs.shrink import retell
+from labkit.reports.counterexample import Counterexample
+from labkit.runs.model_checker.frozen import NotComparable
+from labkit.runs.model_checker.search import Bounds, stuck
+from labkit.runs.schedules.explorer import Experiment
+from labkit.runs.simulator.nemesis import calm
+from labkit.shrinking.shrink import replay_steps
 
 RING = "Karger et al. 1997, section 4; DeCandia et al. 2007, section 4.2"
 KEYS = [f"account {number}" for number in range(400)]
@@ -166,7 +167,7 @@ def server(program, id="s1", *, plan=None, home=(), leaving=(), arrived=(), disk
     arrived = arrived or tuple((shard.number, shard.plan) for shard in home if shard.plan > 1)
     disk = disk or {"plan": plan or Plan(1, owned()), "home": tuple(home), "leaving": leaving, "arrived": arrived}
     others = tuple(other for other in SERVERS if other != id)
-    return by_hand(program, "ShardServer", id, peers=others, clients=("c1", "c2", "r1"), storage=disk)
+    return node_harness(program, "ShardServer", id, peers=others, clients=("c1", "c2", "r1"), storage=disk)
 
 
 def served(node, number, letters="", client="c2"):
@@ -582,16 +583,16 @@ def no_dead_end(program, system, goal, bounds, what):
         trial().evidence.append(f"liveness search skipped: {reason}")
         return
     if schedule is not None:
-        steps, current = tuple(retell(experiment, schedule)[0]), trial()
+        steps, current = tuple(replay_steps(experiment, schedule)[0]), trial()
         setup = {"kind": "by hand", "name": current.check.name}
-        raise Broken(what, Counterexample("", current.check.title, what, steps, len(steps), current.seed, setup))
+        raise CheckViolation(what, Counterexample("", current.check.title, what, steps, len(steps), current.seed, setup))
     trial().evidence.append("progress is possible from every explored state")
 
 
 @checks("12.M", "no append is lost or duplicated in any explored schedule", points=3)
 def moves_in_any_order(program):
     whole = Bounds(restarts=1, cuts=True, states_max=8_000)
-    all_orders(program, there_and_back(), whole, "a shard moves to s2 and back", derive=[letters])
+    model_check(program, there_and_back(), whole, "a shard moves to s2 and back", derive=[letters])
     limits = Walk(steps_max=120, timers=20, restarts=2, cuts=1, duplicates=True)
     walks(program, there_and_back("abcd", SERVERS), count=150, limits=limits, derive=[letters])
 
@@ -623,7 +624,7 @@ def library(clients=3):
 @checks("12.M", "the store stays linearizable while shards move and servers crash", points=2)
 def moves_through_faults(program):
     def play(run):
-        draw = dice(run.seed)
+        draw = seeded_random(run.seed)
         everybody_moves(run, draw)
         for time_ms in (500, 1_100, 1_700):
             victim = draw.choice(SERVERS)

@@ -12,19 +12,19 @@ from labkit import (
     Requirement,
     System,
     Walk,
-    all_orders,
-    by_hand,
     checks,
-    dice,
     expect,
     expect_equal,
+    model_check,
+    node_harness,
     scenarios,
+    seeded_random,
     walks,
 )
 from labkit.judging.verdict import monitored, trial
 from labkit.nodes.facts import Violation
-from labkit.runs.nemesis import calm
-from labkit.runs.search import Bounds
+from labkit.runs.model_checker.search import Bounds
+from labkit.runs.simulator.nemesis import calm
 
 COMMIT = "Gray & Lamport 2006, section 3"
 SHARDS = ("s1", "s2")
@@ -51,7 +51,7 @@ PROGRESS = Requirement("transactions keep committing")
 
 def participant(program, role="Participant", *, disk=None):
     """s1 of two shards, with a coordinator and two clients."""
-    return by_hand(program, role, "s1", peers=("s2", "k1", "k2"), clients=("c1", "c2"), storage=disk)
+    return node_harness(program, role, "s1", peers=("s2", "k1", "k2"), clients=("c1", "c2"), storage=disk)
 
 
 def spelled(is_yes):
@@ -323,7 +323,7 @@ def decides_wholly(program):
 
 def coordinator(program, role="Coordinator"):
     """k1, with two shards and a client."""
-    return by_hand(program, role, "k1", peers=SHARDS, clients=("c1",))
+    return node_harness(program, role, "k1", peers=SHARDS, clients=("c1",))
 
 
 def submit(node, transaction, shards=SHARDS):
@@ -370,7 +370,7 @@ def commits_on_last_vote(node, name, shards, copies, rule=None):
 def needs_every_vote(program, size):
     """Run transactions on `size` of five shards, in which each participant in turn votes last."""
     shards = ("s1", "s2", "s3", "s10", "s11")
-    node = by_hand(program, "Coordinator", "k1", peers=shards, clients=("c1",))
+    node = node_harness(program, "Coordinator", "k1", peers=shards, clients=("c1",))
     key, involved = {server_of(name, shards): name for name in NAMES}, shards[-size:]
     for last in involved:
         for is_yes in (True, False):
@@ -591,7 +591,7 @@ def expect_outcomes(node, names, outcomes, story):
 def decides_in_any_order(program, seed):
     """Interleave transactions of 1 to 5 participants with timeouts and crashes, and compare with a model."""
     shards, draw = ("s1", "s2", "s3", "s10", "s11"), Random(seed)
-    node = by_hand(program, "Coordinator", "k1", peers=shards, clients=("c1",))
+    node = node_harness(program, "Coordinator", "k1", peers=shards, clients=("c1",))
     key = {server_of(name, shards): name for name in NAMES}
     involved = {f"k1/c1.{number}": draw.sample(shards, 1 + number % 5) for number in range(15)}
     yes, outcomes, times = {}, {}, {}
@@ -724,7 +724,7 @@ def asks_until_told(program):
                    f"s1 is in doubt about {transaction}, but it sent no Ask to {member} on timeout number "
                    f"{turn}",
                    rule=OWN_COORDINATOR if is_misdirected else None)  # fmt: skip
-    node = by_hand(program, "Participant", "s1", peers=("s2", "k1", "k2", "k10"), clients=("c1",))
+    node = node_harness(program, "Participant", "s1", peers=("s2", "k1", "k2", "k10"), clients=("c1",))
     timer = ("ask", "k10/c1.1")
     node.deliver("k10", Prepare("k10/c1.1", 0, (), (("ana", 5),)))
     for minute in range(1, 121):
@@ -771,9 +771,9 @@ def is_settled(views):
 @checks("12.A", "transactions are atomic in every explored schedule", points=3)
 def atomic_in_any_order(program):
     one = payments([payment(5, HERE, THERE)])
-    all_orders(program, one, Bounds(restarts=2, cuts=True, states_max=8_000), "one transfer")
+    model_check(program, one, Bounds(restarts=2, cuts=True, states_max=8_000), "one transfer")
     two = payments([payment(5, HERE, THERE)], [payment(7, THERE, HERE)])
-    all_orders(program, two, Bounds(states_max=trial().count(40_000)), "two transfers between the same accounts")
+    model_check(program, two, Bounds(states_max=trial().count(40_000)), "two transfers between the same accounts")
     limits = Walk(steps_max=120, timers=25, restarts=3, cuts=3, duplicates=True)
     three = payments([payment(5, HERE, THERE), payment(3, HERE, AT["s1"][1])], [payment(7, THERE, HERE)])
     walks(program, three, count=300, limits=limits, judge=is_whole)
@@ -803,7 +803,7 @@ def keeps_the_money(program):
     accounts = [name for pair in names.values() for name in pair]
 
     def play(run):
-        draw = dice(run.seed)
+        draw = seeded_random(run.seed)
         for time_ms in range(300, 2_400, 300):
             victim = draw.choice((*shards, "k1", "k1"))
             if draw.random() < 0.5:

@@ -24,20 +24,20 @@ from labkit import (
     Requirement,
     System,
     Walk,
-    by_hand,
     check_isolation,
     checks,
-    dice,
     expect,
+    node_harness,
     scenarios,
+    seeded_random,
     walks,
 )
 from labkit.consistency.cycles import Dependency, anomaly_of, shortest_circle
 from labkit.judging.verdict import trial
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import LocalProgram
-from labkit.runs.explorer import Experiment, random_walk
-from labkit.runs.nemesis import calm
+from labkit.runs.schedules.explorer import Experiment, random_walk
+from labkit.runs.simulator.nemesis import calm
 
 PERCOLATOR = "Peng & Dabek 2010, section 2.2"
 CRITIQUE = "Berenson et al. 1995, section 4.2"
@@ -382,7 +382,7 @@ def finds_known_circles(program):
 
 @checks("12.9", "the edges reveal the right anomaly in random histories", points=3, source=ELLE)
 def finds_any_circle(program):
-    draw, seen = dice(), set()
+    draw, seen = seeded_random(), set()
     for _ in range(trial().count(200)):
         transactions = some_transactions(draw, draw.randint(2, 4))
         wanted, got = worst_circle(e for e in true_edges(transactions) if e[0] != e[1]), named_by(program, transactions)
@@ -516,7 +516,7 @@ def is_serializable(program):
 @checks("12.I", "transactions keep committing while nodes crash", points=2, invariants=INVARIANTS)
 def goes_on(program):
     def play(run):
-        draw = dice(run.seed)
+        draw = seeded_random(run.seed)
         for time_ms in (300, 700, 1_100):
             victim = draw.choice(("s1", "s2", "k1"))
             run.at(time_ms, run.crash, victim).at(time_ms + 150, run.restart, victim)
@@ -542,7 +542,7 @@ def goes_on(program):
 
 def timekeeper(program):
     """k1 with a clock of its own, which shows 1000 ms."""
-    node = by_hand(program, "ClockCoordinator", "k1", peers=("s1", "s2", "k2"), clients=("c1",))
+    node = node_harness(program, "ClockCoordinator", "k1", peers=("s1", "s2", "k2"), clients=("c1",))
     node.pass_ms(1_000)
     return node
 
@@ -712,7 +712,7 @@ def in_real_time(run):
 @checks("12.11", "timestamps respect real time despite clock skew", points=3, source=SPANNER)
 def orders_by_time(program):
     def play(run):
-        draw = dice(run.seed)
+        draw = seeded_random(run.seed)
         for id in ("k1", "k2"):
             run.set_clock(id, skew_ms=draw.choice((-EPSILON_MS, EPSILON_MS, draw.uniform(-EPSILON_MS, EPSILON_MS))))
         run.run(1_500)

@@ -22,20 +22,20 @@ from labkit import (
     Link,
     Requirement,
     System,
-    all_orders,
-    by_hand,
     checks,
-    dice,
     expect,
     expect_equal,
-    questions,
+    model_based_test,
+    model_check,
+    node_harness,
     scenarios,
+    seeded_random,
 )
 from labkit.judging.verdict import monitored, trial
-from labkit.nodes.plain import counted
+from labkit.nodes.plain_data.plain import counted
 from labkit.nodes.program import Unwritten
-from labkit.runs.nemesis import calm
-from labkit.runs.search import Bounds, Stage
+from labkit.runs.model_checker.search import Bounds, Stage
+from labkit.runs.simulator.nemesis import calm
 
 REPLICATION = "Kafka documentation, Replication"
 EPOCHS = "KIP-101; KIP-279"
@@ -72,7 +72,7 @@ def terms(log):
 def broker(program, id="b1", *, role="Broker", among=BROKERS, **disk):
     """Return one of the brokers `among`, started from a disk with these fields."""
     others = sorted(among - {id})
-    return by_hand(program, role, id, peers=(*others, CONTROLLER), clients=("c1", "c2"), storage=disk)
+    return node_harness(program, role, id, peers=(*others, CONTROLLER), clients=("c1", "c2"), storage=disk)
 
 
 def fetches(node, follower, offset):
@@ -356,7 +356,7 @@ class Watermark:
 
 @checks("13.1", "the high watermark never decreases", points=2, look_at="the previous value of self.watermark")
 def never_falls(program):
-    questions(program, Watermark, nodes=15, longest=25)
+    model_based_test(program, Watermark, nodes=15, longest=25)
 
 
 # -- 13.2 Where two logs part ------------------------------------------------------------------------
@@ -463,7 +463,7 @@ def asks_anew(program):
 
 @checks("13.2", "the divergence point is found after any sequence of elections", points=2, source=EPOCHS)
 def finds_any_parting(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(60):
         leader, *followers = past(draw)
         node = broker(program, role="SteadyBroker", log=leader, epoch=6, version=6)
@@ -682,7 +682,7 @@ class Copy:
 @checks("13.3", "the follower applies exactly the responses that match its current request, across many epochs",
         points=2)  # fmt: skip
 def copies_for_long(program):
-    questions(program, Copy, nodes=25, longest=35)
+    model_based_test(program, Copy, nodes=25, longest=35)
 
 
 # -- 13.4 Who is in sync -----------------------------------------------------------------------------
@@ -1103,16 +1103,16 @@ TOLD = Stage(lambda views: views["c1"].get("safe") is not None)
 
 @checks("13.R", "committed records survive under model checking", points=4)
 def safe_in_any_order(program):
-    all_orders(program, two("SteadyBroker"), Bounds(restarts=1, states_max=40_000, within=within(2, 2)),
+    model_check(program, two("SteadyBroker"), Bounds(restarts=1, states_max=40_000, within=within(2, 2)),
                "a committed record, then one restart and one election", stages=[TOLD])  # fmt: skip
-    all_orders(program, two("SteadyBroker"), Bounds(states_max=60_000, within=within(3, 2)),
+    model_check(program, two("SteadyBroker"), Bounds(states_max=60_000, within=within(3, 2)),
                "a committed record, then two elections", stages=[TOLD])  # fmt: skip
 
 
 @checks("13.R", "committed records survive ISR changes", points=3)
 def safe_in_any_set(program):
     alone = Stage(lambda views: views["b1"].get("isr") == {"b1"}, only=("b1", CONTROLLER))
-    all_orders(program, two("LenientBroker"), Bounds(states_max=20_000, within=within(3, 2)),
+    model_check(program, two("LenientBroker"), Bounds(states_max=20_000, within=within(3, 2)),
                "a leader alone in the ISR, then elections", stages=[alone, TOLD])  # fmt: skip
 
 
@@ -1152,7 +1152,7 @@ def kept(run, brokers):
         source="KIP-101, scenario 1")  # fmt: skip
 def survives_the_old_bug(program):
     def play(run):
-        count = dice(run.seed).randint(1, 5)
+        count = seeded_random(run.seed).randint(1, 5)
         run.run(1)
         run.run_until(lambda: len(run.observe("b2")["log"]) == count, 3_000)
         run.run_until(lambda: len(told(run)) == count, 3_000)
@@ -1181,7 +1181,7 @@ def office(clients=3, each=12):
 @checks("13.R", "acknowledged records survive leader failures and message loss", points=3)
 def keeps_all_records(program):
     def play(run):
-        draw = dice(run.seed)
+        draw = seeded_random(run.seed)
         for time_ms in range(300, 2_400, 700):
             leader = draw.choice(("b1", "b1", "b2", "b3"))
             stop, start = draw.choice(((run.crash, run.restart), (run.pause, run.resume), (run.isolate, run.heal)))

@@ -11,20 +11,20 @@ from labkit import (
     Requirement,
     System,
     Walk,
-    all_orders,
-    by_hand,
     checks,
-    dice,
     expect,
     expect_equal,
-    questions,
+    model_based_test,
+    model_check,
+    node_harness,
     scenarios,
+    seeded_random,
     walks,
 )
-from labkit.judging.error_attribution import COPY_NOTE
 from labkit.judging.verdict import trial
-from labkit.runs.nemesis import calm
-from labkit.runs.search import Bounds
+from labkit.judging.verdicts.error_attribution import COPY_NOTE
+from labkit.runs.model_checker.search import Bounds
+from labkit.runs.simulator.nemesis import calm
 
 ONCE = "KIP-98"
 FAIR = "KIP-54"
@@ -52,7 +52,7 @@ def broker(program, *written, safe=0):
     """b1, which leads three brokers, and has found these records in its log; so many of them are safe."""
     disk = {"log": tuple(Record(1, command) for command in written), "watermark": safe, "version": 4, "epoch": 2,
             "leader": "b1", "isr": frozenset(BROKERS), "proposed": None}  # fmt: skip
-    return by_hand(program, "LastingBroker", "b1", peers=("b2", "b3", "ctrl"), clients=("c1", "c2"), storage=disk if written else None)
+    return node_harness(program, "LastingBroker", "b1", peers=("b2", "b3", "ctrl"), clients=("c1", "c2"), storage=disk if written else None)
 
 
 def produce(node, producer, epoch, number, acks="all"):
@@ -411,7 +411,7 @@ class Desk:
 
 @checks("13.5", "records are appended and acknowledged as specified, under random duplicates and failures", points=3)
 def any_messages(program):
-    questions(program, Desk, nodes=25, longest=40)
+    model_based_test(program, Desk, nodes=25, longest=40)
 
 
 # -- 13.6 Who reads what -----------------------------------------------------------------------------
@@ -466,7 +466,7 @@ GROUPS = (
 
 def groups():
     """Small groups, and random ones."""
-    draw = dice("groups")
+    draw = seeded_random("groups")
     yield from GROUPS
     for _ in range(trial().count(200)):
         names = [f"r{number}" for number in range(1, 7)]
@@ -503,7 +503,7 @@ def moves_little(program):
 @checks("13.6", "the assignment does not depend on the order of the arguments", points=1,
         look_at="what you sort, and how you break ties")  # fmt: skip
 def ignores_order(program):
-    draw = dice()
+    draw = seeded_random()
     for partitions, members, before in groups():
         turns, asked = assigned(program, partitions, members, before)
         shuffled = [draw.sample(list(given), len(given)) for given in (partitions, members, before.items())]
@@ -531,7 +531,7 @@ def told(transactions):
 
 def member(program, generation=3, **positions):
     """accounts1, whose turn these partitions are, with the offsets where they go on."""
-    node = by_hand(program, "Member", "accounts1", peers=("accounts", "accounts2", "b1"))
+    node = node_harness(program, "Member", "accounts1", peers=("accounts", "accounts2", "b1"))
     node.deliver("accounts", Turn(1, generation, tuple(positions.items())))
     return node
 
@@ -566,13 +566,13 @@ def hands_in_all(program):
         got, wanted = read(member(program, lima=5, oslo=2), LIMA, 5, *values), Transaction(3, LIMA, 5 + len(values), lines)
         story = f"in generation 3, accounts1 read {', '.join(values)} from its position 5 in lima"
         expect_transaction(got, wanted, story)
-    node = by_hand(program, "Tracker", "accounts1", peers=("accounts", "b1"))
+    node = node_harness(program, "Tracker", "accounts1", peers=("accounts", "b1"))
     node.deliver("accounts", Turn(1, 3, ((LIMA, 0),)))
     got = read(node, LIMA, 0, "letter 1", "parcel 2")
     wanted = Transaction(3, LIMA, 2, ("letter 1 is on its way", "parcel 2 is on its way"))
     story = "a Tracker, whose self.work outputs a line for every record, read letter 1 and parcel 2 from its position 0"
     expect_transaction(got, wanted, story)
-    node = by_hand(program, "Itemizer", "accounts1", peers=("accounts", "b1"))
+    node = node_harness(program, "Itemizer", "accounts1", peers=("accounts", "b1"))
     node.deliver("accounts", Turn(1, 3, ((LIMA, 0),)))
     got = read(node, LIMA, 0, "tea cups tea", "", "rice", "oil salt")
     wanted = Transaction(3, LIMA, 4, ("tea", "cups", "tea", "rice", "oil", "salt"))
@@ -644,7 +644,7 @@ def waits_for_the_answer(program):
 
 def coordinator(program):
     """The coordinator of two members and one partition, and the number of its generation."""
-    return by_hand(program, "SmallCoordinator", "accounts", peers=("accounts1", "accounts2", "b1"))
+    return node_harness(program, "SmallCoordinator", "accounts", peers=("accounts1", "accounts2", "b1"))
 
 
 def turn(node):
@@ -691,7 +691,7 @@ def counts_once(program):
         expect(bill(node) == wanted,
                f"lima's position and bill were {wanted} before the coordinator crashed, and are {bill(node)} now",
                rule=DURABLE)  # fmt: skip
-    node = by_hand(program, "Coordinator", "accounts", peers=("accounts1", "b1"))
+    node = node_harness(program, "Coordinator", "accounts", peers=("accounts1", "b1"))
     wanted = {}
     for town, position in ((OSLO, 4), (LIMA, 4), (PUNE, 1)):
         node.deliver("accounts1", Transaction(1, town, position, ("p9", "p2", "p9")))
@@ -747,7 +747,7 @@ def counts_wholly(program):
     node.deliver(who, Transaction(now, LIMA, 2, ("p1", "p2")))
     for effect in [effect for effect in node.effects if effect[0] == "save"]:
         disk = disk | effect[1]
-        after = by_hand(program, "SmallCoordinator", "accounts", peers=("accounts1", "accounts2", "b1"), storage=disk)
+        after = node_harness(program, "SmallCoordinator", "accounts", peers=("accounts1", "accounts2", "b1"), storage=disk)
         got = bill(after)
         expect(
             got in ((0, ()), (2, ("p1", "p2"))),
@@ -768,7 +768,7 @@ class Reader:
     """accounts1 beside what it must have handed in."""
 
     def __init__(self, program):
-        self.node = by_hand(program, "Member", "accounts1", peers=("accounts", "accounts2", "b1"))
+        self.node = node_harness(program, "Member", "accounts1", peers=("accounts", "accounts2", "b1"))
         self.life, self.generation, self.positions, self.open = 1, 0, {}, {}
 
     def _turn(self):
@@ -821,7 +821,7 @@ class Office:
     """The coordinator beside the bill that it must have; messages arrive when they like."""
 
     def __init__(self, program):
-        self.node = by_hand(program, "Coordinator", "accounts", peers=("accounts1", "accounts2", "accounts3", "b1"))
+        self.node = node_harness(program, "Coordinator", "accounts", peers=("accounts1", "accounts2", "accounts3", "b1"))
         self.positions, self.bill = dict.fromkeys(TOWNS, 0), dict.fromkeys(TOWNS, ())
         self.written, self.lives, self.count = {}, dict.fromkeys(("accounts1", "accounts2", "accounts3"), 1), 0
 
@@ -871,12 +871,12 @@ class Office:
 
 @checks("13.7", "the consumer is correct under random assignments, batches and crashes", points=2)
 def any_turns(program):
-    questions(program, Reader, nodes=20, longest=40)
+    model_based_test(program, Reader, nodes=20, longest=40)
 
 
 @checks("13.7", "the bill is correct under delayed and duplicate transactions and crashes", points=2)
 def any_work(program):
-    questions(program, Office, nodes=20, longest=60)
+    model_based_test(program, Office, nodes=20, longest=60)
 
 
 OFFICE = System.of({"b1": "Shelf", "accounts": "SmallCoordinator", "accounts1": "Member", "accounts2": "Member"})
@@ -889,8 +889,8 @@ def generations_to(last):
 
 @checks("13.7", "each parcel is billed exactly once under model checking", points=4)
 def once_in_any_order(program):
-    all_orders(program, OFFICE, Bounds(restarts=1, cuts=True, within=generations_to(2)), "two generations, with a crash")
-    all_orders(program, OFFICE, Bounds(within=generations_to(3)), "three generations")
+    model_check(program, OFFICE, Bounds(restarts=1, cuts=True, within=generations_to(2)), "two generations, with a crash")
+    model_check(program, OFFICE, Bounds(within=generations_to(3)), "three generations")
     walks(program, OFFICE, count=300, limits=Walk(steps_max=120, timers=40, restarts=2, cuts=2, duplicates=True))
 
 
@@ -933,7 +933,7 @@ def charged_once(run):
         invariants=LOG_INVARIANTS)  # fmt: skip
 def charges_once(program):
     def play(run):
-        draw = dice(run.seed)
+        draw = seeded_random(run.seed)
         for time_ms in (200, 1_000):
             leader, reader = draw.choice(BROKERS), draw.choice(("accounts1", "accounts2", "accounts3"))
             run.at(time_ms + draw.randint(0, 100), run.crash, leader).at(time_ms + 500, run.restart, leader)

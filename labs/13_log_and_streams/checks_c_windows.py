@@ -28,21 +28,21 @@ from labkit import (
     Link,
     Requirement,
     System,
-    all_orders,
-    by_hand,
     checks,
-    dice,
     expect,
     expect_equal,
-    questions,
+    model_based_test,
+    model_check,
+    node_harness,
     scenarios,
+    seeded_random,
 )
 from labkit.judging.verdict import trial
 from labkit.nodes.facts import Violation
-from labkit.nodes.plain import counted
+from labkit.nodes.plain_data.plain import counted
 from labkit.notebook.datasets import dataset_path
-from labkit.runs.nemesis import calm
-from labkit.runs.search import Bounds
+from labkit.runs.model_checker.search import Bounds
+from labkit.runs.simulator.nemesis import calm
 
 WATERMARKS = "Akidau et al. 2015, sections 1.3 and 2.3"
 DEPOTS = ("north", "south", "west")
@@ -60,7 +60,7 @@ class Desk:
     """A listener by hand, and what it has read so far."""
 
     def __init__(self, program, role, depots=DEPOTS):
-        self.node = by_hand(program, role, "t1", peers=depots)
+        self.node = node_harness(program, role, "t1", peers=depots)
         self.at = dict.fromkeys(depots, 0)
 
     def hear(self, depot, *scans):
@@ -197,7 +197,7 @@ def watermark_never_falls(program):
                look_at="where you get the previous watermark and the patience from",
                rule=watermark_rule(got, before, wanted, False))  # fmt: skip
         last = max(minute, last)
-    questions(program, AnyDay, nodes=10, longest=20)
+    model_based_test(program, AnyDay, nodes=10, longest=20)
 
 
 # -- 13.9 The hour closes ----------------------------------------------------------------------------
@@ -338,7 +338,7 @@ def counts_the_too_late(program):
            "t1 has watermark 95 and self.lateness = 40, and 3 parcels at minute 25 arrived; too_late is "
         f"{got[0]} and published[60] is {got[1]}, expected {{30: 3}} and (3,)",
            look_at="where you get the allowed lateness from, and the event's other window")  # fmt: skip
-    questions(program, AnyHours, nodes=15, longest=15)
+    model_based_test(program, AnyHours, nodes=15, longest=15)
 
 
 # -- 13.10 As if nothing had happened ------------------------------------------------------------------
@@ -351,7 +351,7 @@ class Night:
 
     def __init__(self, program, depots=DEPOTS[:2]):
         self.program, self.depots, self.lists = program, depots, {depot: [] for depot in depots}
-        self.node = by_hand(program, "SafeTally", "t1", peers=depots)
+        self.node = node_harness(program, "SafeTally", "t1", peers=depots)
 
     def read(self, depot, *scans):
         """The depot has these scans, too, as (minute, amount), and answers what the node asked for."""
@@ -368,7 +368,7 @@ class Night:
         disk = self.disk_before
         for fields in saves[:saves_done]:
             disk = disk | fields
-        self.node = by_hand(self.program, "SafeTally", "t1", peers=self.depots, storage=disk)
+        self.node = node_harness(self.program, "SafeTally", "t1", peers=self.depots, storage=disk)
 
     def seen(self, name):
         """A public attribute; maps without what is empty."""
@@ -487,7 +487,7 @@ def keeps_one_moment(program):
         night.read("north", (5, 2), (50, 3), (100, 4))  # changes every part of the state
         night.crash_in_between(saves_done)
         night.expect_one_moment()
-    questions(program, AnyNight, nodes=12, longest=20)
+    model_based_test(program, AnyNight, nodes=12, longest=20)
 
 
 # -- Part W: the stream and the batch --------------------------------------------------------------------
@@ -515,7 +515,7 @@ def power_cuts(scans_of):
     """Plays a morning with scans drawn by `scans_of`, some delays, a tally that crashes all the time, and a broken line."""
 
     def play(run):
-        draw = dice(run.seed)
+        draw = seeded_random(run.seed)
         reports = heard(scans_of(draw), draw.choice(sorted(DELAYS)), draw.random())
         for at, depot, minute, amount in (*reports, *((250, depot, EVENING, 0) for depot in VANS)):
             run.at(2 * at, run.invoke, VANS[depot], "report", depot, ((minute, amount),))
@@ -551,7 +551,7 @@ def cafe_orders(_draw):
 def same_in_any_order(program):
     reports = [(0, "north", 10, 1), (0, "south", 95, 2), (0, "south", 20, 4)]
     small = System.of(MEMBERS, client="Van", workload=work_of(reports, size=2))
-    all_orders(program, small, Bounds(restarts=1, cuts=True, states_max=trial().count(20_000)), "three scans")
+    model_check(program, small, Bounds(restarts=1, cuts=True, states_max=trial().count(20_000)), "three scans")
 
 
 @checks("13.W", "the streaming result equals the batch result despite crashes", points=4)

@@ -10,7 +10,7 @@ from given import Consume, Consumed, Fetch, Record, TrustingBroker
 from given_b_readers import On, Present, SmallCoordinator, Transaction, Turn, waiting_parcels
 from given_c_windows import Listener, Pulled, Scan, Tally, TwoSaves, clock, result, windows_of
 
-from labkit import Node, Simulation, by_hand, simulate
+from labkit import Node, Simulation, node_harness, simulate
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.trace import Trace
 from labkit.notebook.demonstrations import Outcome, scripted
@@ -54,7 +54,7 @@ def median_of(rows: list[dict[str, Any]], column: str, where: dict[str, Any]) ->
 
 
 def _node(role: type[Node], name: str, *peers: str, **storage: Any) -> Any:
-    return by_hand(LocalProgram.of(role), role.__name__, name, peers=peers, storage=storage)
+    return node_harness(LocalProgram.of(role), role.__name__, name, peers=peers, storage=storage)
 
 
 def _leader(records: int, **storage: Any) -> Any:

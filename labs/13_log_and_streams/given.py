@@ -582,9 +582,9 @@ def shortest_loss(role: str) -> Any:
     Return a counterexample in which the record is lost, or a message if there is none.
     """
     from labkit.nodes.program import LocalProgram, Unwritten
-    from labkit.runs.explorer import Experiment
-    from labkit.runs.search import Bounds, Stage, search
-    from labkit.runs.shrink import counterexample
+    from labkit.runs.model_checker.search import Bounds, Stage, search
+    from labkit.runs.schedules.explorer import Experiment
+    from labkit.shrinking.shrink import counterexample
 
     def within(_: NodeId, view: Mapping[str, Any]) -> bool:
         return view.get("epoch", 0) <= 2 and len(view.get("log", ())) <= 2

@@ -503,9 +503,9 @@ def find_wrong_bill(coordinator: type[Coordinator]) -> Any:
     """Model-check this coordinator. Return a counterexample, or a message if there is none."""
     from labkit import System
     from labkit.nodes.program import LocalProgram, Unwritten
-    from labkit.runs.explorer import Experiment
-    from labkit.runs.search import Bounds, search
-    from labkit.runs.shrink import counterexample
+    from labkit.runs.model_checker.search import Bounds, search
+    from labkit.runs.schedules.explorer import Experiment
+    from labkit.shrinking.shrink import counterexample
 
     system = System.of({"b1": "Shelf", "accounts": coordinator.__name__, "accounts1": "Member", "accounts2": "Member"})
     experiment = Experiment(LocalProgram.of(Member, Shelf, coordinator), system)

@@ -16,9 +16,10 @@ from typing import Any
 from given import FINGER_COUNT, RING_SIZE, SUCCESSOR_LIST_LENGTH, FindSuccessor, between, identifier_of
 from given import clockwise_distance as distance
 
-from labkit import NodeId, Requirement, by_hand, checks, dice, expect
-from labkit.judging.by_hand import ByHand
-from labkit.judging.verdict import Broken, trial
+from labkit import NodeId, Requirement, checks, expect, node_harness, seeded_random
+from labkit.judging.node_harness import NodeHarness
+from labkit.judging.verdict import trial
+from labkit.judging.verdicts.check_types import CheckViolation
 from labkit.nodes.program import Program, Unwritten
 
 KEY_LOCATION = "Stoica et al. 2001, section 4.3"
@@ -29,10 +30,10 @@ EIGHT = (0, 90, 8_000, 20_000, 33_000, 47_000, 60_000, RING_SIZE - 1)
 Starts = Callable[[int], Iterable[int]]
 
 
-def new_case(program: Program, role: str, node: NodeId, others: Iterable[NodeId], **storage: Any) -> ByHand:
+def new_case(program: Program, role: str, node: NodeId, others: Iterable[NodeId], **storage: Any) -> NodeHarness:
     """Start one node that can send to `others`. A counterexample begins here."""
     trial().taken.clear()
-    return by_hand(program, role, node, clients=[other for other in others if other != node], storage=storage)
+    return node_harness(program, role, node, clients=[other for other in others if other != node], storage=storage)
 
 
 def raise_errors(node: NodeId, effects: Iterable[tuple[Any, ...]]) -> None:
@@ -41,7 +42,7 @@ def raise_errors(node: NodeId, effects: Iterable[tuple[Any, ...]]) -> None:
         if effect[0] == "unwritten":
             raise Unwritten(effect[1])
         if effect[0] == "error":
-            raise Broken(f"{node} raised {effect[1]}", rule=Requirement("a handler raises no exception"))
+            raise CheckViolation(f"{node} raised {effect[1]}", rule=Requirement("a handler raises no exception"))
 
 
 @contextmanager
@@ -53,7 +54,7 @@ def without_steps() -> Iterator[None]:
         trial().taken.clear()
 
 
-def sent_by(node: ByHand, kind: type) -> list[tuple[NodeId, Any]]:
+def sent_by(node: NodeHarness, kind: type) -> list[tuple[NodeId, Any]]:
     """Return the messages of one class that the node's latest handler sent, with their receivers."""
     return [(e[1], e[2]) for e in node.effects if e[0] == "send" and isinstance(e[2], kind)]
 
@@ -137,7 +138,7 @@ def run_lookups(
     crashed: Collection[NodeId] = (),
     crash_after_reply: Sequence[NodeId] = (),
     *,
-    running: ByHand | None = None,
+    running: NodeHarness | None = None,
 ) -> list[Trace]:
     """Run concurrent lookups at `origin`. The program's own code answers for the other nodes.
 
@@ -157,7 +158,7 @@ def run_lookups(
         if lookup_id in node.ended:
             trace.result = node.ended[lookup_id][1]
         elif not sent:
-            raise Broken(
+            raise CheckViolation(
                 f"{trace} is stuck: the handler called neither self.query nor self.finish",
                 look_at=handler,
                 rule=Requirement(
@@ -166,14 +167,14 @@ def run_lookups(
             )
         for peer, request in sent:
             if peer in trace.timed_out:
-                raise Broken(
+                raise CheckViolation(
                     f"{trace} queries {peer} again, although {peer} has already timed out",
                     rule=Requirement(
                         "a lookup does not query a node again after it has timed out", source=KEY_LOCATION
                     ),
                 )
             if trace.queried.count(peer) > 3 + 2 * len(trace.timed_out):
-                raise Broken(
+                raise CheckViolation(
                     f"{trace} is in a loop: it keeps querying {peer}",
                     look_at=trace.advice,
                     rule=Requirement("every lookup terminates", source=KEY_LOCATION),
@@ -212,7 +213,7 @@ def expect_result(ring: Ring, trace: Trace, crashed: Collection[NodeId] = ()) ->
     wanted = ring.successor(trace.key, crashed)
     if trace.result != wanted and (trace.result is not None or ring.survives(crashed)):
         state = " which has crashed," if trace.result in crashed else ""
-        raise Broken(
+        raise CheckViolation(
             f"{trace} returned {trace.result},{state} but the responsible node is {wanted}",
             look_at=trace.advice,
             rule=Requirement(
@@ -445,7 +446,7 @@ def thousand_nodes(program: Program) -> None:
     not_shown="what happens if a whole successor list fails",
 )
 def one_in_ten_crashed(program: Program) -> None:
-    draw = dice()
+    draw = seeded_random()
     ring = Ring(draw.sample(range(RING_SIZE), 1024), starts_of(program))
     while not ring.survives(crashed := set(draw.sample(ring.nodes, 102))):
         continue

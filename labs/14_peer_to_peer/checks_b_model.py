@@ -19,7 +19,7 @@ from given_b_stabilization import ideal_pointers
 from given_steps import from_plain
 
 from labkit import NodeId, Requirement
-from labkit.judging.verdict import Broken
+from labkit.judging.verdicts.check_types import CheckViolation
 
 STATES_MAX = 10_000
 EVENTS_PER_STEP_MAX = 200
@@ -161,9 +161,9 @@ class ModelChecker:
                     if (following := self._take(state, action)) not in parents:
                         parents[following] = state, action
                         queue.append(following)
-            except Broken as error:
+            except CheckViolation as error:
                 steps = [*(label for label, _ in self._frames(parents, state)[1:]), attempt]
-                raise Broken(
+                raise CheckViolation(
                     f"{error.what}\n{numbered_steps(self.members(start), steps)}", rule=error.rule
                 ) from None
         return Result(self.nodes, visited, is_complete=not queue)
@@ -197,7 +197,7 @@ class ModelChecker:
             return self._stabilize(state, action.node)
         joined = self._exchange(state, action.node, (("r", self.r), ("bootstrap", (action.bootstrap,))))
         if action.node not in self.members(joined):
-            raise Broken(
+            raise CheckViolation(
                 f"{action.node} is not a member after the reply to its join; set self.is_member",
                 rule=Requirement("a node is a member once its join has been answered"),
             )
@@ -242,7 +242,7 @@ class ModelChecker:
                     timeouts[node, effect[1]] = None
                 elif effect[0] == "cancel_timer":
                     timeouts.pop((node, effect[1]), None)
-        raise Broken(
+        raise CheckViolation(
             f"one stabilization of {first} has not ended after {EVENTS_PER_STEP_MAX} events",
             rule=Requirement("every stabilization terminates"),
         )

@@ -19,7 +19,7 @@ from checks_b_node import (
 )
 from given_b_stabilization import STABILIZE_MS, Reply, Request, ideal_pointers
 
-from labkit import NodeId, Requirement, Simulation, System, checks, expect, questions, scenarios
+from labkit import NodeId, Requirement, Simulation, System, checks, expect, model_based_test, scenarios
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 
@@ -111,7 +111,7 @@ def repeated_stabilizations(program: Program) -> None:
             member.reply(member.stabilize(), "stabilize", candidate, "n9000", "n0")
         for candidate in candidates:
             member.node.fire((candidate, member.purpose_for(candidate)))
-    questions(program, RandomStabilizations, nodes=40, longest=40)
+    model_based_test(program, RandomStabilizations, nodes=40, longest=40)
 
 
 # -- 14.5 Rectify --------------------------------------------------------------------------------------
@@ -140,7 +140,7 @@ def repeated_notifications(program: Program) -> None:
     for source in ("n7", "n7", "n1000"):
         member.notify(source)
         member.node.fire(("n30", "check_predecessor"))
-    questions(program, RandomNotifications, nodes=40, longest=30)
+    model_based_test(program, RandomNotifications, nodes=40, longest=30)
 
 
 # -- 14.6 Timeouts -------------------------------------------------------------------------------------
@@ -186,7 +186,7 @@ def late_timeouts(program: Program) -> None:
 
 @checks("14.6", "the pointers are correct after random sequences of events", points=1)
 def random_maintenance_events(program: Program) -> None:
-    questions(program, RandomEvents, nodes=40, longest=60)
+    model_based_test(program, RandomEvents, nodes=40, longest=60)
 
 
 # -- 14.R Model checking the ring ----------------------------------------------------------------------

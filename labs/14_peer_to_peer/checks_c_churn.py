@@ -18,8 +18,8 @@ from given import ID_BITS, RING_SIZE, identifier_of
 from given_c_kademlia import K, by_distance
 
 from labkit import NodeId, Operation, Requirement
-from labkit.judging.by_hand import ByHand
-from labkit.judging.verdict import Broken
+from labkit.judging.node_harness import NodeHarness
+from labkit.judging.verdicts.check_types import CheckViolation
 from labkit.nodes.handle import Handle
 from labkit.nodes.program import Program
 
@@ -29,7 +29,7 @@ EVENTS_MAX = 300_000
 SMALL = tuple(f"n{number}" for number in range(32))
 
 
-def contacts_of(node: ByHand) -> list[NodeId]:
+def contacts_of(node: NodeHarness) -> list[NodeId]:
     return [contact for bucket in node.observe()["buckets"] for contact in bucket]
 
 
@@ -154,7 +154,7 @@ class Churn:
         raise_errors(node, effects)
         self.events += 1
         if self.events > EVENTS_MAX:
-            raise Broken(
+            raise CheckViolation(
                 f"the network is still busy after {EVENTS_MAX:,} events: probably a message storm",
                 rule=Requirement("the nodes do not cause a message storm"),
             )

@@ -10,7 +10,7 @@ from checks_c_churn import SMALL, contacts_of
 from given_c_kademlia import FindNode, FindNodeReply, Pong, Store, by_distance, xor_distance
 
 from labkit import NodeId, Requirement, expect
-from labkit.judging.verdict import Broken
+from labkit.judging.verdicts.check_types import CheckViolation
 from labkit.nodes.program import Program
 
 
@@ -89,7 +89,7 @@ class Replica:
                     rule=Requirement("a new contact gets no value whose key is too far from it"),
                 )
             elif newcomer in closest and by_distance(set(known) - {newcomer}, key)[0] == "n5":
-                raise Broken(
+                raise CheckViolation(
                     f"{about}, but it did not send the value to the new contact {newcomer}",
                     look_at="on_new_contact",
                     rule=Requirement("a new contact gets the values that it is responsible for"),

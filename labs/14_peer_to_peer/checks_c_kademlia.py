@@ -13,8 +13,8 @@ from checks_c_handoff import RandomReplication, Replica, expect_handoff, expect_
 from given import RING_SIZE
 from given_c_kademlia import ALPHA, FindNode, FindNodeReply, K, Ping, Pong, by_distance, xor_distance
 
-from labkit import NodeId, Requirement, checks, dice, expect, expect_equal, questions
-from labkit.judging.by_hand import ByHand
+from labkit import NodeId, Requirement, checks, expect, expect_equal, model_based_test, seeded_random
+from labkit.judging.node_harness import NodeHarness
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 
@@ -165,7 +165,7 @@ class RandomContacts:
 
 @checks("14.7", "the buckets are correct after random sequences of events", points=1)
 def random_bucket_events(program: Program) -> None:
-    questions(program, RandomContacts, nodes=15, longest=60)
+    model_based_test(program, RandomContacts, nodes=15, longest=60)
 
 
 # -- 14.8 Node lookups ---------------------------------------------------------------------------------
@@ -174,7 +174,7 @@ def random_bucket_events(program: Program) -> None:
 class ObservedLookup:
     """One lookup, as the network sees it. Each reaction of the node is checked against the requirements."""
 
-    def __init__(self, node: ByHand, network: StaticNetwork, target: int, alpha: int) -> None:
+    def __init__(self, node: NodeHarness, network: StaticNetwork, target: int, alpha: int) -> None:
         self.node, self.network, self.target, self.alpha = node, network, target, alpha
         self.candidates, self.replied = {node.id, *contacts_of(node)}, {node.id}
         self.in_flight: dict[NodeId, FindNode] = {}
@@ -265,7 +265,7 @@ class ObservedLookup:
 
 
 def observe_lookups(
-    node: ByHand,
+    node: NodeHarness,
     network: StaticNetwork,
     targets: Sequence[int],
     draw: Random | None = None,
@@ -282,7 +282,7 @@ def observe_lookups(
     return lookups
 
 
-def node_in(program: Program, network: StaticNetwork, name: NodeId, alpha: int = ALPHA) -> ByHand:
+def node_in(program: Program, network: StaticNetwork, name: NodeId, alpha: int = ALPHA) -> NodeHarness:
     settings = {"k": network.k, "alpha": alpha, "contacts": network.contacts(name)}
     return new_case(program, "KademliaNode", name, network.nodes, **settings)
 
@@ -349,7 +349,7 @@ def repeated_replication(program: Program) -> None:
         replica.hear("n12")
         replica.lose("n12")
         replica.republish()
-    questions(program, RandomReplication, nodes=30, longest=50)
+    model_based_test(program, RandomReplication, nodes=30, longest=50)
 
 
 # -- 14.K Large networks and churn ---------------------------------------------------------------------
@@ -357,7 +357,7 @@ def repeated_replication(program: Program) -> None:
 
 @checks("14.K", "lookups among 1,024 nodes find exactly the k closest", points=2, source=PROTOCOL)
 def exact_lookups(program: Program) -> None:
-    draw, lookups = dice(), []
+    draw, lookups = seeded_random(), []
     network = StaticNetwork(draw, 1024)
     with without_steps():
         for origin in draw.sample(network.nodes, 10):
@@ -382,7 +382,7 @@ def exact_lookups(program: Program) -> None:
     fixed_seed=True,
 )
 def survives_churn(program: Program) -> None:
-    churn = Churn(program, "KademliaNode", dice(), size=40, keys=12, k=K, lifetime_s=120)
+    churn = Churn(program, "KademliaNode", seeded_random(), size=40, keys=12, k=K, lifetime_s=120)
     rate = churn.success_rate(480)
     found = f"{rate:.0%} of gets succeeded while {churn.joins} nodes left a network of 40 and others joined"
     expect(rate >= 0.9, f"only {found}")

@@ -33,7 +33,7 @@ from given_c_kademlia import FindNode, KademliaNode, Pong, by_distance
 from given_steps import step_node
 
 from labkit import NodeId
-from labkit.judging.verdict import Broken
+from labkit.judging.verdicts.check_types import CheckViolation
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.trace import Trace
 from labkit.notebook import demonstrations
@@ -48,7 +48,7 @@ def your_code() -> Iterator[None]:
     try:
         with demonstrations.your_code():
             yield
-    except Broken as broken:
+    except CheckViolation as broken:
         print(f"Your code did not get through this experiment: {broken}\nPass the checks above first.")
 
 

@@ -10,14 +10,15 @@ from random import Random
 from given import API, Deployment, Machine, Pod, Snapshot, Write
 from given_a_stand_ins import last_machine
 
-from labkit import Requirement, System, by_hand, checks, dice, expect
-from labkit.judging.verdict import Broken, trial
-from labkit.nodes.counterexample import Counterexample
+from labkit import Requirement, System, checks, expect, node_harness, seeded_random
+from labkit.judging.verdict import trial
+from labkit.judging.verdicts.check_types import CheckViolation
 from labkit.nodes.program import LocalProgram, Program
-from labkit.runs.explorer import Experiment
-from labkit.runs.frozen import NotComparable
-from labkit.runs.search import Bounds, Goal, stuck
-from labkit.runs.shrink import retell
+from labkit.reports.counterexample import Counterexample
+from labkit.runs.model_checker.frozen import NotComparable
+from labkit.runs.model_checker.search import Bounds, Goal, stuck
+from labkit.runs.schedules.explorer import Experiment
+from labkit.shrinking.shrink import replay_steps
 
 CONTROLLERS = 'Kubernetes documentation, "Controllers"'
 BORG = "Verma et al. 2015, section 3.2"
@@ -49,9 +50,9 @@ def expect_progress(program: Program, system: System, goal: Goal, bounds: Bounds
         return
     if schedule is not None:
         what = "if the messages in flight are lost after these steps, the desired state is unreachable"
-        steps = tuple(retell(experiment, schedule)[0])
+        steps = tuple(replay_steps(experiment, schedule)[0])
         setup = {"kind": "by hand", "name": current.check.name}
-        raise Broken(
+        raise CheckViolation(
             what,
             Counterexample("", current.check.title, what, steps, len(steps), current.seed, setup),
             rule=Requirement("the desired state stays reachable"),
@@ -79,7 +80,7 @@ class ControllerTest:
     """Drives one controller with snapshots, and judges each reaction by `rule`."""
 
     def __init__(self, program: Program, role: str, rule: Rule) -> None:
-        self.node, self.rule = by_hand(program, role, "controller", peers=(API,)), rule
+        self.node, self.rule = node_harness(program, role, "controller", peers=(API,)), rule
 
     def react(self, snapshot: Snapshot) -> Write | None:
         """Deliver a snapshot, and return the controller's write if it is a permitted one."""
@@ -239,7 +240,7 @@ def survives_any_state(program: Program) -> None:
     test.converge(state(3, "huge", "pending"))
     test.converge(state(1, "huge", "ready m1", "huge", "crashed m3"))
     test.converge(state(2, "crashed m1", machines=()))
-    random = dice()
+    random = seeded_random()
     for _ in range(trial().count(60)):
         test.converge(random_state(random))
 
@@ -262,7 +263,7 @@ class SchedulerTest:
     """Asks the scheduler for machines, and checks capacity and zones for each choice."""
 
     def __init__(self, program: Program) -> None:
-        self.node = by_hand(program, "DryRunScheduler", "scheduler", peers=(API,))
+        self.node = node_harness(program, "DryRunScheduler", "scheduler", peers=(API,))
 
     def choose(self, pod: Pod, others: list[Pod], machines: tuple[Machine, ...]) -> str | None:
         """Return the scheduler's machine for `pod`, if the choice is permitted."""
@@ -359,7 +360,7 @@ def spreads_over_zones(program: Program) -> None:
     for sizes in ((32, 1_000_000), (1_000_000, 32)):  # neither size nor load outweighs one replica
         uneven = (Machine("m1", "east", sizes[0], sizes[0]), Machine("m2", "west", sizes[1], sizes[1]))
         test.place([Pod(f"shop-{n}", n, "shop:v1") for n in range(16)], uneven)
-    random = dice()
+    random = seeded_random()
     for _ in range(trial().count(120)):
         test.try_random_cluster(random)
 

@@ -11,7 +11,7 @@ from checks import state
 from given import API, Pod, PodStatus
 from given_a_kubelet import BACKOFF_RESET_MS, FAILURE_THRESHOLD, MAX_BACKOFF_MS, Probe
 
-from labkit import Requirement, by_hand, checks, expect, questions
+from labkit import Requirement, checks, expect, model_based_test, node_harness
 from labkit.nodes.program import Program
 
 LIFECYCLE = 'Kubernetes documentation, "Pod Lifecycle"'
@@ -26,7 +26,7 @@ class KubeletTest:
     """Drives the kubelet of m1, and tracks which containers it must be running."""
 
     def __init__(self, program: Program) -> None:
-        self.program, self.node = program, by_hand(program, "Kubelet", "m1", peers=(API,))
+        self.program, self.node = program, node_harness(program, "Kubelet", "m1", peers=(API,))
         self.version = 0
         self.running: dict[int, Pod] = {}
         self.started_us: dict[int, int] = {}
@@ -238,7 +238,7 @@ def ignores_stale_snapshots(program: Program) -> None:
     for fields in test.saves():
         disk |= fields
         if "containers" in fields:
-            restarted = by_hand(program, "Kubelet", "m1", peers=(API,), storage=disk)
+            restarted = node_harness(program, "Kubelet", "m1", peers=(API,), storage=disk)
             restarted.deliver(API, replace(state(1), resource_version=9, pods=(DB,)))
             expect(
                 restarted.storage["containers"] == disk["containers"],
@@ -297,4 +297,4 @@ def backs_off_exponentially(program: Program) -> None:
     test.snapshot(9, replace(WEB, uid=8))
     test.kill(replace(WEB, uid=8))
     expect_independent_pods(program)
-    questions(program, RandomKubeletEvents, nodes=12, longest=40)
+    model_based_test(program, RandomKubeletEvents, nodes=12, longest=40)

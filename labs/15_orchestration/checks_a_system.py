@@ -10,10 +10,10 @@ from typing import Any
 from checks import describe, expect_progress
 from given import API, CACHE, Deployment, Snapshot, count_ready
 
-from labkit import Link, Requirement, Simulation, System, all_orders, checks, expect, scenarios
+from labkit import Link, Requirement, Simulation, System, checks, expect, model_check, scenarios
 from labkit.nodes.program import Program
-from labkit.runs.nemesis import calm
-from labkit.runs.search import Bounds
+from labkit.runs.model_checker.search import Bounds
+from labkit.runs.simulator.nemesis import calm
 
 KUBELETS = ("m1", "m2", "m3")
 CLUSTER = System.of(
@@ -130,7 +130,7 @@ def never_gets_stuck(program: Program) -> None:
     bounds = Bounds(
         restarts=1, cuts=True, states_max=8_000, within=lambda _, view: view.get("resource_version", 0) < 40
     )
-    all_orders(program, SMALL_CLUSTER, bounds, "scaling from two replicas to one")
+    model_check(program, SMALL_CLUSTER, bounds, "scaling from two replicas to one")
     expect_progress(program, SMALL_CLUSTER, lambda views: is_converged(views[API], ONE_REPLICA), bounds)
 
     def play(run: Simulation) -> None:

@@ -15,18 +15,18 @@ from labkit import (
     Requirement,
     Simulation,
     System,
-    all_orders,
-    by_hand,
     checks,
-    dice,
     expect,
-    questions,
+    model_based_test,
+    model_check,
+    node_harness,
     scenarios,
+    seeded_random,
 )
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
-from labkit.runs.nemesis import calm
-from labkit.runs.search import Bounds
+from labkit.runs.model_checker.search import Bounds
+from labkit.runs.simulator.nemesis import calm
 
 DEPLOYMENTS = 'Kubernetes documentation, "Deployments"'
 LEASES = "Gray & Cheriton 1989"
@@ -156,7 +156,7 @@ def rolls_from_any_state(program: Program) -> None:
     run_rollout(test, rollout(0, 1, 0, "v1 ready", "v2 ready"))
     for image in SIMILAR_IMAGES:
         run_rollout(test, with_old_image(rollout(2, 1, 0, "v1 ready", "v2 ready"), image))
-    random = dice()
+    random = seeded_random()
     for _ in range(trial().count(60)):
         run_rollout(test, random_rollout(random))
 
@@ -168,7 +168,7 @@ class ApiServerTest:
     """Sends writes to the API server, and compares its decisions with the snapshots that it publishes."""
 
     def __init__(self, program: Program) -> None:
-        self.node = by_hand(program, "LeaseApiServer", API, peers=(*CONTROLLER_IDS, "m1", "m2"))
+        self.node = node_harness(program, "LeaseApiServer", API, peers=(*CONTROLLER_IDS, "m1", "m2"))
         self.writes = 0
 
     def _read(self) -> Snapshot:
@@ -229,7 +229,7 @@ def rejects_stale_writes(program: Program) -> None:
             test._write(source, version_offset, term_offset)
         test.node.fire("lease expires")
         test._write(leader)
-    questions(program, ApiServerTest, nodes=4, longest=30)
+    model_based_test(program, ApiServerTest, nodes=4, longest=30)
 
 
 # -- 15.6 ------------------------------------------------------------------------------------------
@@ -239,7 +239,7 @@ class LeaseTest:
     """Plays the API server for one controller. A controller shows that it leads by writing."""
 
     def __init__(self, program: Program) -> None:
-        self.node = by_hand(program, "ElectedController", "ctl1", peers=(API,))
+        self.node = node_harness(program, "ElectedController", "ctl1", peers=(API,))
         self.requests: list[LeaseGranted] = []
         self.granted: LeaseGranted | None = None
         self.term = 1
@@ -366,7 +366,7 @@ def renews_the_lease(program: Program) -> None:
     test._request()
     test._grant(first)
     test._wait(220)
-    questions(program, LeaseTest, nodes=10, longest=30)
+    model_based_test(program, LeaseTest, nodes=10, longest=30)
 
 
 # -- 15.U ------------------------------------------------------------------------------------------
@@ -420,7 +420,7 @@ def rollout_is_safe_and_live(program: Program) -> None:
     bounds = Bounds(
         restarts=1, states_max=20_000, within=lambda _, view: view.get("resource_version", 0) < 40
     )
-    all_orders(program, SMALL_ROLLOUT, bounds, "two replicas, two controllers, two terms and one crash")
+    model_check(program, SMALL_ROLLOUT, bounds, "two replicas, two controllers, two terms and one crash")
     desired = UntimedLeaseApiServer.initial_desired
     expect_progress(program, SMALL_ROLLOUT, lambda views: is_converged(views[API], desired), bounds)
     scenarios(program, REPLICATED, play_failover, runs=6, link=UNRELIABLE, needs=("crash", "pause"))

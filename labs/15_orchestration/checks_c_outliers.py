@@ -7,7 +7,7 @@ from random import Random
 
 from given_c_overload import BASE_EJECTION_MS, CONSECUTIVE_FAILURES, MAX_EJECTION_PERCENT, Response
 
-from labkit import Requirement, by_hand, checks, dice, expect
+from labkit import Requirement, checks, expect, node_harness, seeded_random
 from labkit.nodes.program import Program
 
 ENVOY = 'Envoy documentation, "Outlier detection"'
@@ -20,7 +20,7 @@ class BalancerTest:
 
     def __init__(self, program: Program, size: int) -> None:
         self.replicas = [f"r{number}" for number in range(1, size + 1)]
-        self.node = by_hand(program, "EjectingBalancer", "balancer", peers=self.replicas)
+        self.node = node_harness(program, "EjectingBalancer", "balancer", peers=self.replicas)
         self.failures, self.ejections, self.skipped = Counter[str](), Counter[str](), Counter[str]()
         self.ejected_until_us: dict[str, int] = {}
         self.on_trial: set[str] = set()
@@ -165,4 +165,4 @@ def limits_ejections(program: Program) -> None:
     test.respond("r1", number, True)
     test.fail("r2", 1)
     test.serve()
-    BalancerTest(program, 5).wander(dice(), 40)
+    BalancerTest(program, 5).wander(seeded_random(), 40)

@@ -19,7 +19,17 @@ from given_c_overload import (
     request_outcomes,
 )
 
-from labkit import Link, Requirement, Simulation, System, by_hand, checks, dice, expect, scenarios
+from labkit import (
+    Link,
+    Requirement,
+    Simulation,
+    System,
+    checks,
+    expect,
+    node_harness,
+    scenarios,
+    seeded_random,
+)
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 
@@ -36,7 +46,7 @@ class AutoscalerTest:
 
     def __init__(self, program: Program, target: int = 100, low: int = 1, high: int = 20) -> None:
         settings = {"settings": (target, low, high)}
-        self.node = by_hand(program, "Autoscaler", "autoscaler", peers=("metrics",), storage=settings)
+        self.node = node_harness(program, "Autoscaler", "autoscaler", peers=("metrics",), storage=settings)
         self.target, self.low, self.high = target, low, high
         self.replicas = 0
         self.expiries: dict[int, int] = {}  # when each recommended count leaves the window
@@ -113,7 +123,7 @@ def scales_down_slowly(program: Program) -> None:
         test.step(total, 200_000, silent)
         test.step(200, 200_000)
         test.step(200, 200_000)
-    AutoscalerTest(program, 70, 2, 12).wander(dice(), trial().count(150))
+    AutoscalerTest(program, 70, 2, 12).wander(seeded_random(), trial().count(150))
 
 
 # -- 15.8 ------------------------------------------------------------------------------------------
@@ -123,7 +133,7 @@ class BudgetTest:
     """Lets a client's requests succeed or time out, and checks every retry against the budget."""
 
     def __init__(self, program: Program) -> None:
-        self.node = by_hand(program, "BudgetedClient", "client", peers=("server",))
+        self.node = node_harness(program, "BudgetedClient", "client", peers=("server",))
         self.requests: list[int] = []
         self.retries: list[int] = []
 

@@ -24,16 +24,16 @@ from labkit import (
     Requirement,
     Simulation,
     System,
-    by_hand,
     checks,
-    dice,
     expect,
     expect_equal,
+    node_harness,
     scenarios,
+    seeded_random,
 )
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
-from labkit.runs.nemesis import calm
+from labkit.runs.simulator.nemesis import calm
 
 FAULT_TOLERANCE = "Dean & Ghemawat 2004, section 3.3"
 BACKUP_TASKS = "Dean & Ghemawat 2004, section 3.6"
@@ -48,7 +48,7 @@ class CoordinatorTest:
     def __init__(self, program: Program, role: str, maps: int, reduces: int, workers: int = 3) -> None:
         self.workers = [f"w{number}" for number in range(1, workers + 1)]
         peers, size = (FILE_STORE, *self.workers), {"size": (maps, reduces)}
-        self.node = by_hand(program, role, COORDINATOR, peers=peers, storage=size)
+        self.node = node_harness(program, role, COORDINATOR, peers=peers, storage=size)
         self.allows_backups = role.startswith(("Backup", "Duplicating", "Eager"))
         self.choosers = "assign_task and pick_backup_task" if role == "BackupCoordinator" else "assign_task"
         self.maps = [f"map-{index}" for index in range(maps)]
@@ -219,7 +219,7 @@ class CoordinatorTest:
 
 
 def try_random_jobs(program: Program, role: str, jobs: int, stale_reports: bool = True) -> None:
-    random = dice()
+    random = seeded_random()
     for _ in range(trial().count(jobs)):
         test = CoordinatorTest(
             program, role, random.randint(1, 6), random.randint(1, 4), random.randint(2, 5)
@@ -314,7 +314,7 @@ def commits_one_attempt(program: Program) -> None:
             test.heartbeat()
             for attempt in [test.running[worker] for worker in order]:
                 test.report(attempt)
-    random = dice()
+    random = seeded_random()
     for _ in range(trial().count(8)):
         test = CoordinatorTest(program, "DuplicatingCoordinator", 3, 3, 5)
         test.wander(random, 60, True)

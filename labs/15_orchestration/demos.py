@@ -29,13 +29,13 @@ from given_d_job import (
 )
 from given_d_mapreduce import job_nodes
 
-from labkit import Node, Simulation, System, by_hand, simulate
+from labkit import Node, Simulation, System, node_harness, simulate
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.trace import Trace
 from labkit.notebook.demonstrations import scripted
 from labkit.notebook.demonstrations import your_code as your_code
-from labkit.runs.explorer import Experiment
-from labkit.runs.search import Bounds, Found, search
+from labkit.runs.model_checker.search import Bounds, Found, search
+from labkit.runs.schedules.explorer import Experiment
 
 Script = Callable[[Simulation], Any]
 DAY_MS = 2_000
@@ -100,7 +100,7 @@ def placements() -> dict[str, list[Pod]]:
     machines = tuple(Machine(f"m{n}", "east" if n % 2 else "west") for n in (1, 2, 3, 4))
     services = [service for service in ("shop", "payments", "search") for _ in range(3)]
     pods = [Pod(f"{service}-{n}", n, f"{service}:v1", cpu=2, memory=2) for n, service in enumerate(services)]
-    node = by_hand(LocalProgram.of(DryRunScheduler), "DryRunScheduler", "scheduler", peers=(API,))
+    node = node_harness(LocalProgram.of(DryRunScheduler), "DryRunScheduler", "scheduler", peers=(API,))
     bound: list[Pod] = []
     with your_code():
         for pod in pods:
@@ -245,7 +245,7 @@ def ticket_sale() -> list[int]:
 
 def autoscale(autoscaler: type[Node], loads: Sequence[int]) -> list[int]:
     """Return the replica count that an autoscaler chooses for each total load."""
-    node = by_hand(LocalProgram.of(autoscaler), autoscaler.__name__, "autoscaler", peers=("metrics",))
+    node = node_harness(LocalProgram.of(autoscaler), autoscaler.__name__, "autoscaler", peers=("metrics",))
     counts: list[int] = []
     with your_code():
         replicas = node.deliver("metrics", Metrics(()))[0].replicas
@@ -340,7 +340,7 @@ def with_ray(function: Callable[[Any], Any]) -> Any:
         print("Ray is unavailable or turned off here, so this job did not run.")
         return None
     from labkit.cluster import ClusterError
-    from labkit.cluster.launchers import hold, launcher_for
+    from labkit.cluster.processes.launchers import hold, launcher_for
 
     try:
         release = hold(launcher_for("ray", None))

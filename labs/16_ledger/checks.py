@@ -12,7 +12,7 @@ from typing import Any
 
 from given import BLOCK_REWARD, GENESIS, Proof, Transaction, make_block, pay, sha, sign
 
-from labkit import Requirement, checks, dice, expect, expect_equal
+from labkit import Requirement, checks, expect, expect_equal, seeded_random
 from labkit.nodes.program import Program
 
 RFC_9162 = "RFC 9162, section 2.1"
@@ -212,7 +212,7 @@ def accepts_valid_proofs(program: Program) -> None:
 
 @checks("16.2", "a changed leaf, proof or root is rejected", points=3, source=SPV)
 def rejects_forged_proofs(program: Program) -> None:
-    draw = dice()
+    draw = seeded_random()
     for count in range(1, 34):
         for index in range(count) if count <= 5 else (draw.randrange(count),):
             expect_forgeries_rejected(program, count, index, draw)
@@ -404,4 +404,4 @@ def random_blocks(draw: Random, count: int) -> Blocks:
 )
 def conserves_shells(program: Program) -> None:
     for number in range(6):
-        random_blocks(dice(number), 15).check(program)
+        random_blocks(seeded_random(number), 15).check(program)

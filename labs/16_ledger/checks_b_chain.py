@@ -12,7 +12,7 @@ from given import GENESIS, MAX_TARGET, Block, Transaction, make_block, pay
 from given_b_chain import mine
 from given_b_miner import GetBlocks
 
-from labkit import Requirement, System, Walk, by_hand, checks, dice, expect, walks
+from labkit import Requirement, System, Walk, checks, expect, node_harness, seeded_random, walks
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import Program
 from labkit.runs.runtime import Runtime
@@ -88,7 +88,7 @@ class Follower:
     """One node that receives prepared blocks, and is compared with a model after each."""
 
     def __init__(self, program: Program, forks: Forks, role: str = "EmptyBlockNode") -> None:
-        self.node, self.forks = by_hand(program, role, "n1", peers=("n2", "n3")), forks
+        self.node, self.forks = node_harness(program, role, "n1", peers=("n2", "n3")), forks
         self.received: list[str] = []
         self.tip = "genesis"
 
@@ -237,7 +237,7 @@ def follow_random_tree(program: Program, draw: Random, size: int) -> None:
 @checks("16.4", "random block trees give the best tip in any order", points=2, source=NETWORK)
 def follows_random_trees(program: Program) -> None:
     for number in range(30):
-        follow_random_tree(program, dice(number), 4 + number // 3)
+        follow_random_tree(program, seeded_random(number), 4 + number // 3)
 
 
 # -- 16.5 The mempool ----------------------------------------------------------------------------------
@@ -358,7 +358,7 @@ def reorg_randomly(program: Program, draw: Random, size: int) -> None:
 @checks("16.5", "random reorgs neither lose nor duplicate a transaction", points=2, source=NETWORK)
 def survives_random_reorgs(program: Program) -> None:
     for number in range(20):
-        reorg_randomly(program, dice(number), 4 + number // 2)
+        reorg_randomly(program, seeded_random(number), 4 + number // 2)
 
 
 @checks(

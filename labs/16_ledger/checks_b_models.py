@@ -12,7 +12,7 @@ from given import GENESIS, MAX_TARGET, BlockHeader
 from given_b_chain import BLOCK_INTERVAL_MS, RETARGET_PERIOD
 from given_b_models import simulate_attack, simulate_retargeting
 
-from labkit import Requirement, checks, dice, expect
+from labkit import Requirement, checks, expect, seeded_random
 from labkit.nodes.program import Program
 
 PROOF_OF_WORK = "Nakamoto 2008, section 4"
@@ -140,7 +140,7 @@ def expect_convergence(program: Program, hash_rate: float) -> None:
     """Check the mean block interval in the fourth to eleventh periods after the hash rate has changed."""
     rates = [1, 1] + [hash_rate] * 11
     runs = [
-        simulate_retargeting(partial(checked_target, program), rates, dice(hash_rate, n)) for n in range(10)
+        simulate_retargeting(partial(checked_target, program), rates, seeded_random(hash_rate, n)) for n in range(10)
     ]
     mean_ms = fmean(interval for run in runs for interval in run[5:])
     expect(
@@ -193,7 +193,7 @@ def matches_known_values(program: Program) -> None:
 
 @checks("16.7", "the probability agrees with simulated attacks", points=3, source=ROSENFELD)
 def agrees_with_simulation(program: Program) -> None:
-    draw = dice()
+    draw = seeded_random()
     for share, confirmations in ((0.3, 6), (0.1, 1), (0.1, 2), (0.2, 3), (0.25, 4), (0.35, 2)):
         program.call("double_spend_probability", share, confirmations)  # fail early if it is not written
         rate = sum(simulate_attack(share, confirmations, draw) for _ in range(ATTACKS)) / ATTACKS

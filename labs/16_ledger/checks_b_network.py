@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from given import BLOCK_REWARD, GENESIS, GENESIS_BALANCES, Block, Transaction, pay
 from given_b_chain import BLOCK_INTERVAL_MS
 
-from labkit import Link, Requirement, Simulation, System, checks, dice, expect, scenarios
+from labkit import Link, Requirement, Simulation, System, checks, expect, scenarios, seeded_random
 from labkit.nodes.program import Program
 
 CONSENSUS = "Nakamoto 2008, section 5"
@@ -108,7 +108,7 @@ def expect_one_winner(run: Simulation, miners: Sequence[str], payments: Sequence
 
 def double_spend_across_a_partition(run: Simulation) -> None:
     """Pay with the same nonce on both sides of a partition, while messages are lost and a miner crashes."""
-    draw, miners = dice(run.seed), list(run.system.node_ids)
+    draw, miners = seeded_random(run.seed), list(run.system.node_ids)
     draw.shuffle(miners)
     size = draw.randint(1, len(miners) // 2)
     small, large = miners[:size], miners[size:]

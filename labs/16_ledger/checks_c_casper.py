@@ -19,8 +19,8 @@ from given_c_casper import (
     signed_vote,
 )
 
-from labkit import Requirement, by_hand, checks, dice, expect
-from labkit.nodes.plain import differences
+from labkit import Requirement, checks, expect, node_harness, seeded_random
+from labkit.nodes.plain_data.plain import differences
 from labkit.nodes.program import Program
 
 CASPER = "Buterin & Griffith 2017, section 2"
@@ -60,7 +60,7 @@ class Signing:
     """One validator that is asked to sign votes, and the votes that it has signed."""
 
     def __init__(self, program: Program) -> None:
-        self.node = by_hand(program, "Signer", "v1", peers=("v2",))
+        self.node = node_harness(program, "Signer", "v1", peers=("v2",))
         self.signed: list[Vote] = []
 
     def request(self, source: str, target: str) -> None:
@@ -154,7 +154,7 @@ def sign_randomly(program: Program, draw: Random, requests: int) -> None:
 )
 def signs_safely_at_random(program: Program) -> None:
     for number in range(30):
-        sign_randomly(program, dice(number), 4 + number)
+        sign_randomly(program, seeded_random(number), 4 + number)
 
 
 # -- 16.9 Justification and finalization ---------------------------------------------------------------
@@ -166,7 +166,7 @@ class Counting:
     def __init__(self, program: Program, stakes: Mapping[str, int] = STAKES) -> None:
         self.stakes = stakes
         storage = {} if stakes == STAKES else {"stakes": tuple(stakes.items())}
-        self.node = by_hand(program, "UnmonitoredValidator", "v1", peers=("v2",), storage=storage)
+        self.node = node_harness(program, "UnmonitoredValidator", "v1", peers=("v2",), storage=storage)
         self.support: dict[tuple[Checkpoint, Checkpoint], set[str]] = {}
 
     def link(self, source: str, target: str, voters: str = "v1 v2 v3") -> Counting:
@@ -267,7 +267,7 @@ def count_randomly(program: Program, draw: Random, links: int) -> None:
 )
 def counts_random_votes(program: Program) -> None:
     for number in range(20):
-        count_randomly(program, dice(number), 2 + number // 3)
+        count_randomly(program, seeded_random(number), 2 + number // 3)
 
 
 # -- 16.10 Slashing evidence ---------------------------------------------------------------------------
@@ -391,4 +391,4 @@ def audit_randomly(program: Program, draw: Random, size: int) -> None:
 @checks("16.10", "exactly the offenders are found among random votes", points=2, source=CASPER)
 def audits_random_votes(program: Program) -> None:
     for number in range(30):
-        audit_randomly(program, dice(number), 2 + number // 4)
+        audit_randomly(program, seeded_random(number), 2 + number // 4)

@@ -9,7 +9,18 @@ from typing import Any
 from checks_c_casper import CASPER, link_text, offence, slashed_by
 from given_c_casper import EPOCH_MS, STAKES, Checkpoint, Vote, is_descendant
 
-from labkit import Link, Requirement, Simulation, System, Walk, checks, dice, expect, scenarios, walks
+from labkit import (
+    Link,
+    Requirement,
+    Simulation,
+    System,
+    Walk,
+    checks,
+    expect,
+    scenarios,
+    seeded_random,
+    walks,
+)
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import Program
 from labkit.runs.runtime import Runtime
@@ -62,7 +73,7 @@ def propose(run: Simulation, recipients: Iterable[str], *paths: str) -> None:
 
 def fork(run: Simulation, first: Sequence[str], second: Sequence[str], *, crashes: bool = False) -> str:
     """Try to finalize one branch with each group, by double or surround votes. Return the last checkpoint."""
-    draw = dice(run.seed)
+    draw = seeded_random(run.seed)
     trunk = "a" * draw.randrange(2)
     propose(run, EVERYONE, *trunk)
     branches = [(first, trunk + "a"), (second, trunk + draw.choice(("b", "bbb")))]
@@ -86,7 +97,7 @@ def attack_with_a_minority(program: Program, byzantine: Sequence[str], runs: int
     """Offer both branches to overlapping groups of validators. Their invariants must hold."""
 
     def play(run: Simulation) -> None:
-        draw, honest = dice(run.seed, "groups"), honest_ones(run)
+        draw, honest = seeded_random(run.seed, "groups"), honest_ones(run)
         half = draw.sample(honest, 2)
         groups = draw.choice(((honest, honest), (half, [name for name in honest if name not in half])))
         fork(run, [*groups[0], *byzantine], [*groups[1], *byzantine], crashes=True)
@@ -162,7 +173,7 @@ def accountable_from_a_third(program: Program) -> None:
 )
 def finality_resumes(program: Program) -> None:
     def play(run: Simulation) -> None:
-        names = dice(run.seed).sample(EVERYONE, 5)
+        names = seeded_random(run.seed).sample(EVERYONE, 5)
         propose(run, EVERYONE, "a", "aa")
         run.partition(names[:2], names[2:])
         run.crash(names[-1])

@@ -22,7 +22,7 @@ from given import (
 )
 from given_a_peer import SetEntry
 
-from labkit import Requirement, by_hand, checks, dice, expect, expect_equal, questions
+from labkit import Requirement, checks, expect, expect_equal, model_based_test, node_harness, seeded_random
 from labkit.nodes.program import Program
 
 EXECUTION = "Androulaki et al. 2018, section 3.2"
@@ -76,7 +76,7 @@ class Endorser:
     """A peer that is asked to endorse scripts. A repeated script is sent as the same proposal."""
 
     def __init__(self, program: Program, genesis: tuple[Entry, ...] = GENESIS, peer: str = "farm1") -> None:
-        self.node = by_hand(program, "ScriptedPeer", peer, clients=("app",), storage={"genesis": genesis})
+        self.node = node_harness(program, "ScriptedPeer", peer, clients=("app",), storage={"genesis": genesis})
         self.entries, self.height = genesis, 0
         self.proposals: dict[tuple[Step, ...], Proposal] = {}
 
@@ -246,7 +246,7 @@ def simulates_on_current_state(program: Program) -> None:
         peer.put(key, value)
         peer.expect_reads(*steps)
         peer.expect_writes(*steps)
-    questions(program, RandomProposals, nodes=3, longest=40)
+    model_based_test(program, RandomProposals, nodes=3, longest=40)
 
 
 # -- 17.2 Endorsement policies ---------------------------------------------------------------------
@@ -296,7 +296,7 @@ def expect_truth_table(program: Program, policy: Policy, candidates: list[frozen
 
 @checks("17.2", "AND, OR and OutOf are evaluated at any depth", points=3, source=VALIDATION)
 def evaluates_nested_policies(program: Program) -> None:
-    draw = dice()
+    draw = seeded_random()
     fixed: list[Policy] = [
         "lab",
         ("AND", "farm", "lab", "retailer"),

@@ -45,16 +45,16 @@ from labkit import (
     Requirement,
     Simulation,
     System,
-    by_hand,
     checks,
-    dice,
     expect,
     expect_equal,
-    questions,
+    model_based_test,
+    node_harness,
     scenarios,
+    seeded_random,
 )
 from labkit.nodes.program import Program
-from labkit.runs.nemesis import calm
+from labkit.runs.simulator.nemesis import calm
 
 SIGNERS = ("farm", "lab")
 
@@ -68,7 +68,7 @@ class PeerUnderTest:
     """One peer. The check plays the clients, the other endorsers and the ordering service."""
 
     def __init__(self, program: Program, role: str, policy: Policy = ("AND", *SIGNERS), **disk: Any) -> None:
-        self.node = by_hand(
+        self.node = node_harness(
             program, role, "farm1", clients=("app", "orderer1"), storage=disk | {"policy": policy}
         )
         self.height, self.head_hash, self.count = 0, GENESIS_HASH, 0
@@ -340,7 +340,7 @@ class RandomBlocks:
     source=VALIDATION,
 )
 def serializable_in_block_order(program: Program) -> None:
-    questions(program, RandomBlocks, nodes=8, longest=50)
+    model_based_test(program, RandomBlocks, nodes=8, longest=50)
 
 
 # -- 17.V The whole network ------------------------------------------------------------------------
@@ -369,7 +369,7 @@ def has_settled(run: Simulation, operations: int) -> bool:
 
 def inject_faults(run: Simulation) -> None:
     """Crash the first leader and a peer, isolate another orderer, and then repair everything."""
-    draw = dice(run.seed)
+    draw = seeded_random(run.seed)
     orderers, peers = orderers_among(run.system.node_ids), peers_among(run.system.node_ids)
     crash_ms, peer = draw.randrange(20, 120), draw.choice(peers)
     run.at(crash_ms, run.crash, orderers[0]).at(crash_ms + draw.randrange(50, 600), run.restart, orderers[0])

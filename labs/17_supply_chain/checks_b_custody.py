@@ -14,7 +14,7 @@ from given import VALID, ProposalResponse, Transaction, signed_proposal
 from given_a_peer import values_of
 from given_b_custody import Lot, Obligation, Receive, Ship, Transform
 
-from labkit import Requirement, checks, expect, expect_equal, questions
+from labkit import Requirement, checks, expect, expect_equal, model_based_test
 from labkit.nodes.program import Program
 
 TRACKING_EVENTS = "FDA Food Traceability Rule, critical tracking events"
@@ -359,4 +359,4 @@ class RandomTrade:
 
 @checks("17.4", "the books balance after random concurrent events", points=2)
 def books_balance(program: Program) -> None:
-    questions(program, RandomTrade, nodes=4, longest=40)
+    model_based_test(program, RandomTrade, nodes=4, longest=40)

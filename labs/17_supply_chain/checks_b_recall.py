@@ -12,7 +12,7 @@ from given_a_orderer import leader_of
 from given_a_peer import deployment
 from given_b_custody import Receive, Ship, Transform
 
-from labkit import Requirement, Simulation, System, checks, dice, expect, questions, scenarios
+from labkit import Requirement, Simulation, System, checks, expect, model_based_test, scenarios, seeded_random
 from labkit.nodes.program import Program
 
 PHANTOMS = 'Fabric documentation, "Read-Write set semantics"'
@@ -117,7 +117,7 @@ def recalls_remixed_lots(program: Program) -> None:
         stock.do("farm", Transform(("M",), (("X", 20), ("Y", 20))))
         stock.do("inspector", ("recall", recalled))
         expect_precise(stock)
-    draw = dice()
+    draw = seeded_random()
     for _ in range(5):
         expect_random_recalls(program, draw)
 
@@ -195,7 +195,7 @@ class RandomRecalls(RandomTrade):
 
 @checks("17.R", "recalls are precise under random concurrent events", points=3)
 def random_recalls(program: Program) -> None:
-    questions(program, RandomRecalls, nodes=6, longest=50)
+    model_based_test(program, RandomRecalls, nodes=6, longest=50)
 
 
 def repacking(prefix: str, rounds: int) -> list[tuple[Any, ...]]:
@@ -212,7 +212,7 @@ def play_recall(run: Simulation) -> None:
     operations = sum(len(calls) for _, calls in run.system.workload)
     settle(run, operations)
     # The farm repacks and sells more fruit from F0, while the inspector recalls F0 and the leader crashes.
-    draw = dice(run.seed, "recall")
+    draw = seeded_random(run.seed, "recall")
     recall_ms, leader = run.now_ms + draw.randrange(60), leader_of(run)
     run.at(recall_ms, run.invoke, "inspector_app", "recall", "F0")
     run.at(recall_ms + draw.randrange(10, 40), run.crash, leader)

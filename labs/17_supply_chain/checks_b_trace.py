@@ -11,7 +11,7 @@ from typing import Any
 
 from given_b_trace import TraceEvent
 
-from labkit import Requirement, checks, dice, expect
+from labkit import Requirement, checks, expect, seeded_random
 from labkit.nodes.program import Program
 from labkit.notebook.datasets import dataset_path
 
@@ -110,7 +110,7 @@ def follows_every_link(program: Program) -> None:
     for kind, minute, kg in product(KINDS, (0, 5, 99_999), (0, 1, 9_999)):
         rows = ((5, "pack", "farm", "A", "B", 1), (minute, kind, "shop", "B", "C", kg))
         expect_traces(program, rows, {("A", "forward"): "BC", ("C", "backward"): "AB"})
-    draw = dice()
+    draw = seeded_random()
     for size in range(3, 13):
         expect_random_graph(program, draw, size)
 

@@ -21,7 +21,7 @@ from given_c_private import (
     issue_certificate,
 )
 
-from labkit import Requirement, checks, dice, expect
+from labkit import Requirement, checks, expect, seeded_random
 from labkit.nodes.program import Program
 
 PRIVATE_DATA = 'Fabric documentation, "Protecting private data content"'
@@ -33,7 +33,7 @@ HASHWIRES = "Chalkias et al. 2021"
 
 def commit_to(program: Program, record: PrivateRecord, attempt: int = 0) -> tuple[str, str, int]:
     """Return the commitment, the salt, and the number of random bytes that were drawn."""
-    seed = dice(f"{record} {attempt}").getrandbits(48)
+    seed = seeded_random(f"{record} {attempt}").getrandbits(48)
     result, random_bytes = program.call("commit_with_seed", record, seed)
     expect(
         isinstance(result, tuple) and len(result) == 2 and all(isinstance(part, str) for part in result),
@@ -121,7 +121,7 @@ def salts_are_secret(program: Program) -> None:
 
 @checks("17.7", "a dictionary attack does not recover the variety", points=3, source=PRIVATE_DATA)
 def resists_dictionary_attack(program: Program) -> None:
-    commitment, _, _ = commit_to(program, PrivateRecord("H12", dice().choice(VARIETIES)))
+    commitment, _, _ = commit_to(program, PrivateRecord("H12", seeded_random().choice(VARIETIES)))
     for number, guess in enumerate(candidate_records("H12"), 1):
         guessed, salt, _ = commit_to(program, guess, attempt=1)
         tried = ("", salt, commitment, commitment[:32], commitment[32:])
@@ -141,7 +141,7 @@ DETAILS: dict[str, str | int] = {"origin": "Botswana", "price": 9400, "price_lis
 
 def certificate_for(serial: str, weight: int = 112, issuer: str = "lab") -> Certificate:
     return issue_certificate(
-        serial, weight, DETAILS, issuer=issuer, secret=str(dice(serial).getrandbits(128))
+        serial, weight, DETAILS, issuer=issuer, secret=str(seeded_random(serial).getrandbits(128))
     )
 
 

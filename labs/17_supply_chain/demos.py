@@ -32,7 +32,7 @@ from given_b_trace import EventIndex, EventLog, LedgerIndex, Provenance, TraceEv
 from given_c_private import candidate_records
 
 from labkit import Link, Simulation, System, simulate
-from labkit.judging.verdict import Broken
+from labkit.judging.verdicts.check_types import CheckViolation
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.trace import Trace
 from labkit.notebook.demonstrations import Outcome, scripted
@@ -135,7 +135,7 @@ def recall_race() -> Outcome:
         if code != VALID:
             stock.do("inspector", ("recall", "H1"))
         is_sold = isinstance(stock.propose("farm", "sell", "N1", 1), ProposalResponse)
-    except Broken as error:
+    except CheckViolation as error:
         return "wrong", f"Your code failed: {error}"
     if is_sold:
         return "wrong", "The new lot can still be sold."

@@ -8,7 +8,7 @@ from random import Random
 
 from given import EU, REGIONS, Constraint, Region, measured_latency_ms, rtt_ms, simulate_write
 
-from labkit import Requirement, checks, dice, expect
+from labkit import Requirement, checks, expect, seeded_random
 from labkit.nodes.program import Program
 
 QUORUMS = "Ongaro & Ousterhout 2014, section 5.3"
@@ -33,7 +33,7 @@ def expect_prediction(program: Program, client: Region, leader: Region, replicas
 
 
 def expect_random_predictions(program: Program, count: int) -> None:
-    rng = dice()
+    rng = seeded_random()
     for number in range(count):
         replicas = rng.sample(REGIONS, 1 + number % 9)
         client = rng.choice(replicas if number % 4 == 0 else REGIONS)
@@ -147,6 +147,6 @@ def meets_the_constraint(program: Program) -> None:
     expect_optimal(program, ("Oslo",), EU, 3, Constraint(min_rtt_ms=60))
     expect_optimal(program, ("Oslo",), EU[:2], 3, Constraint())
     expect_optimal(program, ("Oslo",), EU[:3], 3, Constraint())
-    rng = dice()
+    rng = seeded_random()
     for _ in range(25):
         expect_random_optimum(program, rng)

@@ -23,7 +23,18 @@ from given_b_gateway import (
 )
 from given_b_scenarios import readings_in_cloud, schedule_faults, site, weather
 
-from labkit import Link, Requirement, Simulation, System, by_hand, checks, dice, expect, questions, scenarios
+from labkit import (
+    Link,
+    Requirement,
+    Simulation,
+    System,
+    checks,
+    expect,
+    model_based_test,
+    node_harness,
+    scenarios,
+    seeded_random,
+)
 from labkit.nodes.program import Program
 from labkit.nodes.trace import Trace
 
@@ -67,7 +78,7 @@ class BufferDriver:
         self._start({"capacity": capacity})
 
     def _start(self, disk: dict[str, Any]) -> None:
-        self.node = by_hand(
+        self.node = node_harness(
             self.program, "BufferingGateway", "gateway", peers=(CLOUD,), clients=("greenhouse",), storage=disk
         )
 
@@ -315,7 +326,7 @@ def evicts_as_last_resort(program: Program) -> None:
     driver = BufferDriver(program, capacity=5)
     for step in range(10):
         driver.read(SENSORS[step % 2], 6 * MINUTE_MS, alarm=step in (0, 3))
-    questions(program, BufferModel, nodes=12, longest=30)
+    model_based_test(program, BufferModel, nodes=12, longest=30)
 
 
 def traces_of(
@@ -338,12 +349,12 @@ def traces_of(
 
 def expect_outage_survived(program: Program, minutes: int) -> None:
     """Simulate an outage with hail and two power failures. The readings end when the link returns."""
-    rng = dice(minutes)
+    rng = seeded_random(minutes)
     start, end = 3, 3 + minutes
     readings = weather(end, hail_at=(start, rng.randrange(start, end)), seed=rng.random())
 
     def play(run: Simulation) -> None:
-        schedule_faults(run, (start, end), power_failures=(1, dice(run.seed).randrange(start, end)))
+        schedule_faults(run, (start, end), power_failures=(1, seeded_random(run.seed).randrange(start, end)))
         run.run(end * MINUTE_MS)
         run.network.set_link(loss=0, tail=0)
         run.run((end + 2) * MINUTE_MS)

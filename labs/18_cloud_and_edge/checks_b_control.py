@@ -26,7 +26,7 @@ from given_b_scenarios import (
     weather,
 )
 
-from labkit import Requirement, by_hand, checks, dice, expect, expect_equal, questions
+from labkit import Requirement, checks, expect, expect_equal, model_based_test, node_harness, seeded_random
 from labkit.nodes.program import Program
 
 HOUR_MS = 60 * MINUTE_MS
@@ -37,7 +37,7 @@ FAIR_WEATHER = (("hail", 0.0), ("temperature", 20.0), ("wind", 5.0))
 
 def count_reports(program: Program, readings: Iterable[Reading]) -> int:
     """Feed readings to a gateway, check each decision, and return how many readings it reported."""
-    node = by_hand(program, "FilteringGateway", "gateway", peers=(CLOUD,), clients=("greenhouse",))
+    node = node_harness(program, "FilteringGateway", "gateway", peers=(CLOUD,), clients=("greenhouse",))
     reports: dict[str, list[Reading]] = {sensor: [] for sensor in SENSORS}
     for reading in readings:
         node.deliver("greenhouse", reading)
@@ -117,12 +117,12 @@ def stays_within_tolerance(program: Program) -> None:
         count_reports(
             program, series(sensor, [20 + step * TOLERANCE[sensor] for step in (0, 0, 1.01, 0, -9)])
         )
-    count_reports(program, random_walk(dice(), 250))
+    count_reports(program, random_walk(seeded_random(), 250))
 
 
 @checks("18.4", "in calm weather, at most 15% of the readings are reported", points=2, fixed_seed=True)
 def saves_bandwidth(program: Program) -> None:
-    readings = weather(45, seed=dice().random())
+    readings = weather(45, seed=seeded_random().random())
     reported = count_reports(program, readings)
     expect(
         reported <= 0.15 * len(readings),
@@ -146,7 +146,7 @@ class ControlDriver:
     """Drives one Gateway, and checks its configuration and its roof commands after each event."""
 
     def __init__(self, program: Program) -> None:
-        self.node = by_hand(program, "Gateway", "gateway", peers=(CLOUD,), clients=("greenhouse",))
+        self.node = node_harness(program, "Gateway", "gateway", peers=(CLOUD,), clients=("greenhouse",))
         self.config: Config | None = None
         self.latest: dict[str, Reading] = {}
         self.since_start: set[ConfigChunk] = set()
@@ -315,7 +315,7 @@ def applies_config_atomically(program: Program) -> None:
     driver.restart()
     driver.send(summer(6), 1, 2, 0)
     driver.send(Config(9, HOUR_MS, ()))
-    expect_interleaved_versions(program, dice())
+    expect_interleaved_versions(program, seeded_random())
 
 
 @checks("18.5", "only a higher version replaces the current configuration", points=2)
@@ -349,7 +349,7 @@ def fails_safe(program: Program) -> None:
         driver.read("wind", 5.0)
     driver.send(summer(2, 4 * HOUR_MS))
     driver.read("wind", 5.0)
-    questions(program, ControlModel, nodes=12, longest=30)
+    model_based_test(program, ControlModel, nodes=12, longest=30)
 
 
 @checks("18.5", "the roof is open exactly when there is no alarm and every rule holds", points=2)

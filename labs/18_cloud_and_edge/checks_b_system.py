@@ -21,13 +21,13 @@ from given_b_scenarios import (
     weather,
 )
 
-from labkit import Link, Requirement, Simulation, checks, dice, expect
+from labkit import Link, Requirement, Simulation, checks, expect, seeded_random
 from labkit.nodes.program import Program
 
 
 def expect_disconnected_operation(program: Program, skew_ms: int) -> None:
     """Simulate an outage that outlasts the configuration, with hail, a power failure and a skewed clock."""
-    rng, minutes = dice(skew_ms), VALIDITY_MS // MINUTE_MS + 3
+    rng, minutes = seeded_random(skew_ms), VALIDITY_MS // MINUTE_MS + 3
     readings = weather(minutes, (rng.randrange(6, 20), rng.randrange(40, 80)), seed=rng.random())
     hailing = {reading.time_ms for reading in readings if reading.alarm}
 
@@ -55,7 +55,7 @@ def operates_disconnected(program: Program) -> None:
 def expect_better_than_baselines(
     program: Program, hail_at: Sequence[int], outage: tuple[int, int], power_failure: int
 ) -> None:
-    readings = weather(120, hail_at, seed=dice().random())
+    readings = weather(120, hail_at, seed=seeded_random().random())
     cloud, edge = (
         site_metrics(
             simulate_site(design, readings, outage, (power_failure,)).trace, readings, delivered_only=True

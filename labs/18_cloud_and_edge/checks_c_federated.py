@@ -29,7 +29,7 @@ from given_c_rounds import (
     Train,
 )
 
-from labkit import Requirement, by_hand, checks, dice, expect, questions
+from labkit import Requirement, checks, expect, model_based_test, node_harness, seeded_random
 from labkit.nodes.message import canonical, encode
 from labkit.nodes.program import Program
 
@@ -139,8 +139,8 @@ def expect_weighted(program: Program, updates: Sequence[ModelUpdate]) -> None:
 @checks("18.6", "each local step is a step of gradient descent", points=2, source=FEDAVG)
 def takes_gradient_steps(program: Program) -> None:
     for count, steps, rate in ((6, 3, 0.5), (1, 2, 0.1), (120, 12, 0.25)):
-        expect_gradient_descent(program, dice(count), count, steps, rate)
-    rng, own = dice(), training_data()["g01"]
+        expect_gradient_descent(program, seeded_random(count), count, steps, rate)
+    rng, own = seeded_random(), training_data()["g01"]
     expect_steps(program, random_model(rng), own[:5] + own[:2], range(100, 102), 0.05)  # with repeats
     nearly_best = tuple(weight + 1e-5 for weight in best_model(own))
     expect_steps(program, nearly_best, own, range(1, 4), LEARNING_RATE)  # a tiny gradient
@@ -151,7 +151,7 @@ def takes_gradient_steps(program: Program) -> None:
     "18.6", "combining the updates is equivalent to a step on the pooled readings", points=2, source=FEDAVG
 )
 def weights_by_sample_count(program: Program) -> None:
-    rng = dice()
+    rng = seeded_random()
     model, parts = random_model(rng), [random_readings(rng, count) for count in (1, 9, 4)]
     updates = tuple(local_update(program, model, part, 1, LEARNING_RATE) for part in parts)
     got = program.call("federated_average", updates)
@@ -171,7 +171,7 @@ def weights_by_sample_count(program: Program) -> None:
 
 @checks("18.6", "a greenhouse without readings has no influence", points=2)
 def handles_empty_greenhouses(program: Program) -> None:
-    rng = dice()
+    rng = seeded_random()
     model = random_model(rng)
     empty = local_update(program, model, (), LOCAL_STEPS, LEARNING_RATE)
     expect(
@@ -211,7 +211,7 @@ def expect_no_secrets(what: str, value: Any, secrets: Sequence[tuple[float, str]
 
 @checks("18.6", "the metrics contain no feature value and no difference of two", points=1)
 def keeps_readings_out_of_metrics(program: Program) -> None:
-    rng = dice()
+    rng = seeded_random()
     for count in (1, 2, 3, 8):
         readings = random_readings(rng, count)
         update = local_update(program, random_model(rng), readings, LOCAL_STEPS, LEARNING_RATE)
@@ -226,7 +226,7 @@ def keeps_readings_out_of_metrics(program: Program) -> None:
     source=FEDAVG,
 )
 def matches_centralized_training(program: Program) -> None:
-    data, model = training_data(offset=dice().randrange(12)), INITIAL_MODEL
+    data, model = training_data(offset=seeded_random().randrange(12)), INITIAL_MODEL
     for _ in range(15):
         updates = [local_update(program, model, own, LOCAL_STEPS, LEARNING_RATE) for own in data.values()]
         model = program.call("federated_average", tuple(updates))
@@ -249,7 +249,7 @@ class RoundDriver:
     def __init__(self, program: Program, goal_count: int) -> None:
         self.program, self.goal_count = program, goal_count
         disk = {"goal_count": goal_count}
-        self.node = by_hand(program, "Aggregator", AGGREGATOR, clients=GREENHOUSES, storage=disk)
+        self.node = node_harness(program, "Aggregator", AGGREGATOR, clients=GREENHOUSES, storage=disk)
         self.round, self.model = 1, INITIAL_MODEL
         self.updates: dict[str, ModelUpdate] = {}
 
@@ -377,7 +377,7 @@ def ignores_stale_updates(program: Program) -> None:
     for name, age in (("g03", 1), ("g01", 0), ("g01", 1), ("g03", 0), ("g04", 2), ("g05", 1), ("g04", 0)):
         driver.report(name, age=age)
     driver.deadline()
-    questions(program, RoundModel, nodes=10, longest=30)
+    model_based_test(program, RoundModel, nodes=10, longest=30)
 
 
 @checks("18.7", "the new model does not depend on the order of arrival", points=1)
@@ -387,7 +387,7 @@ def is_independent_of_arrival_order(program: Program) -> None:
     for disk in ({"goal_count": 5}, {"goal_count": 6}):  # the second round ends at its deadline
         models = {}
         for order in (names, [names[index] for index in (0, 4, 1, 3, 2)]):
-            node = by_hand(program, "Aggregator", AGGREGATOR, clients=GREENHOUSES, storage=disk)
+            node = node_harness(program, "Aggregator", AGGREGATOR, clients=GREENHOUSES, storage=disk)
             for name in order:
                 node.deliver(name, Report(1, ModelUpdate((values[name],) * len(INITIAL_MODEL), 1)))
             if disk["goal_count"] > len(order):

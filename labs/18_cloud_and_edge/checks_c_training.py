@@ -20,7 +20,7 @@ from given_c_rounds import (
     global_models,
 )
 
-from labkit import Link, Requirement, Simulation, checks, dice, expect, scenarios
+from labkit import Link, Requirement, Simulation, checks, expect, scenarios, seeded_random
 from labkit.nodes.program import Program
 
 ROUNDS_END = Requirement("every round ends at its goal count or its deadline", source=ROUNDS)
@@ -33,12 +33,12 @@ ROUNDS_END = Requirement("every round ends at its goal count or its deadline", s
     source=ROUNDS,
 )
 def trains_despite_dropouts(program: Program) -> None:
-    data = training_data(offset=dice().randrange(12))
+    data = training_data(offset=seeded_random().randrange(12))
     readings = pooled(data)
     best = loss(best_model(readings), readings)
 
     def play(run: Simulation) -> None:
-        for name in dice(run.seed).sample(GREENHOUSES, 4):
+        for name in seeded_random(run.seed).sample(GREENHOUSES, 4):
             run.at(1, run.crash, name)
         models = [model for _, model in global_models(run.run(20 * ROUND_MS).trace)]
         expect(
@@ -77,6 +77,6 @@ def expect_no_canaries(program: Program, data: Mapping[str, Sequence[Example]]) 
     not_shown="privacy, because it cannot detect rounded, encoded or inferred readings",
 )
 def sends_no_readings(program: Program) -> None:
-    rng = dice()
+    rng = seeded_random()
     data = {name: random_readings(rng, 1 + index % 8) for index, name in enumerate(GREENHOUSES)}
     expect_no_canaries(program, data)

@@ -12,9 +12,9 @@ from given import TODAY, Certificate, Identity, enroll, flip_bit
 from given_a_secure_channels import ClientHello, Handshake, Policy, Request, ServerHello
 from given_probes import Party
 
-from labkit import Requirement, checks, dice, expect, expect_equal
+from labkit import Requirement, checks, expect, expect_equal, seeded_random
 from labkit.nodes.program import Program
-from labkit.nodes.telling import brief
+from labkit.reports.formatting import brief
 
 TLS = "RFC 9846 (TLS 1.3)"
 ZERO_TRUST = "NIST SP 800-207, section 2.1"
@@ -137,7 +137,7 @@ class Exchange:
 
 @checks("19.1", "both parties derive the same key", points=1, source=TLS)
 def handshake_agrees_on_key(program: Program) -> None:
-    draw = dice()
+    draw = seeded_random()
     for client, server in (("n1", "n2"), ("n2", "n1"), ("billing", "n10")):
         run = Exchange(program, draw, client, server)
         own = Handshake(run.client.identity, server, run.client.seed)
@@ -154,7 +154,7 @@ def handshake_agrees_on_key(program: Program) -> None:
 
 @checks("19.1", "an impostor is rejected by both sides", points=2, source=TLS)
 def handshake_authenticates_peer(program: Program) -> None:
-    run = Exchange(program, dice())
+    run = Exchange(program, seeded_random())
     for identity, how in run.impostors(run.client.identity):
         run.server_must_reject(
             run.client_hello(replace(run.client, identity=identity)), f"a ClientHello {how}"
@@ -167,7 +167,7 @@ def handshake_authenticates_peer(program: Program) -> None:
 
 @checks("19.1", "a hello is valid only for its recipient and its handshake", points=2, source=TLS)
 def handshake_rejects_misdirected_hello(program: Program) -> None:
-    run = Exchange(program, dice())
+    run = Exchange(program, seeded_random())
     for name, peer in (("n3", "n1"), ("n1", "n1"), ("n1", "n2")):
         server = replace(run.server, identity=enroll(name, expires=run.now + 9), peer=peer)
         run.server_must_reject(run.hello, "a ClientHello that n1 sent to n2", server)
@@ -185,7 +185,7 @@ def handshake_rejects_misdirected_hello(program: Program) -> None:
 
 @checks("19.1", "a modified hello is rejected", points=2, source=TLS)
 def handshake_rejects_modified_hello(program: Program) -> None:
-    run = Exchange(program, dice())
+    run = Exchange(program, seeded_random())
     for hello, field in run.modified(run.hello):
         run.server_must_reject(hello, f"a message in which Mallory had changed {field}")
     for reply, field in run.modified(run.reply):
@@ -206,7 +206,7 @@ def invalid_shares(name: str, genuine: bytes) -> Iterator[tuple[bytes, str]]:
 
 @checks("19.1", "a missing or malformed key share fails the handshake", points=2, source=TLS)
 def handshake_refuses_downgrade(program: Program) -> None:
-    run = Exchange(program, dice())
+    run = Exchange(program, seeded_random())
     for name in ("x25519_key", "mlkem_key"):
         for value, state in invalid_shares(name, getattr(run.hello, name)):
             what = f"a ClientHello whose {name} is {state}"
@@ -228,7 +228,7 @@ def handshake_refuses_downgrade(program: Program) -> None:
     not_shown="resistance to timing attacks and other side channels",
 )
 def key_binds_secrets_and_transcript(program: Program) -> None:
-    run = Exchange(program, dice())
+    run = Exchange(program, seeded_random())
     classical, post_quantum = run.secrets()
     key = run.derive(classical, post_quantum, run.hello, run.reply)
     expect(
@@ -278,7 +278,7 @@ def expect_decisions(program: Program, cases: list[tuple[Case, bool, str]]) -> N
     source=ZERO_TRUST,
 )
 def authorize_matches_decision_table(program: Program) -> None:
-    draw = dice()
+    draw = seeded_random()
     now, serial = draw.randrange(10, 2 * TODAY), draw.randrange(10, 99)
     action, other_action = draw.sample(("read", "write", "delete"), 2)
     match = Policy("n2", action, "ledger", now + 1)

@@ -18,12 +18,12 @@ from labkit import (
     Simulation,
     System,
     Walk,
-    by_hand,
     checks,
-    dice,
     expect,
-    questions,
+    model_based_test,
+    node_harness,
     scenarios,
+    seeded_random,
     walks,
 )
 from labkit.nodes.facts import Violation
@@ -68,7 +68,7 @@ class End:
 
     def __init__(self, program: Program, id: str, peer: str, key: bytes) -> None:
         self.id, self.peer = id, peer
-        self.node = by_hand(
+        self.node = node_harness(
             program, "ChannelEndpoint", id, peers=(peer,), clients=(APPLICATION,), storage={"key": key}
         )
         self.sent: list[tuple[Record, bytes]] = []
@@ -157,7 +157,7 @@ class Session:
     """Both ends of a channel. Every record is tested for a keystream that was used before."""
 
     def __init__(self, program: Program, ids: tuple[str, str] = ("n1", "n2"), key: bytes = b"") -> None:
-        key = key or dice().randbytes(32)
+        key = key or seeded_random().randbytes(32)
         self.ends = End(program, *ids, key), End(program, *ids[::-1], key)
         self.keystreams: dict[bytes, str] = {}
 
@@ -349,7 +349,7 @@ def channel_survives_restarts(program: Program) -> None:
         session.deliver(0, 0, 2)
         session.crash_in_decrypt(0, 5, choice)
         session.deliver(0, 0, 2, 5, 5, -1)
-    questions(program, RandomSession, nodes=8, longest=40)
+    model_based_test(program, RandomSession, nodes=8, longest=40)
 
 
 # -- 19.A An active adversary ------------------------------------------------------------------------
@@ -377,7 +377,7 @@ def authenticity(run: Runtime) -> Violation | None:
 
 def crash_replicas(run: Simulation) -> None:
     """Crash and restart replicas while the payments are in flight."""
-    draw = dice(run.seed)
+    draw = seeded_random(run.seed)
     replicas = [id for id in run.system.node_ids if id != MALLORY]
     for time_ms in range(15, 200, 30):
         victim = draw.choice(replicas)

@@ -15,7 +15,7 @@ from given_b_secure_aggregation import (
     Vector,
 )
 
-from labkit import by_hand
+from labkit import node_harness
 from labkit.nodes.program import Program
 
 
@@ -26,11 +26,11 @@ class Rounds:
         self, program: Program, ids: Sequence[str], role: str = "AggregationClient", **settings: int
     ) -> None:
         self.ids = tuple(ids)
-        self.server = by_hand(
+        self.server = node_harness(
             program, "AggregationServer", SERVER, peers=ids, storage={"rounds": 1_000, **settings}
         )
         self.clients = {
-            id: by_hand(program, role, id, peers=(SERVER, *(peer for peer in ids if peer != id)))
+            id: node_harness(program, role, id, peers=(SERVER, *(peer for peer in ids if peer != id)))
             for id in ids
         }
         self.masked: dict[str, MaskedInput] = {}

@@ -23,9 +23,19 @@ from given_b_secure_aggregation import (
     paillier_encrypt,
 )
 
-from labkit import Link, Requirement, Simulation, System, checks, dice, expect, expect_equal, scenarios
+from labkit import (
+    Link,
+    Requirement,
+    Simulation,
+    System,
+    checks,
+    expect,
+    expect_equal,
+    scenarios,
+    seeded_random,
+)
 from labkit.nodes.program import Program
-from labkit.nodes.telling import brief
+from labkit.reports.formatting import brief
 
 SHAMIR = "Shamir 1979"
 BONAWITZ = "Bonawitz et al. 2017"
@@ -71,7 +81,7 @@ def expect_shares(shares: Any, prime: int, count: int) -> None:
 
 def expect_reconstruction(program: Program, prime: int, sizes: Sequence[tuple[int, int]]) -> None:
     """Split secrets at each (threshold, shares), and reconstruct them from shuffled subsets."""
-    draw = dice(prime)
+    draw = seeded_random(prime)
     cases = [(secret, *size) for size in sizes for secret in (draw.randrange(prime), 0, prime - 1)]
     splits = program.call("probe_split", prime, draw.getrandbits(32), *cases)
     trials = []
@@ -121,7 +131,7 @@ def shares_reconstruct_secret(program: Program) -> None:
 def shares_are_perfectly_secret(program: Program) -> None:
     for prime, threshold, count in ((11, 3, 5), (7, 2, 4), (5, 4, 4)):
         expect_secrecy(program, prime, threshold, count)
-    splits = program.call("probe_split", PRIME, dice().getrandbits(32), *[(0, 2, 2)] * 4)
+    splits = program.call("probe_split", PRIME, seeded_random().getrandbits(32), *[(0, 2, 2)] * 4)
     values = {shares[0][1] for shares in splits}
     expect(len(values) == 4, "two splits of the same secret gave the same share", look_at="split_secret")
     expect(
@@ -204,7 +214,7 @@ def client_reveals_one_share(program: Program) -> None:
 
 @checks("19.5", "the server computes the survivors' sum for every set of dropouts", points=3, source=BONAWITZ)
 def sum_survives_dropouts(program: Program) -> None:
-    draw, rounds = dice(), Rounds(program, FIVE)
+    draw, rounds = seeded_random(), Rounds(program, FIVE)
     for size in (5, 4, 3):
         for survivors in combinations(FIVE, size):
             expect_sum(rounds, draw.sample(survivors, size))
@@ -242,7 +252,7 @@ def decrypted(key: PaillierPrivateKey, ciphertext: Any, look_at: str) -> int:
 
 @checks("19.6", "the combined ciphertext decrypts to the sum", points=2, source=PAILLIER)
 def ciphertexts_add(program: Program) -> None:
-    draw = dice()
+    draw = seeded_random()
     small = small_key(draw)
     for key, a, b in ((small, 2, 3), (small, 0, 0), (small, small.public_key.n - 1, 5), (ELECTION_KEY, 1, 1)):
         public = key.public_key
@@ -255,7 +265,7 @@ def ciphertexts_add(program: Program) -> None:
 
 @checks("19.6", "the tally counts every vote", points=3, source=PAILLIER)
 def tally_counts_votes(program: Program) -> None:
-    draw = dice()
+    draw = seeded_random()
     key = small_key(draw)
     for voters, candidates in ((3, 2), (1, 3), (4, 1), (8, 4), (50, 3)):
         choices = [draw.randrange(candidates) for _ in range(voters)]
@@ -312,7 +322,7 @@ def server_learns_only_sum(program: Program) -> None:
 
 def crash_clients(run: Simulation) -> None:
     """Crash a minority of the clients after the key exchange, and expect the survivors' sum."""
-    draw, clients = dice(run.seed), [id for id in run.system.node_ids if id != SERVER]
+    draw, clients = seeded_random(run.seed), [id for id in run.system.node_ids if id != SERVER]
     run.run_until(lambda: all("update" in run.observe(id) for id in clients), 30)
     updates = {id: run.observe(id).get("update", ()) for id in clients}
     for id in draw.sample(clients, draw.randint(1, (len(clients) - 1) // 2)):

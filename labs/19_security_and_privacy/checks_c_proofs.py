@@ -18,9 +18,9 @@ from given_c_zero_knowledge import (
     simulate_transcript,
 )
 
-from labkit import Requirement, checks, dice, expect
+from labkit import Requirement, checks, expect, seeded_random
 from labkit.nodes.program import Program
-from labkit.nodes.telling import brief
+from labkit.reports.formatting import brief
 
 SCHNORR = "Schnorr 1991"
 FIAT_SHAMIR = "Fiat & Shamir 1986; Bernhard, Pereira & Warinschi 2012"
@@ -43,7 +43,7 @@ class Keys:
     """Key pairs in one group, and calls of the answer in that group."""
 
     def __init__(self, program: Program, group: Group = SMALL_GROUP, count: int = 2) -> None:
-        self.program, self.group, self.draw = program, group, dice(group.q, count)
+        self.program, self.group, self.draw = program, group, seeded_random(group.q, count)
         self.private: list[int] = []
         while len(self.private) < count:
             if (key := self.draw.randrange(1, group.q)) not in self.private:

@@ -8,9 +8,9 @@ from typing import Any
 from given import TODAY, ed25519_public_key, flip_bit, sha256
 from given_c_zero_knowledge import Credential, Disclosure, Presentation
 
-from labkit import Requirement, checks, dice, expect
+from labkit import Requirement, checks, expect, seeded_random
 from labkit.nodes.program import Program
-from labkit.nodes.telling import brief
+from labkit.reports.formatting import brief
 
 SD_JWT = "RFC 9901"
 CLAIMS = (
@@ -35,7 +35,7 @@ class Parties:
     """An issuer, a holder with one credential, and a verifier with two unused nonces."""
 
     def __init__(self, program: Program) -> None:
-        self.program, self.draw = program, dice()
+        self.program, self.draw = program, seeded_random()
         self.issuer_key, self.holder_key, self.mallory_key = (self.draw.randbytes(32) for _ in range(3))
         self.nonce, self.second_nonce = self.draw.randbytes(16), self.draw.randbytes(16)
         self.now, self.serial = self.draw.randrange(10, 2 * TODAY), self.draw.randrange(41, 49)

@@ -17,7 +17,7 @@ from given import (
 )
 from given_a_data import before_repair, generate_disks, generate_traffic
 
-from labkit import Requirement, checks, dice, expect
+from labkit import Requirement, checks, expect, seeded_random
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 
@@ -141,7 +141,7 @@ def expect_detection(program: Program, rows: Sequence[tuple[int, int, str]], mar
     fixed_seed=True,
 )
 def detects_held_out_incidents(program: Program) -> None:
-    expect_detection(program, generate_traffic(dice().getrandbits(32)))
+    expect_detection(program, generate_traffic(seeded_random().getrandbits(32)))
 
 
 # -- 20.2 Burn-rate alerts -----------------------------------------------------------------------
@@ -242,7 +242,7 @@ def weighs_minutes_by_requests(program: Program) -> None:
 
 def expect_predictions(program: Program, scale: float, margin: float = 0) -> None:
     """Train on 600 disks, and predict the failures of 600 others. `margin` allows for noise."""
-    rng = dice(scale)
+    rng = seeded_random(scale)
     history, held_out = (generate_disks(rng.getrandbits(32), 600, scale) for _ in range(2))
     weeks = tuple(before_repair(week) for week, _ in held_out)
     predictions = program.call("failure_predictions", tuple(history), weeks)
@@ -258,7 +258,7 @@ def expect_predictions(program: Program, scale: float, margin: float = 0) -> Non
 
 @checks("20.3", "the same week always gets the same prediction", points=1)
 def predicts_consistently(program: Program) -> None:
-    rng = dice()
+    rng = seeded_random()
     history, disks = (generate_disks(rng.getrandbits(32), 300) for _ in range(2))
     mixed = [before_repair(week) for week, _ in disks]
     failing = [before_repair(week) for week, failed in disks if failed]
@@ -277,7 +277,7 @@ def predicts_consistently(program: Program) -> None:
 
 @checks("20.3", "a prediction uses only what is known at the time", points=2)
 def has_no_target_leakage(program: Program) -> None:
-    rng = dice()
+    rng = seeded_random()
     history = generate_disks(rng.getrandbits(32), 300)
     later = [week for week, failed in generate_disks(rng.getrandbits(32), 300) if failed]
     predictions = program.call("failure_predictions", tuple(history), (*later, *map(before_repair, later)))

@@ -9,7 +9,7 @@ from typing import Any
 
 from given_b_chunks import MANAGER, CloneChunk, DeleteChunk, Heartbeat
 
-from labkit import NodeId, Requirement, by_hand, checks, expect, expect_equal, questions
+from labkit import NodeId, Requirement, checks, expect, expect_equal, model_based_test, node_harness
 from labkit.nodes.program import Program
 
 GFS = "Ghemawat et al. 2003, section 4.3"
@@ -26,7 +26,7 @@ class ManagerUnderTest:
         self.replicas = [{f"s{number}": 0 for number in sorted(holders)} for holders in layout]
         locations = tuple(enumerate(map(tuple, self.replicas)))
         settings = {"replication_factor": factor, "max_clones": max_clones, "locations": locations}
-        self.node = by_hand(program, "ReplicationManager", MANAGER, peers=self.servers, storage=settings)
+        self.node = node_harness(program, "ReplicationManager", MANAGER, peers=self.servers, storage=settings)
         self.suspected: set[NodeId] = set()
         self.clones: dict[int, CloneChunk] = {}
 
@@ -327,4 +327,4 @@ def waits_during_mass_suspicion(program: Program) -> None:
 
 @checks("20.4", "every plan is correct in random sequences of events", points=2)
 def plans_for_random_events(program: Program) -> None:
-    questions(program, RandomManagerEvents, nodes=24, longest=24)
+    model_based_test(program, RandomManagerEvents, nodes=24, longest=24)

@@ -20,12 +20,12 @@ from labkit import (
     Requirement,
     Simulation,
     System,
-    by_hand,
     checks,
-    dice,
     expect,
     expect_equal,
+    node_harness,
     scenarios,
+    seeded_random,
 )
 from labkit.nodes.program import Program
 
@@ -36,7 +36,7 @@ class Follower:
     """A follower that measures RTTs, and restarts its election timer on a heartbeat."""
 
     def __init__(self, program: Program) -> None:
-        self.node = by_hand(program, "AdaptiveRaft", "n1", peers=("n2", "n3"))
+        self.node = node_harness(program, "AdaptiveRaft", "n1", peers=("n2", "n3"))
         self.node.pass_ms(100_000)
         self.rtts: list[float] = []
 
@@ -83,7 +83,7 @@ def ignores_one_outlier(program: Program) -> None:
             Follower(program).expect_timeout_after(
                 [outlier if i == position else usual for i in range(count)]
             )
-    rng = dice()
+    rng = seeded_random()
     for count in range(5, RTT_SAMPLES + 1):
         for outlier in (2, 100, 2_000):
             rtts = [round(rng.uniform(80, 81), 1) for _ in range(count - 1)]

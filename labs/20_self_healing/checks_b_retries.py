@@ -5,7 +5,7 @@ from __future__ import annotations
 from given_b_retries import MAX_TOKENS, AlwaysRetry, NeverRetry, RetryScenario, simulate_retries
 from given_month import run_retry_budget
 
-from labkit import Requirement, checks, dice, expect
+from labkit import Requirement, checks, expect, seeded_random
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 
@@ -63,7 +63,7 @@ def refusals_are_free(program: Program) -> None:
 
 @checks("20.6", "goodput recovers after a slowdown", points=3, source=METASTABLE, fixed_seed=True)
 def recovers_from_a_slowdown(program: Program) -> None:
-    rng = dice()
+    rng = seeded_random()
     goodput = run_retry_budget(program, RetryScenario(seconds=60), rng.getrandbits(32)).goodput(50, 60)
     expect(
         goodput >= 0.95,
@@ -83,7 +83,7 @@ def recovers_from_a_slowdown(program: Program) -> None:
 
 @checks("20.6", "occasional packet loss is still masked by retries", points=1, fixed_seed=True)
 def masks_packet_loss(program: Program) -> None:
-    scenario, seed = RetryScenario(slowdown=False, loss=0.01, seconds=60), dice().getrandbits(32)
+    scenario, seed = RetryScenario(slowdown=False, loss=0.01, seconds=60), seeded_random().getrandbits(32)
     own = run_retry_budget(program, scenario, seed).failures()
     baseline = simulate_retries(AlwaysRetry(), scenario, seed).failures()
     expect(

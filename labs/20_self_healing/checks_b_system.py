@@ -19,7 +19,19 @@ from given_b_chunks import (
 )
 from given_month import DAILY_BUDGET_S, REMEDIATION, run_month
 
-from labkit import Link, NodeId, Requirement, Simulation, System, Walk, checks, dice, expect, scenarios, walks
+from labkit import (
+    Link,
+    NodeId,
+    Requirement,
+    Simulation,
+    System,
+    Walk,
+    checks,
+    expect,
+    scenarios,
+    seeded_random,
+    walks,
+)
 from labkit.judging.verdict import trial
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import Program
@@ -86,7 +98,7 @@ def expect_three_replicas(run: Simulation) -> None:
 )
 def repairs_without_harm(program: Program) -> None:
     def play(run: Simulation) -> None:
-        rng = dice(run.seed)
+        rng = seeded_random(run.seed)
         lost, rebooted = rng.sample(chunkservers(run.system.node_ids), 2)
         run.at(500, run.crash, lost).at(rng.randint(500, 1_000), run.crash, rebooted)
         run.at(1_600, run.crash, MANAGER).at(1_700, run.restart, MANAGER).at(2_800, run.restart, rebooted)
@@ -103,7 +115,7 @@ def repairs_without_harm(program: Program) -> None:
 @checks("20.H", "a partition does not trigger mass re-replication", points=2)
 def waits_out_a_partition(program: Program) -> None:
     def play(run: Simulation) -> None:
-        unreachable = dice(run.seed).sample(chunkservers(run.system.node_ids), 3)
+        unreachable = seeded_random(run.seed).sample(chunkservers(run.system.node_ids), 3)
         run.at(550, run.partition, [MANAGER], unreachable).run(2_000)
         clones = sum(isinstance(event.data, CloneChunk) for event in run.trace.of_kind("send"))
         expect(
@@ -120,7 +132,7 @@ def waits_out_a_partition(program: Program) -> None:
 
 def expect_a_better_month(program: Program, controllers: Sequence[str]) -> None:
     """Each controller must help overall, and together they may not do much harm on any day."""
-    costs = run_month(program, dice().getrandbits(32), controllers)
+    costs = run_month(program, seeded_random().getrandbits(32), controllers)
     for day in sorted({cost.day for cost in costs}):
         today = [cost for cost in costs if cost.day == day]
         own, static = sum(cost.controlled_s for cost in today), sum(cost.static_s for cost in today)

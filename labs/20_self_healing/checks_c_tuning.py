@@ -13,7 +13,7 @@ from given_c_scaling import FORECAST_STEPS, MAX_REPLICAS, replicas_for, simulate
 from given_c_tuner import loss_table, relative_losses
 from given_month import CONTROLLERS
 
-from labkit import Requirement, checks, dice, expect
+from labkit import Requirement, checks, expect, seeded_random
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 
@@ -33,7 +33,7 @@ VALID_CAPACITY = Requirement(
 
 def sample_picks(program: Program, loads: tuple[int, ...], requests: int) -> list[int]:
     """Return the servers for `requests` requests, which is a multiple of PICKS_PER_CALL."""
-    rng = dice(loads)
+    rng = seeded_random(loads)
     return [
         server
         for _ in range(requests // PICKS_PER_CALL)
@@ -150,7 +150,7 @@ def scales_ahead_of_the_load(program: Program) -> None:
         )
         return got
 
-    result = simulate_scaling(autoscaler, *two_weeks(dice().getrandbits(32)))
+    result = simulate_scaling(autoscaler, *two_weeks(seeded_random().getrandbits(32)))
     summary = f"{result.missed:.3%} of the requests were missed, at {result.cost:.2f} times the ideal cost"
     expect(result.missed <= 0.001 and result.cost <= 1.15, f"{summary}; expected at most 0.1% and 1.15")
     trial().evidence.append(summary)
@@ -161,7 +161,7 @@ def scales_ahead_of_the_load(program: Program) -> None:
 
 def tuned_month(program: Program, before: str, after: str, baseline_loss: float) -> tuple[list[float], str]:
     """Return each day's loss relative to the default, and a description of the month."""
-    rng = dice(before, after)
+    rng = seeded_random(before, after)
     change_day = rng.randint(7, 10)
     table = loss_table(rng.getrandbits(32), before, after, change_day, baseline_loss)
     arms = program.call("tuner_choices", table, baseline_loss, rng.getrandbits(32))

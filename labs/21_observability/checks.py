@@ -12,11 +12,11 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
-from labkit import Requirement, dice, expect
+from labkit import Requirement, expect, seeded_random
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
-from labkit.nodes.telling import cut
 from labkit.notebook.datasets import dataset_path
+from labkit.reports.formatting import cut
 
 Row = tuple[Any, ...]
 Table = tuple[str, Sequence[Row]]
@@ -38,7 +38,7 @@ def model(name: str) -> Any:
 
 def variants(count: int) -> Sequence[int]:
     """Return the numbers of the periods to generate. A soak test, which tries many seeds, takes only one."""
-    return [dice("variant").randrange(count)] if trial().budget == "soak" else range(count)
+    return [seeded_random("variant").randrange(count)] if trial().budget == "soak" else range(count)
 
 
 def shuffled(table: Table) -> Table:

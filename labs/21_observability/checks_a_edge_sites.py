@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from checks import Result, Row, analyse, model, variants
 
-from labkit import checks, dice, expect
+from labkit import checks, expect, seeded_random
 from labkit.nodes.program import Program
 
 
@@ -109,7 +109,7 @@ def hours_are_in_utc(program: Program) -> None:
 
 def check_edge_months(program: Program, count: int, slack: float = 1) -> None:
     for number in variants(count):
-        month = model("edge_sites").generate(str(dice(number).random()))
+        month = model("edge_sites").generate(str(seeded_random(number).random()))
         result = misses_of(program, "in a generated month", *month.rows)
         result["late_fraction"].matches({site: truth[0] for site, truth in month.sites.items()}, 0.0001)
         result["lost"].matches({site: truth[2] for site, truth in month.sites.items()})

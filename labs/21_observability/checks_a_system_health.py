@@ -10,7 +10,7 @@ from typing import Any
 from checks import Result, Row, Table, analyse, model, variants
 from given import DAY_S
 
-from labkit import checks, dice
+from labkit import checks, seeded_random
 from labkit.nodes.program import Program
 
 INTERVAL_S = 1800
@@ -33,7 +33,7 @@ def store_months(count: int) -> Iterator[tuple[str, Any, list[Any]]]:
     for number in variants(count):
         size = (5, 3, 5, 7, 3)[number % 5]
         diverged = min((2, 1, 0, 1)[number % 4], size // 2)
-        seed = str(dice(number).random())
+        seed = str(seeded_random(number).random())
         store, incidents = model("store_nodes").generate(
             seed, size, number % 3 != 1, (number + 2) % 3, diverged
         )
@@ -113,7 +113,7 @@ def tolerated_failures(program: Program) -> None:
 
 def check_random_outages(program: Program) -> None:
     """Try small tables with random outages, in clusters of 1 to 7 nodes."""
-    rng = dice()
+    rng = seeded_random()
     for size in [*range(1, 8)] * 3:
         counts = [rng.randint(0, size) for _ in range(6)]
         intervals = ["".join(rng.sample([*"1" * (size - n), *rng.choices("0-", k=n)], size)) for n in counts]
@@ -161,7 +161,7 @@ def change_day(
     program: Program, case: str, factors: Sequence[float], shift_day: int = 99, noise: float = 0
 ) -> Result:
     """Return the change day reported for a table with two intervals a day and these daily cost factors."""
-    rng, rows = dice(case), []
+    rng, rows = seeded_random(case), []
     for day, factor in enumerate(factors):
         for number, (small, large) in enumerate(((900, 50), (300, 150))):
             large *= 4 if day >= shift_day else 1
@@ -253,7 +253,7 @@ def diverged_of(program: Program, case: str, intervals: Sequence[str]) -> Result
 
 def check_random_divergence(program: Program) -> None:
     """Try three intervals in which 2 to 7 replicas advance, stall and disagree at random."""
-    rng = dice()
+    rng = seeded_random()
     for size in [*range(2, 8)] * 2:
         indexes, intervals, wanted = [0] * size, [], set()
         for _ in range(3):

@@ -9,7 +9,7 @@ from itertools import groupby
 from checks import Result, analyse
 from checks_a_system_health import INTERVAL_S, node_table, nodes_of, store_months
 
-from labkit import checks, dice
+from labkit import checks, seeded_random
 from labkit.nodes.program import Program
 
 
@@ -85,7 +85,7 @@ def churn_trigger(program: Program) -> None:
 
 @checks("21.4", "leader churn is correct for random elections, resets, gaps and rollbacks", points=1)
 def random_elections(program: Program) -> None:
-    rng = dice()
+    rng = seeded_random()
     for _ in range(30):
         interval_s, first = rng.choice((1, 60, INTERVAL_S)), rng.choice((0, 7))
         names = [f"n{number}" for number in range(1, rng.randint(1, 4) + 1)]

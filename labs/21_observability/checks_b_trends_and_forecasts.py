@@ -11,7 +11,7 @@ from statistics import fmean
 
 from checks import Result, Row, analyse, is_number, model, variants
 
-from labkit import Requirement, checks, dice, expect
+from labkit import Requirement, checks, expect, seeded_random
 from labkit.nodes.program import Program
 
 COVERAGE_MIN, WIDTH_MAX = 0.88, 3.6
@@ -36,7 +36,7 @@ def check_forecasts(program: Program, count: int, slack: float = 1) -> None:
     The long-run mean comes from the years that the answer saw, so that their noise cancels in the relative
     width. The mean of `next_months` would be too low, because each of them follows a calm day.
     """
-    rng, months, downtime = dice(), next_months(), model("daily_downtime")
+    rng, months, downtime = seeded_random(), next_months(), model("daily_downtime")
     coverages, widths, monthly_means = [], [], []
     for number in range(count):
         scale = SCALE_MAX ** (2 * (number + rng.random()) / count - 1)
@@ -96,7 +96,7 @@ def logistic_rows(plateau: int, inflection: int, rate: float = 0.3) -> list[Row]
 
 def check_busiest_members(program: Program) -> None:
     """Vary the weeks in which the busiest member is active. The other active members change every week."""
-    rng = dice()
+    rng = seeded_random()
     counts = [round(40 / (1 + math.exp(-0.3 * (week - 10)))) for week in range(26)]
     for weeks in (range(1), range(2, 8), range(12, 13), range(9, 25), range(25, 26), range(26)):
         busiest, rival, *others = rng.sample(range(1, 61), 60)
@@ -142,7 +142,7 @@ def plateau_needs_inflection(program: Program) -> None:
 
 def check_ledgers(program: Program, count: int, slack: float = 1) -> None:
     for number in variants(count):
-        rng = dice(number)
+        rng = seeded_random(number)
         inflection = rng.randint(*((19, 21), (31, 36), (11, 18))[number % 3])
         ledger = model("ledger_members").generate(str(rng.random()), inflection)
         result = adoption_of(
@@ -274,7 +274,7 @@ def check_access_logs(program: Program, count: int) -> None:
     accesses = model("accesses")
     found, missed, false_positives = 0, [], 0
     for number in variants(count):
-        rng, growing = dice(number), accesses.ATTACKS[number % 3]
+        rng, growing = seeded_random(number), accesses.ATTACKS[number % 3]
         attacks = accesses.ATTACKS + tuple(rng.choices(accesses.ATTACKS, k=2 * (number % 2)))
         log = accesses.generate(str(rng.random()), growing, attacks)
         flagged = flagged_in(program, "in a generated log", log.rows)
@@ -355,7 +355,7 @@ def peak_of_the_curve(program: Program) -> None:
 
 def check_capacity_periods(program: Program, count: int, slack: float = 1) -> None:
     for number in variants(count):
-        period = model("capacity").generate(str(dice(number).random()))
+        period = model("capacity").generate(str(seeded_random(number).random()))
         result = scalability_of(program, "in 45 generated days", period.rows)
         result["dropped"].equals(period.dropped)
         result["best_servers"].is_near(period.best_servers, slack * 2)

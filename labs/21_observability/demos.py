@@ -15,7 +15,7 @@ from given import DAY_S, Analyses, to_plain
 from labkit import dataset, use_answers
 from labkit.figures.charts import percentile
 from labkit.notebook.datasets import dataset_path
-from labkit.notebook.predictions import saved_guess
+from labkit.notebook.study.predictions import saved_guess
 
 NAMES = (
     "store_nodes",

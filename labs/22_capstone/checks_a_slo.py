@@ -7,14 +7,14 @@ from checks_a_scorecard import indicators
 from given import CLIENT_REGIONS, Incident
 from given_a_world import Report
 
-from labkit import checks, dice
+from labkit import checks, seeded_random
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 
 
 @checks("22.1", "availability and latency are correct for short random histories", points=2)
 def random_histories(program: Program) -> None:
-    chance = dice()
+    chance = seeded_random()
     for _ in range(trial().count(300)):
         regions, incidents, history = chance.sample(CLIENT_REGIONS, 2), [], []
         for _ in range(chance.randrange(4)):

@@ -21,7 +21,7 @@ from given_a_world import (
     simulate_deployment,
 )
 
-from labkit import Requirement, by_hand, checks, dice, expect
+from labkit import Requirement, checks, expect, node_harness, seeded_random
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program, Unwritten
 
@@ -126,7 +126,7 @@ class Leadership:
 
     def elect(self, leader: str) -> None:
         self.leader, peers = leader, [id for id in self.replicas if id != leader]
-        self.node = by_hand(self.program, "StoreWithoutRaft", leader, peers=peers, clients=("load",))
+        self.node = node_harness(self.program, "StoreWithoutRaft", leader, peers=peers, clients=("load",))
 
     def feed(self, counts: Iterable[int], windows: int = 1) -> None:
         window = LoadWindow(tuple(zip(self.replicas, counts, strict=True)))
@@ -193,7 +193,7 @@ def ignores_bursts(program: Program) -> None:
 
 @checks("22.3", "in a long random mix of shifts and bursts, only the shifts move leadership", points=2)
 def shifts_among_bursts(program: Program) -> None:
-    chance = dice()
+    chance = seeded_random()
 
     def dominate(cluster: Leadership, busiest: str, windows: int) -> None:
         """Give one replica at least 60% of each window, at a volume that varies."""
@@ -275,7 +275,7 @@ class Replica:
     """One replica, whose state the check sets before each read."""
 
     def __init__(self, program: Program) -> None:
-        self.node = by_hand(program, "StoreWithoutRaft", "n1", peers=("n2", "n3"), clients=("c1",))
+        self.node = node_harness(program, "StoreWithoutRaft", "n1", peers=("n2", "n3"), clients=("c1",))
         self.number = 0
 
     def expect_read(

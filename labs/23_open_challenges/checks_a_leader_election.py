@@ -8,7 +8,7 @@ from itertools import pairwise
 
 from checks import Costs, Samples, brief, end_ms, has_ended, random_for, run_scenario, wait
 
-from labkit import Link, NodeId, Requirement, Simulation, System, checks, dice, expect
+from labkit import Link, NodeId, Requirement, Simulation, System, checks, expect, seeded_random
 from labkit.judging.verdict import trial
 from labkit.nodes.handle import hashed
 from labkit.nodes.node import NodeRandom
@@ -38,7 +38,7 @@ def ring_of(ids: Iterable[NodeId]) -> System:
 
 def ring_system(size: int) -> System:
     """Return a system of `size` ring nodes with random IDs."""
-    ids = [f"n{number}" for number in dice(size).sample(range(100, 1000), size)]
+    ids = [f"n{number}" for number in seeded_random(size).sample(range(100, 1000), size)]
     return ring_of(ids)
 
 

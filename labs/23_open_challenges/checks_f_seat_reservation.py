@@ -29,7 +29,7 @@ from checks import (
 from given import home_of
 from given_f_seat_reservation import SEATS
 
-from labkit import Link, NodeId, Operation, Requirement, Simulation, System, checks, dice, expect
+from labkit import Link, NodeId, Operation, Requirement, Simulation, System, checks, expect, seeded_random
 from labkit.nodes.program import Program
 
 SELL_OUT_MS, INTERVAL_MS = 20_000, 50
@@ -39,7 +39,7 @@ SEAT_LINK = Link(delay_ms=(5, 15), loss=0.05, duplication=0.05, tail=0.05, tail_
 
 def seat_system(popular: NodeId | None = None) -> System:
     """Return a system with eight clients, four of which use the popular node."""
-    homes = FIVE_NODES + (popular or dice().choice(FIVE_NODES),) * 3
+    homes = FIVE_NODES + (popular or seeded_random().choice(FIVE_NODES),) * 3
     return system_of(FIVE_NODES, "SeatNode", "RetryingClient", homes)
 
 

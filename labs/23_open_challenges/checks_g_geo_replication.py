@@ -31,7 +31,17 @@ from checks import (
 from given import home_of
 from given_g_geo_replication import round_trip_ms
 
-from labkit import History, NodeId, Requirement, Simulation, System, check_linearizable, checks, dice, expect
+from labkit import (
+    History,
+    NodeId,
+    Requirement,
+    Simulation,
+    System,
+    check_linearizable,
+    checks,
+    expect,
+    seeded_random,
+)
 from labkit.consistency.models import Register
 from labkit.judging.rules import subjects_of
 from labkit.judging.verdict import Undecided
@@ -141,7 +151,7 @@ def contended_key(program: Program) -> None:
         regions.expect_correct()
 
     run_scenario(program, GEO_SYSTEM, play, runs=3)
-    run_scenario(program, shared_system(dice().choice(FIVE_NODES)), simultaneous_writes, runs=2)
+    run_scenario(program, shared_system(seeded_random().choice(FIVE_NODES)), simultaneous_writes, runs=2)
 
 
 @checks("23.7", "reads are linearizable while a write has reached only some regions", points=2)
@@ -206,7 +216,7 @@ def regional_outages(program: Program) -> None:
             wait(run, 310)
         regions.expect_correct()
 
-    for node in dice().sample(FIVE_NODES, 2):
+    for node in seeded_random().sample(FIVE_NODES, 2):
         run_scenario(program, shared_system(node), restart_before_responses, runs=1)
     for kind in "partition", "crash":
         run_scenario(program, GEO_SYSTEM, partial(write_during_outage, kind=kind), runs=1)

@@ -14,11 +14,11 @@ from baselines import LEVELS, Challenge, Result, challenge_for
 from score_charts import score_charts
 
 from labkit.judging.verdict import Check, run_check
+from labkit.loading.bundle import Bundle
 from labkit.nodes import stops
-from labkit.nodes.bundle import Bundle
 from labkit.nodes.program import LocalProgram, Program
-from labkit.notebook.exercise import current_bundle
-from labkit.notebook.lab import Lab, lab_of
+from labkit.notebook.course.lab import Lab, lab_of
+from labkit.notebook.program.exercise import current_bundle
 
 TIE_MARGIN = 0.05
 """Bookkeeping bytes or lucky timers can change a score by this fraction, without a better algorithm."""

@@ -22,7 +22,8 @@ sys.path[:0] = [str(Path(__file__).resolve().parents[2]), str(Path(__file__).res
 
 import wing_gong  # noqa: E402
 
-from labkit.consistency.linearizability import Violation, check, check_linearizable  # noqa: E402
+from labkit.consistency.linearizability import check, check_linearizable  # noqa: E402
+from labkit.consistency.linearizability.judgement import Contradiction as Violation
 from labkit.consistency.models import (  # noqa: E402
     ANYTHING,
     ILLEGAL,

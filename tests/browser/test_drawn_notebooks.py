@@ -22,7 +22,7 @@ import nbformat
 from nbformat.sign import NotebookNotary
 from playwright.sync_api import Browser, TimeoutError
 
-from grading.authoring.build import both_ways
+from grading.authoring.build import verify_notebooks as both_ways
 from grading.content.course import open_lab
 from labkit.figures.graph import Graph
 from labkit.figures.vega import EMBEDDED

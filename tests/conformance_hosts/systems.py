@@ -44,7 +44,7 @@ class Asker(Client):
             self.open = None
 """
 
-HEAD = "from given import *\nfrom labkit.message import message\nfrom enum import Enum\n"
+HEAD = "from given import *\nfrom labkit.nodes.message import message\nfrom enum import Enum\n"
 
 
 @dataclass(frozen=True, slots=True)

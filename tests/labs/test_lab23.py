@@ -20,7 +20,7 @@ from labkit.notebook.datasets import one_way_ms
 LAB = open_lab("23")
 EXERCISES = [f"23.{number}" for number in range(1, 8)]
 OWN_MESSAGE = """
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 @message
 class NAME:

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from grading.authoring.attempt import try_answers
+from grading.authoring.kill_matrix import format_matrix as matrix
 from grading.authoring.kill_matrix import witnesses
 from grading.authoring.programs import is_project
-from grading.authoring.soak import matrix
 from grading.content.course import all_labs, open_lab
 from grading.untrusted.judge import judging
 from labkit.loading.bundle import Bundle

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from grading.authoring.build import outputs
+from grading.authoring.build import generated_files as outputs
 from grading.content.course import ROOT, open_lab
 from tests.project.links import is_valid_link
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from grading.authoring.build import both_ways
+from grading.authoring.build import verify_notebooks as both_ways
 from grading.content.course import ROOT, open_lab
 from labkit.notebook.datasets import dataset
 from tests.testkit.released_data import copy_released

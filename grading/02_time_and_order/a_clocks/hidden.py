@@ -17,7 +17,7 @@ from checks import (
 )
 from given import Letter, Order
 
-from labkit import System, Walk, by_hand, checks, dice, expect, scenarios, walks
+from labkit import System, Walk, checks, expect, node_harness, scenarios, seeded_random, walks
 
 OVERTAKEN = Walk(steps_max=110, timers=40, demotions=10)
 NAMES = ("zoe", "ada", "n10", "n2", "bob", "n1", "eve")
@@ -25,7 +25,7 @@ NAMES = ("zoe", "ada", "n10", "n2", "bob", "n1", "eve")
 
 def stamped(program, role, received, names=NAMES[:3], wall_ms=()):
     """The stamps that a clerk gives to events: its own (None), and receipts of letters with these stamps."""
-    node = by_hand(program, role, names[0], peers=names[1:])
+    node = node_harness(program, role, names[0], peers=names[1:])
     for number, stamp in enumerate(received):
         if wall_ms:
             node.pass_ms(wall_ms[number])
@@ -45,7 +45,7 @@ def own_and_letters(draw, stamp, length=40, own=7):
 
 @checks("2.1", "random local events and messages get the specified Lamport timestamps", points=3)
 def lamport_any(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(10):
         received, time = own_and_letters(draw, lambda: draw.choice((1, draw.randint(1, 60), 10**12))), 0
         for event, got in zip(received, stamped(program, "LamportClerk", received), strict=True):
@@ -63,7 +63,7 @@ def possible(vector, place, events):
 
 @checks("2.2", "random events get the specified vectors, in groups of different sizes", points=3)
 def vector_any(program):
-    draw = dice()
+    draw = seeded_random()
     for count in (2, 3, 5, 7):
         names = draw.sample(NAMES, count)
         place = sorted(names).index(names[0])
@@ -82,7 +82,7 @@ def vector_any(program):
 
 @checks("2.3", "compare returns the specified order for random pairs of vectors", points=3)
 def compare_any(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(400):
         left = [draw.randint(0, 30) for _ in range(draw.randint(1, 9))]
         right = list(left)
@@ -96,7 +96,7 @@ def compare_any(program):
 
 @checks("2.4", "random physical clock readings and messages give the specified timestamps", points=3)
 def hybrid_any(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(10):
         received = own_and_letters(draw, lambda: (draw.randint(495, 530), draw.randint(0, 30)))
         steps = [500, *(draw.choice((0, 0, 0.5, 1, 3, -4, 9)) for _ in received)][: len(received)]

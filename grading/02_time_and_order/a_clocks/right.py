@@ -1,6 +1,6 @@
 """Lab 02, part clocks: right answers, written differently from the course's."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 def later(mine, theirs):

@@ -1,6 +1,6 @@
 """Lab 02, part clocks: wrong answers, each what a learner would type, named after the misconception behind it."""
 
-from grading.answers import answer, edit
+from grading.authoring.answers import answer, edit
 
 # -- 2.1 -------------------------------------------------------------------------------------------
 

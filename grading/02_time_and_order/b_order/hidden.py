@@ -14,7 +14,7 @@ from checks_b_order import (
 )
 from given import BALANCE, Ack, Marker, Post, Request, Transfer
 
-from labkit import System, Walk, by_hand, checks, dice, expect, scenarios, walks
+from labkit import System, Walk, checks, expect, node_harness, scenarios, seeded_random, walks
 
 NAMES = ("zoe", "ada", "n10", "n2", "bob", "n1")
 MANY = (Walk(steps_max=160, duplicates=True, timers=20), Walk(steps_max=160, timers=20, demotions=12))
@@ -45,11 +45,11 @@ def may_read(post, members, count):
 
 @checks("2.5", "in random histories, exactly the deliverable posts are delivered", points=3)
 def any_history(program):
-    draw = dice()
+    draw = seeded_random()
     for size in (2, 3, 4, 6):
         names = draw.sample(NAMES, size)
         members, written = some_posts(draw, names, 14)
-        node, count = by_hand(program, "ForgetfulForum", names[0], peers=names[1:]), [0] * size
+        node, count = node_harness(program, "ForgetfulForum", names[0], peers=names[1:]), [0] * size
         for _ in range(60):
             post = draw.choice(written)
             wanted = may_read(post, members, count)
@@ -59,14 +59,14 @@ def any_history(program):
 
 @checks("2.6", "posts are delivered or held as specified, in random arrival orders", points=3)
 def any_arrival(program):
-    draw = dice()
+    draw = seeded_random()
     for size in (2, 3, 4, 6):
         for _ in range(6):
             names = draw.sample(NAMES, size)
             members, written = some_posts(draw, names, 10)
             arrivals = written + draw.choices(written, k=8)
             draw.shuffle(arrivals)
-            _expect_reference(by_hand(program, "CausalForum", names[0], peers=names[1:]), members, arrivals)
+            _expect_reference(node_harness(program, "CausalForum", names[0], peers=names[1:]), members, arrivals)
 
 
 def _expect_reference(node, members, arrivals):
@@ -91,10 +91,10 @@ def _expect_reference(node, members, arrivals):
 
 @checks("2.7", "exactly the stable requests are delivered, in order, in a random run", points=3)
 def any_requests(program):
-    draw = dice()
+    draw = seeded_random()
     for size in (2, 3, 4, 6):
         names = draw.sample(NAMES, size)
-        node = by_hand(program, "TotalForum", names[0], peers=names[1:])
+        node = node_harness(program, "TotalForum", names[0], peers=names[1:])
         tell, heard, asked = Numbered(node), dict.fromkeys(names[1:], 0), []
         for number in range(50):
             peer = draw.choice(names[1:])
@@ -171,12 +171,12 @@ def a_branch(program, draw, size):
     if names[0] not in ends:  # only the first and the last member have the timer "snapshot"
         names.remove(ends[0])
         names.insert(0, ends[0])
-    return by_hand(program, "Bank", names[0], peers=names[1:])
+    return node_harness(program, "Bank", names[0], peers=names[1:])
 
 
 @checks("2.8", "a snapshot can start at any branch and any time", points=2)
 def begins_anywhere(program):
-    draw = dice()
+    draw = seeded_random()
     for size in (2, 3, 4, 6):
         node, peers = a_branch(program, draw, size), ()
         peers = set(node.system[1:])
@@ -227,7 +227,7 @@ def play_branch(program, draw, size):
 
 @checks("2.9", "markers are handled correctly among random transfers", points=3)
 def any_markers(program):
-    draw = dice()
+    draw = seeded_random()
     for size in (2, 3, 4, 6):
         for node, recorded, open_ones, _ in play_branch(program, draw, size):
             seen, sent = node.observe(), len([m for _, m in node.sent if isinstance(m, Marker)])
@@ -248,7 +248,7 @@ def any_markers(program):
 
 @checks("2.10", "transfers are recorded correctly among random markers", points=3)
 def any_transfers(program):
-    draw = dice()
+    draw = seeded_random()
     for size in (2, 3, 4, 6):
         for node, _, _, channels in play_branch(program, draw, size):
             got = {peer: list(amounts) for peer, amounts in node.observe()["channels"] if amounts}

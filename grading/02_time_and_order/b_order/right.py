@@ -1,6 +1,6 @@
 """Lab 02, part order: right answers, written differently from the course's."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 def is_last(heard, peer, head):

@@ -37,9 +37,9 @@ from given import (
     messages_between_nodes,
 )
 
-from labkit import Link, System, by_hand, checks, dice, expect, expect_equal, scenarios
-from labkit.runs.nemesis import LINKS, NODES, calm, swarm
+from labkit import Link, System, checks, expect, expect_equal, node_harness, scenarios, seeded_random
 from labkit.runs.network import Stream
+from labkit.runs.simulator.nemesis import LINKS, NODES, calm, swarm
 
 
 def sightings_of(draw, most=4):
@@ -50,7 +50,7 @@ def sightings_of(draw, most=4):
 
 @checks("3.1", "exactly the new updates are flooded, with random senders and restarts", points=3)
 def flood_is_exact(program):
-    draw = dice()
+    draw = seeded_random()
     for count in (2, 5, 12):
         ids = tuple(f"n{n}" for n in range(1, count + 1))
         id = draw.choice(ids)
@@ -74,7 +74,7 @@ def flood_is_exact(program):
 
 @checks("3.2", "random digests get the specified responses", points=3)
 def digests_are_answered_exactly(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(40):
         mine, have = (
             sightings_of(draw, 12),
@@ -111,7 +111,7 @@ def _complete(sightings):
 
 @checks("3.3", "each round spreads exactly the hot rumours, with random Known replies", points=3)
 def mongering_is_exact(program):
-    draw = dice()
+    draw = seeded_random()
     node, useless = tower_of(program, "Monger"), {}
     for step in range(80):
         hot = {r for r, count in useless.items() if count < TIRED}
@@ -143,7 +143,7 @@ def mongering_is_exact(program):
 
 @checks("3.4", "a random stream of updates is batched as specified", points=3)
 def parcels_are_exact(program):
-    draw = dice()
+    draw = seeded_random()
     for id in ("n1", "n1", "n7"):
         node, waiting, number = tower_of(program, "Courier", id), {}, 0
         for _ in range(60):
@@ -182,9 +182,9 @@ def parcels_are_exact(program):
 
 @checks("3.5", "random counts are merged and answered as specified", points=3)
 def merge_is_a_join(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(6):
-        node = by_hand(program, "Counter", "n4", peers=NINE[:3] + NINE[4:], clients=("c1", "c2"))
+        node = node_harness(program, "Counter", "n4", peers=NINE[:3] + NINE[4:], clients=("c1", "c2"))
         known, calls = {}, 0
         for _ in range(30):
             if draw.random() < 0.2:

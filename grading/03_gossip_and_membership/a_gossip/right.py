@@ -1,6 +1,6 @@
 """Lab 03, part gossip: right answers, written differently from the course's."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 def numbers(pairs):

@@ -1,6 +1,6 @@
 """Lab 03, part gossip: wrong answers, each what a learner would type, named after the misconception."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 # -- 3.1 -------------------------------------------------------------------------------------------
 

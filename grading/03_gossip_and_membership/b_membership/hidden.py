@@ -27,13 +27,13 @@ from checks_b_membership import (
 )
 from given import HELPERS, PHI_MAX, SUSPECT_MS, TIMEOUT_MS, Heartbeat, PingRequest, Update, by_number
 
-from labkit import Link, checks, dice, expect, scenarios
+from labkit import Link, checks, expect, scenarios, seeded_random
 from labkit.runs.network import Stream
 
 
 @checks("3.6", "exactly the timed-out peers are suspected, with random heartbeats", points=3)
 def suspicion_follows_silence(program):
-    draw, now, heard = dice(), 0, dict.fromkeys(("n2", "n3", "n4"), 0)
+    draw, now, heard = seeded_random(), 0, dict.fromkeys(("n2", "n3", "n4"), 0)
     node = watching(program)
     for _ in range(120):
         step = draw.randint(1, 160)
@@ -55,7 +55,7 @@ def suspicion_follows_silence(program):
 
 @checks("3.7", "phi has the specified value for random intervals and silences", points=3)
 def phi_fits_any_line(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(3):
         typical, width = draw.randint(80, 300), draw.randint(0, 60)
         line = [float(typical + draw.randint(-width, width)) for _ in range(230)]
@@ -79,7 +79,7 @@ def _or_limit(line, silent):
 
 @checks("3.8", "the specified helpers get a PingRequest in groups of random size", points=2)
 def helpers_fit_any_group(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(12):
         count = draw.randint(2, 14)
         node = member_of(program, count, f"n{draw.randint(1, count)}")
@@ -107,7 +107,7 @@ def helpers_fit_any_group(program):
 
 @checks("3.9", "the incarnation changes as specified, with random updates and crashes", points=3)
 def own_incarnation_is_right(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(8):
         node, current = member_of(program, 4), 0
         for _ in range(25):
@@ -142,7 +142,7 @@ def own_incarnation_is_right(program):
 
 @checks("3.10", "random updates change the table and the timers as specified", points=3)
 def beliefs_are_a_maximum(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(6):
         node = member_of(program, 7)
         believed = {f"n{n}": Update(f"n{n}", ALIVE, 0) for n in range(2, 8)}

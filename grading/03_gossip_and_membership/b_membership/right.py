@@ -2,7 +2,7 @@
 
 import statistics
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 def beats(one, other):

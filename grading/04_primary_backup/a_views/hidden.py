@@ -8,15 +8,26 @@ from __future__ import annotations
 from checks import alive, ask, async_store, mend, ping, shipped, view_of, views_follow_rules
 from given import DEAD_TICKS, NO_VIEW, VIEW_SERVICE, Reply, Request, apply, members
 
-from labkit import Link, System, Walk, by_hand, checks, dice, expect, expect_equal, scenarios, walks
+from labkit import (
+    Link,
+    System,
+    Walk,
+    checks,
+    expect,
+    expect_equal,
+    node_harness,
+    scenarios,
+    seeded_random,
+    walks,
+)
 from labkit.judging.verdict import trial
-from labkit.runs.nemesis import LINKS, NODES, swarm
 from labkit.runs.network import Stream
+from labkit.runs.simulator.nemesis import LINKS, NODES, swarm
 
 
 @checks("4.1", "random requests get immediate replies and are shipped in order", points=2)
 def async_any_requests(program):
-    draw, node, data, writes = dice(), async_store(program), {}, []
+    draw, node, data, writes = seeded_random(), async_store(program), {}, []
     for number in range(1, 60):
         f, key, value = draw.choice(("put", "append", "get")), draw.choice("ab"), f"{number};"
         request = Request("c1", number, f, key, value if f != "get" else None)
@@ -33,12 +44,12 @@ def async_any_requests(program):
 
 
 def watching(program, role, ids):
-    return by_hand(program, role, VIEW_SERVICE, peers=ids, clients=("c1",))
+    return node_harness(program, role, VIEW_SERVICE, peers=ids, clients=("c1",))
 
 
 @checks("4.2", "failure detection is correct for random pings, ticks and restarts", points=3)
 def any_lives(program):
-    draw, ids = dice(), ("n1", "n10", "n2")
+    draw, ids = seeded_random(), ("n1", "n10", "n2")
     node, silent = watching(program, "RollCall", ids), {}
     for step in range(250):
         if draw.random() < 0.6:
@@ -75,7 +86,7 @@ def wanted_view(view, living):
 
 @checks("4.3", "roles are assigned correctly for random pings and failures", points=3)
 def any_seats(program):
-    draw, ids = dice(), ("n1", "n2", "n3", "n4")
+    draw, ids = seeded_random(), ("n1", "n2", "n3", "n4")
     node, silent, view = watching(program, "Seating", ids), {}, NO_VIEW
     lives = dict.fromkeys(ids, 1)
     for _ in range(300):
@@ -120,7 +131,7 @@ def deciding_changes_nothing(program):
 
 @checks("4.4", "only the backup of an acknowledged view is promoted", points=3)
 def any_acknowledgements(program):
-    draw, ids = dice(), ("n1", "n2", "n3")
+    draw, ids = seeded_random(), ("n1", "n2", "n3")
     for _ in range(12):
         node, view, word = watching(program, "ViewService", ids), NO_VIEW, 0
         for _ in range(60):

@@ -1,6 +1,6 @@
 """Lab 04: right answers, written differently from the course's."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 # -- by the letter -----------------------------------------------------------------------------------
 

@@ -23,14 +23,14 @@ from checks_b_replication import (
 )
 from given import VIEW_SERVICE, Forward, ForwardReply, Reply, Request, State, StateReply, apply, members
 
-from labkit import Link, System, Walk, checks, dice, expect, expect_equal, scenarios, walks
-from labkit.runs.nemesis import LINKS, NODES, calm, swarm
+from labkit import Link, System, Walk, checks, expect, expect_equal, scenarios, seeded_random, walks
 from labkit.runs.network import Stream
+from labkit.runs.simulator.nemesis import LINKS, NODES, calm, swarm
 
 
 @checks("4.5", "random new, duplicate and outdated requests are handled correctly", points=3)
 def any_requests(program):
-    draw, node, data, last = dice(), alone(program), {}, {}
+    draw, node, data, last = seeded_random(), alone(program), {}, {}
     for step in range(200):
         client = draw.choice(("c1", "c2"))
         before = last.get(client, Reply(client, 0, None))
@@ -47,7 +47,7 @@ def any_requests(program):
 @checks("4.7", "the backup handles random batches in any order", points=3)
 def any_forwards(program):
     for _ in range(6):
-        draw, node, done, arrived = dice(), backup(program), 0, set()
+        draw, node, done, arrived = seeded_random(), backup(program), 0, set()
         for _ in range(60):
             first = draw.randint(1, done + 3)
             last = first + draw.randint(0, 4)
@@ -71,7 +71,7 @@ def any_forwards(program):
 
 @checks("4.8", "the primary handles random requests and acknowledgements", points=3)
 def any_confirmations(program):
-    draw, node = dice(), store(program)
+    draw, node = seeded_random(), store(program)
     tell(node, 2, "n1", "n2")
     taken, answered, numbers = [], 0, dict.fromkeys(("c1", "c2", "c3"), 0)
     for _ in range(150):
@@ -101,7 +101,7 @@ def any_confirmations(program):
 
 @checks("4.9", "a server handles a random sequence of views", points=3)
 def any_views(program):
-    draw, node = dice(), store(program, "RejoiningStore")
+    draw, node = seeded_random(), store(program, "RejoiningStore")
     executed, waiting, number = 0, [], 0
     for turn in range(1, 60):
         primary, other = draw.choice(("n1", "n1", "n2")), draw.choice(("n2", "n3", None))
@@ -154,7 +154,7 @@ def _go_on(node, draw, primary, other, number, waiting, turn):
 
 @checks("4.10", "fencing is correct for random views, roles and incarnations", points=3)
 def any_fence(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(80):
         life, view = draw.randint(1, 3), draw.randint(2, 9)
         node = store(program, "Store", "n2", storage={"life": life - 1})

@@ -1,6 +1,6 @@
 """Lab 04, part replication: wrong answers, each what a learner would type, named after its misconception."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 # -- 4.5 -------------------------------------------------------------------------------------------
 

@@ -8,12 +8,12 @@ from __future__ import annotations
 from checks import far_apart, irregular, is_regular, planned, rough_play, shelves, shop, store_of
 from given import REPAIR, Query, QueryReply, Update, UpdateReply
 
-from labkit import Link, Walk, checks, dice, expect, scenarios, walks
+from labkit import Link, Walk, checks, expect, scenarios, seeded_random, walks
 
 
 @checks("5.1", "writes wait for W replicas, with random N, W and duplicates", points=2)
 def any_confirmations(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(30):
         n = draw.randint(1, 5)
         w = draw.randint(1, n)
@@ -40,7 +40,7 @@ def any_confirmations(program):
 
 @checks("5.2", "reads return the newest of R replies, with random N, R and tags", points=2)
 def any_answers(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(40):
         n = draw.randint(1, 5)
         r = draw.randint(1, n)
@@ -66,7 +66,7 @@ def any_answers(program):
 
 @checks("5.3", "new tags are unique and exceed random known tags", points=2)
 def any_known_tags(program):
-    draw, taken = dice(), {}
+    draw, taken = seeded_random(), {}
     for id in ("c1", "c2", "c12"):
         node = store_of(program, "ManyR2W2", 5, id=id)
         for turn in range(15):
@@ -99,7 +99,7 @@ def any_known_tags(program):
 
 @checks("5.4", "stale replicas are repaired, with random early and late replies", points=2)
 def any_repairs(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(40):
         node, found, told = store_of(program, f"R{draw.randint(1, 4)}W2", 5), {}, set()
         operation = node.invoke("read")
@@ -134,7 +134,7 @@ def _expect_repairs(found, sent, told):
 
 @checks("5.5", "quorum sizes are correct for up to twelve replicas", points=2)
 def any_demands(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(120):
         n = draw.randint(1, 12)
         a, b = draw.randrange(n), draw.randrange(n)
@@ -155,7 +155,7 @@ def any_demands(program):
 
 @checks("5.Q", "the register is regular for random sizes with R + W > N", points=3)
 def regular_for_any_numbers(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(8):
         n = draw.randint(2, 5)
         r = draw.randint(1, n)
@@ -176,7 +176,7 @@ def regular_for_any_numbers(program):
 
 @checks("5.Q", "reads can be stale for random sizes with R + W <= N", points=2)
 def stale_for_any_numbers(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(8):
         n = draw.randint(2, 5)
         r = draw.randint(1, n - 1)

@@ -1,6 +1,6 @@
 """Lab 05, part a: wrong answers, each what a learner would type, named after the misconception behind it."""
 
-from grading.answers import answer, edit
+from grading.authoring.answers import answer, edit
 
 # -- 5.1 -------------------------------------------------------------------------------------------
 

@@ -17,7 +17,18 @@ from checks_b_abd import (
 )
 from given import NO_TAG, RETRY_MS, TRIES_MAX, Query, QueryReply, Update, UpdateReply, majority
 
-from labkit import Link, Requirement, System, Walk, by_hand, checks, dice, expect, scenarios, walks
+from labkit import (
+    Link,
+    Requirement,
+    System,
+    Walk,
+    checks,
+    expect,
+    node_harness,
+    scenarios,
+    seeded_random,
+    walks,
+)
 from labkit.runs.network import Stream
 
 PATIENCE_MS = TRIES_MAX * RETRY_MS
@@ -25,9 +36,9 @@ PATIENCE_MS = TRIES_MAX * RETRY_MS
 
 @checks("5.6", "a replica keeps the highest tag through random updates and restarts", points=3)
 def replica_is_a_maximum(program):
-    draw, newest = dice(), (NO_TAG, None)
+    draw, newest = seeded_random(), (NO_TAG, None)
     clients = tuple(f"c{n}" for n in draw.sample(range(1, 60), 5))
-    node = by_hand(program, "Replica", "n3", peers=("n1", "n2"), clients=clients)
+    node = node_harness(program, "Replica", "n3", peers=("n1", "n2"), clients=clients)
     values = {}
     for step in range(200):
         tag = draw.randint(1, 3 + step // 8), draw.choice(clients)
@@ -57,9 +68,9 @@ def signs(count):
 
 @checks("5.7", "phases count replicas correctly with random duplicate and delayed replies", points=3)
 def phases_count_replicas(program):
-    draw = dice()
+    draw = seeded_random()
     for count in (1, 2, 3, 4, 5, 7, 9):
-        node = by_hand(program, "SingleWriter", "c7", peers=signs(count))
+        node = node_harness(program, "SingleWriter", "c7", peers=signs(count))
         for phase in range(1, 16):
             operation, heard = node.invoke("write", None, f"value {phase}"), set()
             asked = node.sent_to("n1", Update).phase
@@ -89,7 +100,7 @@ def phases_count_replicas(program):
 def last_reply_belongs_to_its_phase(program):
     """A read has two phases: what completes the first is part of it, and no answer to the second."""
     for last in signs(3):
-        node = by_hand(program, "RegisterClient", "c7", peers=signs(3))
+        node = node_harness(program, "RegisterClient", "c7", peers=signs(3))
         operation, phase = node.invoke("read"), node.sent_to("n1", Query).phase
         first, other = (sign for sign in signs(3) if sign != last)
         node.deliver(first, QueryReply(phase, (1, "c1"), "old"))
@@ -111,7 +122,7 @@ def last_reply_belongs_to_its_phase(program):
 
 @checks("5.7", "replies are ignored after the client has given up", points=1)
 def replies_after_giving_up(program):
-    node = by_hand(program, "SingleWriter", "c7", peers=signs(5))
+    node = node_harness(program, "SingleWriter", "c7", peers=signs(5))
     for turn in range(3):
         operation, phase = node.invoke("write", None, f"value {turn}"), node.sent_to("n1", Update).phase
         for _ in range(TRIES_MAX):
@@ -128,7 +139,7 @@ def replies_after_giving_up(program):
 
 @checks("5.8", "each phase has its own request and its own attempts", points=1)
 def phases_have_their_own_tries(program):
-    node = by_hand(program, "RegisterClient", "c7", peers=signs(3))
+    node = node_harness(program, "RegisterClient", "c7", peers=signs(3))
     operation, phase = node.invoke("read"), node.sent_to("n1", Query).phase
     for _ in range(TRIES_MAX - 1):
         node.fire()
@@ -155,8 +166,8 @@ def phases_have_their_own_tries(program):
 
 @checks("5.8", "retransmissions go only to silent replicas, with random replies", points=3)
 def only_the_silent_are_asked(program):
-    draw = dice()
-    node = by_hand(program, "SingleWriter", "c7", peers=signs(7))
+    draw = seeded_random()
+    node = node_harness(program, "SingleWriter", "c7", peers=signs(7))
     for turn in range(1, 25):
         operation, heard = node.invoke("write", None, f"value {turn}"), set()
         request = node.sent_to("n1", Update)
@@ -193,8 +204,8 @@ def _some_answer(node, draw, request, room):
 
 @checks("5.9", "a read writes back and returns the newest of random replies", points=3)
 def reads_answer_the_newest(program):
-    draw = dice()
-    node = by_hand(program, "RegisterClient", "c3", peers=signs(5))
+    draw = seeded_random()
+    node = node_harness(program, "RegisterClient", "c3", peers=signs(5))
     returned = set()  # a majority is known to have these
     for turn in range(40):
         found = {}
@@ -266,9 +277,9 @@ def _confirm(node, operation, sent, newest):
 
 @checks("5.10", "tags are unique and exceed every known number", points=3)
 def tags_rise(program):
-    draw, taken = dice(), {}
+    draw, taken = seeded_random(), {}
     for id in ("c1", "c2", "c12"):
-        node, last = by_hand(program, "RegisterClient", id, peers=signs(3)), 0
+        node, last = node_harness(program, "RegisterClient", id, peers=signs(3)), 0
         for turn in range(25):
             operation, phase = (
                 node.invoke("write", None, f"{id}.{turn}"),

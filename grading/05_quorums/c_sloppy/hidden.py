@@ -16,13 +16,13 @@ from checks_c_sloppy import (
 )
 from given import HANDOFF_MS, HOMES, NO_TAG, HandoffReply, HintedUpdate, Query, QueryReply, Update
 
-from labkit import Link, Requirement, Walk, checks, dice, expect, expect_equal, scenarios, walks
+from labkit import Link, Requirement, Walk, checks, expect, expect_equal, scenarios, seeded_random, walks
 from labkit.runs.network import Stream
 
 
 @checks("5.11", "targets are correct for random failures and preference lists", points=3)
 def any_are_down(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(40):
         count = draw.randint(HOMES, 9)
         ids = [f"n{number}" for number in range(1, count + 1)]
@@ -53,7 +53,7 @@ def any_are_down(program):
 
 @checks("5.12", "hints are kept through random updates and restarts", points=3)
 def any_hints(program):
-    draw = dice()
+    draw = seeded_random()
     node, own, model = stand_in(program), (NO_TAG, None), {}
     for step in range(120):
         tag = draw.randint(1, 3 + step // 8), draw.choice(("c1", "c2"))
@@ -78,7 +78,7 @@ def any_hints(program):
 
 @checks("5.13", "hints are deleted correctly through random acknowledgements and restarts", points=3)
 def any_confirmations_of_hints(program):
-    draw = dice()
+    draw = seeded_random()
     node, model, sent = stand_in(program), {}, []
     for step in range(150):
         tag, owner = (
@@ -104,7 +104,7 @@ def any_confirmations_of_hints(program):
 
 @checks("5.14", "a query returns the newest of random values and hints", points=2)
 def any_newest(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(40):
         node, pairs = stand_in(program), [(NO_TAG, None)]
         for step in range(draw.randint(0, 5)):

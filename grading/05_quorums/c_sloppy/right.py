@@ -1,6 +1,6 @@
 """Lab 05, part c: right answers, written differently from the course's."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 def older(kept, tag):

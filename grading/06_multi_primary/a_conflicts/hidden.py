@@ -23,14 +23,14 @@ from checks import (
 )
 from given import Stamped, as_pairs
 
-from labkit import Link, System, Walk, checks, dice, expect, expect_equal, scenarios, walks
+from labkit import Link, System, Walk, checks, expect, expect_equal, scenarios, seeded_random, walks
 from labkit.judging.verdict import trial
 from labkit.runs.network import Stream
 
 
 @checks("6.1", "last writer wins for random timestamps and values", points=3)
 def any_stamps(program):
-    draw = dice()
+    draw = seeded_random()
     writers = [f"n{number}" for number in draw.sample(range(1, 200), 5)]
     values = [None, "", "text", (), as_pairs({"a": 1}), as_pairs({"a": 1, "b": -2})]
     pool = [Stamped(draw.randint(-3, 9), writer, draw.choice(values)) for writer in writers for _ in range(4)]
@@ -45,7 +45,7 @@ def any_stamps(program):
 
 @checks("6.2", "merge is correct for random sets of siblings", points=3)
 def any_siblings(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(trial().count(10)):
         states = random_siblings(draw, draw.randint(3, 12))
         for a, b in (draw.sample(states, 2) for _ in range(8)):
@@ -56,7 +56,7 @@ def any_siblings(program):
 @checks("6.3", "put is correct in long sequences of writes and merges", points=3)
 def any_puts(program):
     for number in range(trial().count(12)):
-        for id, state, wanted in history_of_puts(program, dice(number), 40):
+        for id, state, wanted in history_of_puts(program, seeded_random(number), 40):
             expect_equal(
                 sorted(state.values()),
                 wanted,
@@ -68,7 +68,7 @@ def any_puts(program):
 
 @checks("6.4", "random carts and accounts are resolved correctly", points=3)
 def any_maps(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(trial().count(80)):
         key = draw.choice(("cart/", "account/")) + draw.choice("xyz")
         amounts = {f"t{n}": draw.randint(-50, 50) for n in range(8)}
@@ -105,14 +105,14 @@ def crowd(draw, role, replicas, clients, calls, keys=("k",)):
 def any_crowd(program):
     limits = Walk(steps_max=90, restarts=2, duplicates=True, timers=5)
     for number, replicas in enumerate((1, 2, 4)):
-        system = crowd(dice(number), "Store", replicas, 5, 4)
+        system = crowd(seeded_random(number), "Store", replicas, 5, 4)
         walks(program, system, count=40, limits=limits, judge=nothing_is_lost)
 
 
 @checks("6.C", "five replicas with two keys and seven writers converge after faults", points=3)
 def bigger_storms(program):
     for number in range(3):
-        system = crowd(dice(number), "Store", 5, 7, 7, ("k", "l"))
+        system = crowd(seeded_random(number), "Store", 5, 7, 7, ("k", "l"))
         scenarios(program, system, ending(stormy(900), all_agree), runs=8, link=HOSTILE, needs=("crash", "partition"))
 
 
@@ -137,14 +137,14 @@ def power_cuts(judge):
 
 @checks("6.C", "acknowledged writes survive when all replicas crash at once", points=3)
 def power_cuts_lose_nothing(program):
-    system = crowd(dice(), "Store", 3, 5, 8)
+    system = crowd(seeded_random(), "Store", 3, 5, 8)
     needs = ("crash", "crash within a handler", "restart")
     scenarios(program, system, power_cuts(all_agree), runs=16, link=Link(delay_ms=(1, 9), duplication=0.1), needs=needs)
 
 
 @checks("6.C", "no add is lost when many clients share carts and accounts", points=3)
 def many_shoppers(program):
-    draw = dice()
+    draw = seeded_random()
     work = {
         f"c{c}": [
             ("add", key, (f"{key[0]}{c}.{n}", draw.randint(1, 9) * (1 if key[0] == "c" else draw.choice((-1, 1)))))

@@ -1,6 +1,6 @@
 """Lab 06: right answers, written differently from the course's, for all three parts."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 # -- by the letter: loops and plain dicts ----------------------------------------------------------
 

@@ -27,13 +27,13 @@ from checks_b_crdts import (
     within_bounds,
 )
 
-from labkit import System, checks, dice, expect, scenarios
+from labkit import System, checks, expect, scenarios, seeded_random
 from labkit.judging.verdict import trial
 
 
 @checks("6.5", "random counters are merged correctly", points=3)
 def any_counters(program):
-    draw = dice()
+    draw = seeded_random()
     ids = [f"n{number}" for number in draw.sample(range(1, 99), 6)]
 
     def half():
@@ -65,7 +65,7 @@ def long_maps(program):
 
 @checks("6.8", "random trees of cells are read in the correct order", points=3)
 def any_tree(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(trial().count(30)):
         ids, cells = [START], set()
         for _ in range(draw.randint(1, 40)):
@@ -95,7 +95,7 @@ def five(role, work, reads=50):
 
 @checks("6.D", "five replicas of each CRDT converge after faults", points=4)
 def five_replicas(program):
-    draw, letters = dice(), iter("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ")
+    draw, letters = seeded_random(), iter("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ")
     numbers = [[("add", None, draw.choice((-7, 1, 100))) for _ in range(6)] for _ in range(5)]
     sets = [[("add", None, f"c{c}.{n}") for n in range(3)] + [("read",), ("remove", None, f"c{c % 5 + 1}.0")] for c in range(1, 6)]
     maps = [[("put", f"c{c}", f"c{c}.{n}") for n in range(6)] for c in range(1, 6)]

@@ -28,13 +28,13 @@ from checks_c_repair import (
     typists,
 )
 
-from labkit import System, checks, dice, expect, scenarios
+from labkit import System, checks, expect, scenarios, seeded_random
 from labkit.judging.verdict import trial
 
 
 @checks("6.9", "TP1 holds for longer texts and random site ids", points=3)
 def tp1_anywhere(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(trial().count(300)):
         text = "".join(draw.choice("abcdéß中") for _ in range(draw.randint(0, 12)))
         sites = draw.sample([f"n{number}" for number in range(1, 40)], 2)
@@ -44,7 +44,7 @@ def tp1_anywhere(program):
 
 @checks("6.9", "two editors converge after long sequences of concurrent edits", points=3)
 def long_sequences(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(trial().count(50)):
         text = "abcdefghijkl"[: draw.randint(0, 12)]
         mine, left = sequence(draw, text, "n2", draw.randint(3, 9))
@@ -68,7 +68,7 @@ def random_shelf(draw, count):
 
 @checks("6.10", "the Merkle tree is correct for random data", points=3)
 def any_shelf(program):
-    draw = dice()
+    draw = seeded_random()
     for count in (0, 1, 7, 120, 800):
         shelf = Shelf(as_pairs(random_shelf(draw, count)))
         got, wanted = tree(program, shelf), tuple(reference_tree(shelf))
@@ -78,7 +78,7 @@ def any_shelf(program):
 
 @checks("6.11", "the reply is correct for random data, on every level", points=3)
 def any_hashes(program):
-    draw = dice()
+    draw = seeded_random()
     items = random_shelf(draw, 150)
     changed = {**items, **dict.fromkeys(draw.sample(sorted(items), 6), 100), **random_shelf(draw, 3)}
     mine, theirs = Shelf(as_pairs(items)), Shelf(as_pairs(changed))
@@ -105,7 +105,7 @@ def any_hashes(program):
 
 @checks("6.11", "one exchange repairs random differences with few hashes", points=3)
 def any_repair(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(trial().count(6)):
         items = random_shelf(draw, draw.choice((20, 200)))
         sides = []
@@ -141,7 +141,7 @@ def any_two_people(program):
 
 @checks("6.M", "four replicas converge after faults", points=3)
 def four_stores(program):
-    draw = dice()
+    draw = seeded_random()
     works = {
         f"c{c}": [*[("put", f"key {draw.randint(1, 9)}", draw.randint(1, 999)) for _ in range(6)], *[("read",)] * 50]
         for c in range(1, 5)

@@ -1,6 +1,6 @@
 """Lab 07, part a: right answers, written differently from the course's."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("7.1", variant="all pairs in turn, and numbers for all")

@@ -1,6 +1,6 @@
 """Lab 07, part b: right answers, written differently from the course's."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("7.4", variant="match and early returns")

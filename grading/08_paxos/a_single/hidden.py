@@ -21,10 +21,10 @@ from checks import (
 )
 from given import BACKOFF_MS, DOUBLINGS_MAX, NO_BALLOT, Accept, Accepted, Nack, Prepare, Promise, majority
 
-from labkit import Link, Walk, all_orders, by_hand, checks, dice, expect, scenarios, walks
+from labkit import Link, Walk, checks, expect, model_check, node_harness, scenarios, seeded_random, walks
 from labkit.judging.verdict import trial
+from labkit.runs.model_checker.search import Bounds
 from labkit.runs.network import Stream
-from labkit.runs.search import Bounds
 
 
 def some_ballot(draw, most=12):
@@ -47,9 +47,9 @@ def play_acceptor(draw, kinds, steps=150):
 
 
 def expect_rules(program, kinds):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(3):
-        node = by_hand(program, "Acceptor", "a2", peers=("a1", "a3"), clients=("p1", "p2", "p3", "p10"))
+        node = node_harness(program, "Acceptor", "a2", peers=("a1", "a3"), clients=("p1", "p2", "p3", "p10"))
         for request, wanted, said in play_acceptor(draw, kinds):
             before, source = len(node.sent), request.ballot[1]
             node.deliver(source, request)
@@ -73,7 +73,7 @@ def accepts_by_the_rule(program):
 
 @checks("8.3", "with random promises, each ballot has one proposal with the correct value", points=3)
 def proposes_by_the_rule(program):
-    draw = dice()
+    draw = seeded_random()
     for count in (1, 2, 3, 4, 5, 7):
         for turn in range(12):
             if turn % 3 == 0:
@@ -115,7 +115,7 @@ def expect_value(node, count, heard):
 
 @checks("8.4", "with random Accepted messages, the proposer decides when one ballot has a majority", points=3)
 def learns_by_the_rule(program):
-    draw = dice()
+    draw = seeded_random()
     for count in (1, 3, 4, 5, 7):
         for _ in range(6):
             node, who = proposer_of(program, count, value="mine"), {}
@@ -143,7 +143,7 @@ def learns_by_the_rule(program):
 
 @checks("8.5", "the proposer handles random Nacks for current and old ballots", points=3)
 def refused_by_the_rule(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(8):
         node, highest, turns = proposer_of(program, 5), 0, 0
         for _ in range(DOUBLINGS_MAX + 2):
@@ -191,7 +191,7 @@ def many_sizes(program):
         walks(program, office(acceptors, "x y", "y", "z"), count=80, limits=rough, **SAFETY)
         walks(program, office(acceptors, "x", "y"), count=40, limits=Walk(steps_max=120, timers=10, demotions=8), **SAFETY)
     whole = Bounds(restarts=1, cuts=True, states_max=trial().count(100_000), within=ballots_to(1))
-    all_orders(program, office(2, "x", "y"), whole, "two acceptors", derive=[chosen_values])
+    model_check(program, office(2, "x", "y"), whole, "two acceptors", derive=[chosen_values])
 
 
 @checks(

@@ -1,6 +1,6 @@
 """Lab 08, part single: right answers, written differently from the course's."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 def is_enough(heard, acceptors):

@@ -1,6 +1,6 @@
 """Lab 08, part single: wrong answers, each what a learner would type, named after its misconception."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 # -- 8.1 -------------------------------------------------------------------------------------------
 

@@ -38,9 +38,9 @@ from given import (
     majority,
 )
 
-from labkit import Walk, checks, dice, expect, expect_equal, scenarios, walks
-from labkit.runs.nemesis import swarm
+from labkit import Walk, checks, expect, expect_equal, scenarios, seeded_random, walks
 from labkit.runs.network import Stream
+from labkit.runs.simulator.nemesis import swarm
 
 
 def some_votes(draw, count):
@@ -55,7 +55,7 @@ def some_votes(draw, count):
 
 @checks("8.6", "a new leader recovers correctly from random votes", points=3)
 def recovers_by_the_rule(program):
-    draw = dice()
+    draw = seeded_random()
     for count in (1, 3, 5, 7):
         for _ in range(12):
             applied = draw.randint(0, 4)
@@ -92,7 +92,7 @@ def expect_rule(node, applied, heard, count):
 
 @checks("8.7", "slots are applied in order despite reordering, duplicates and crashes", points=3)
 def applies_by_the_rule(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(12):
         commands = {slot: append(1, f"k{slot}", f"{slot} ") for slot in range(1, 13)}
         node, there, disk = replica_of(program), set(), set()
@@ -122,7 +122,7 @@ def applies_by_the_rule(program):
 
 @checks("8.8", "leaders and followers handle random requests", points=3)
 def requests_by_the_rule(program):
-    draw = dice()
+    draw = seeded_random()
     for count in (3, 5):
         node, slot = leader_of(program, count), 1
         for number in range(1, 25):
@@ -164,7 +164,7 @@ def client_of(draw, source):
 
 @checks("8.9", "a replica steps down for a higher ballot in any message", points=3)
 def outbid_by_the_rule(program):
-    draw = dice()
+    draw = seeded_random()
     node, highest = replica_of(program, 5), NO_BALLOT
     for _ in range(120):
         ballot = draw.randint(1, 3 + highest[0]), draw.choice(replicas(5)[1:])
@@ -215,7 +215,7 @@ def campaign(node, highest):
 
 @checks("8.10", "repeated garbage collection keeps exactly the later slots", points=2)
 def forgets_by_the_rule(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(8):
         applied, most = draw.randint(4, 9), draw.randint(9, 12)
         disk = {

@@ -1,6 +1,6 @@
 """Lab 08, part log: wrong answers, each what a learner would type, named after its misconception."""
 
-from grading.answers import answer, edit
+from grading.authoring.answers import answer, edit
 
 # -- 8.6 -------------------------------------------------------------------------------------------
 

@@ -18,7 +18,18 @@ from given import (
     Role,
 )
 
-from labkit import Link, System, Walk, by_hand, checks, dice, expect, questions, scenarios, walks
+from labkit import (
+    Link,
+    System,
+    Walk,
+    checks,
+    expect,
+    model_based_test,
+    node_harness,
+    scenarios,
+    seeded_random,
+    walks,
+)
 from labkit.nodes.facts import Violation
 
 TIMEOUT_MS = ELECTION_MS[1]
@@ -31,7 +42,7 @@ def others_of(nodes):
 
 def node_in(program, term, *, voted_for=None, terms_of_log=(), nodes=3):
     """n1 of so many nodes, booted from a disk that says `term`, `voted_for`, and a log with these terms."""
-    node = by_hand(program, "Raft", "n1", peers=others_of(nodes))
+    node = node_harness(program, "Raft", "n1", peers=others_of(nodes))
     log = tuple(LogEntry(term, f"command {number}") for number, term in enumerate(terms_of_log, 1))
     node.storage.update(current_term=term, voted_for=voted_for, log=log)
     node.restart()
@@ -48,7 +59,7 @@ def node_in(program, term, *, voted_for=None, terms_of_log=(), nodes=3):
     source="Figure 2, RequestVote",
 )
 def any_vote(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(120):
         term, voted_for = draw.randint(1, 9), draw.choice((None, None, "n2", "n3"))
         terms = sorted(draw.randint(1, term) for _ in range(draw.randint(0, 4)))
@@ -76,7 +87,7 @@ def any_vote(program):
     source="section 5.2",
 )
 def any_candidate(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(40):
         term, nodes = draw.randint(0, 50), draw.randint(2, 9)
         terms = sorted(draw.randint(1, term) for _ in range(draw.randint(0, 5))) if term else []
@@ -120,7 +131,7 @@ def any_candidate(program):
     source="section 5.2",
 )
 def any_answers(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(60):
         nodes, term = draw.randint(2, 9), draw.randint(2, 6)
         node = node_in(program, term - 2, nodes=nodes)
@@ -152,7 +163,7 @@ def any_answers(program):
 
 @checks("9.E", "one node under random messages, elections and crashes", points=3, source="Figure 2")
 def by_the_book(program):
-    questions(program, Terms, nodes=16, longest=80)
+    model_based_test(program, Terms, nodes=16, longest=80)
 
 
 def leaders_and_votes(event):

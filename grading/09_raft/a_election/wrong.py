@@ -1,6 +1,6 @@
 """Lab 09: wrong answers, each what a learner would type, named after the misconception behind it."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 # -- 9.1 -------------------------------------------------------------------------------------------
 

@@ -32,9 +32,9 @@ from checks_b_log import (
 )
 from given import BATCH_MAX, AppendEntries, AppendEntriesReply
 
-from labkit import Walk, checks, dice, expect, expect_equal, walks
-from labkit.runs.nemesis import LINKS, recovers, swarm
+from labkit import Walk, checks, expect, expect_equal, seeded_random, walks
 from labkit.runs.network import Stream
+from labkit.runs.simulator.nemesis import LINKS, recovers, swarm
 from labkit.state.mismatch import mismatch
 
 
@@ -81,7 +81,7 @@ class Follower:
     source="Figure 2, AppendEntries",
 )
 def any_requests(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(40):
         leader, mine = two_logs(draw)
         node, book = follower_with(program, *mine, term=9), Follower(mine)
@@ -107,7 +107,7 @@ def any_requests(program):
     source="Figure 2, leaders",
 )
 def any_news(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(15):
         nodes, length = draw.choice((2, 3, 5)), draw.randint(0, 6)
         terms = terms_up_to(draw, 6, length)
@@ -131,7 +131,7 @@ def any_news(program):
     source="Figure 2, leaders; section 5.3",
 )
 def any_answers_of_followers(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(20):
         length, nodes = draw.randint(1, 12), draw.choice((3, 5))
         terms = terms_up_to(draw, 7, length)
@@ -167,7 +167,7 @@ def any_answers_of_followers(program):
     source="Figure 2, leaders; section 5.4.2",
 )
 def any_commit(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(25):
         nodes, old, new = draw.randint(2, 9), draw.randint(0, 4), draw.randint(0, 5)
         node = leader_with(program, *terms_up_to(draw, 4, old), term=5, nodes=nodes)
@@ -195,7 +195,7 @@ def any_commit(program):
     source="Figure 2, all servers",
 )
 def any_commit_news(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(25):
         length = draw.randint(1, 8)
         terms = terms_up_to(draw, 5, length)

@@ -20,15 +20,15 @@ from checks_c_persistence import ROLE, booted, expect_new, mend, on_disk_when_se
 from given import AppendEntries, AppendEntriesReply, RequestVote, RequestVoteReply, Submit
 from hidden_b_log import all_sell, terms_up_to
 
-from labkit import Link, Walk, checks, dice, expect, walks
-from labkit.judging.portfolio import Liveness, portfolio
-from labkit.runs.nemesis import LINKS, NODES
+from labkit import Link, Walk, checks, expect, seeded_random, walks
+from labkit.judging.randomized_testing import Liveness, portfolio
 from labkit.runs.network import Stream
+from labkit.runs.simulator.nemesis import LINKS, NODES
 
 
 @checks("9.10", "on_start follows its docstring for random disk contents", points=2, source="Figure 2, state")
 def any_disk(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(30):
         term = draw.randint(0, 9)
         log = entries_of(*terms_up_to(draw, term, draw.randint(0, 6) if term else 0))
@@ -49,7 +49,7 @@ def any_disk(program):
     source="Figure 2, persistent state",
 )
 def any_mixture(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(12):
         start = leader_with if draw.random() < 0.5 else follower_with
         node = start(program, *terms_up_to(draw, 3, draw.randint(1, 5)), term=5, nodes=5, role=ROLE)

@@ -1,6 +1,6 @@
 """Lab 09, part `persistence`: wrong answers, each named after the misconception behind it."""
 
-from grading.answers import answer, edit
+from grading.authoring.answers import answer, edit
 
 # -- 9.10 --------------------------------------------------------------------------------------
 

@@ -27,7 +27,7 @@ from checks_d_compaction import (
 )
 from given import AppendEntries, InstallSnapshot
 
-from labkit import Walk, checks, dice, walks
+from labkit import Walk, checks, seeded_random, walks
 from labkit.runs.network import Stream
 
 
@@ -50,7 +50,7 @@ def terms_of(draw, count, least=1):
     source="section 7",
 )
 def any_cut(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(30):
         terms = terms_of(draw, draw.randint(FULL, 4 * FULL))
         start = draw.randint(0, len(terms) - FULL)
@@ -66,7 +66,7 @@ def any_cut(program):
 
 @checks("9.12", "the state stays correct through repeated snapshots and crashes", points=1, source="section 7")
 def snapshot_after_snapshot(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(10):
         terms, done, node = terms_of(draw, 6 * FULL), 0, None
         node = node_in(program, 99, terms=terms)
@@ -84,7 +84,7 @@ def snapshot_after_snapshot(program):
 
 @checks("9.13", "news_for follows its docstring for random values of next_index", points=2, source="section 7")
 def any_follower(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(40):
         terms = terms_of(draw, draw.randint(1, 20))
         start, index = draw.randint(0, len(terms)), draw.randint(1, len(terms))
@@ -102,7 +102,7 @@ def any_follower(program):
 
 @checks("9.14", "install follows its docstring for random logs and snapshots", points=3, source="Figure 13")
 def any_snapshot(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(60):
         theirs = terms_of(draw, draw.randint(1, 14))
         same = draw.randint(0, len(theirs))

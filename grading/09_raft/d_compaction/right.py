@@ -1,6 +1,6 @@
 """Lab 09, part `compaction`: right answers, written differently from the course's."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 def after(log, first, index):

@@ -17,7 +17,7 @@ from checks_e_prevote import (
 )
 from given import AppendEntries, PreVote, RequestVoteReply, Role
 
-from labkit import System, Walk, checks, dice, expect, walks
+from labkit import System, Walk, checks, expect, seeded_random, walks
 from labkit.runs.network import Stream
 
 
@@ -32,7 +32,7 @@ def terms_of(draw, term):
     source="section 9.6",
 )
 def any_asker(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(40):
         term, nodes = draw.randint(0, 40), draw.randint(2, 9)
         terms = terms_of(draw, term)
@@ -67,7 +67,7 @@ def any_asker(program):
 
 @checks("9.16", "is_willing follows its docstring for random node states and requests", points=3, source="section 9.6")
 def any_answer(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(80):
         term = draw.randint(1, 9)
         terms = terms_of(draw, term)

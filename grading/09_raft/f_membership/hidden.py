@@ -29,9 +29,9 @@ from checks_f_membership import (
 )
 from given import AppendEntries
 
-from labkit import Walk, checks, dice, expect, walks
-from labkit.runs.nemesis import LINKS, NODES, swarm
+from labkit import Walk, checks, expect, seeded_random, walks
 from labkit.runs.network import Stream
+from labkit.runs.simulator.nemesis import LINKS, NODES, swarm
 
 NODES_OF = ("n1", "n2", "n3", "n4", "s1", "s2", "s3")
 
@@ -73,7 +73,7 @@ def removed_leader_follows(program):
     source="section 4.1",
 )
 def any_configuration(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(30):
         log, lists = any_log(draw, 4)
         id = draw.choice(lists[-1])
@@ -98,7 +98,7 @@ def any_configuration(program):
     source="section 4.1",
 )
 def any_majority(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(40):
         members = some(draw, 2)
         node = node_with(program, config(1, *members), everyone=NODES_OF, term=6)
@@ -124,7 +124,7 @@ def any_majority(program):
     source="section 4.1; raft-dev 2015",
 )
 def any_change(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(15):
         settled = draw.random() < 0.7
         node = leader(program, sale(1), settled=settled, everyone=NODES_OF)

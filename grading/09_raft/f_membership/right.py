@@ -1,6 +1,6 @@
 """Lab 09, part `membership`: right answers, written differently from the course's."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 # -- indexes and counters ------------------------------------------------------------------------------
 

@@ -26,9 +26,9 @@ from checks_g_transfer import (
 )
 from given import Role, TimeoutNow
 
-from labkit import Walk, checks, dice, expect, walks
-from labkit.runs.nemesis import LINKS, NODES, swarm
+from labkit import Walk, checks, expect, seeded_random, walks
 from labkit.runs.network import Stream
+from labkit.runs.simulator.nemesis import LINKS, NODES, swarm
 
 
 def terms_up_to(draw, term, length):
@@ -42,7 +42,7 @@ def terms_up_to(draw, term, length):
     source="section 3.10",
 )
 def any_wishes(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(12):
         nodes = draw.choice((2, 3, 5))
         node, now = leader(program, 1, 1, nodes=nodes), None
@@ -69,7 +69,7 @@ def any_wishes(program):
 
 @checks("9.21", "hand_over follows its docstring for random logs and replies", points=2, source="section 3.10")
 def any_answers_in_a_transfer(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(15):
         nodes, length = draw.choice((2, 3, 5)), draw.randint(0, 5)
         node = leader(program, *terms_up_to(draw, 4, length), nodes=nodes)
@@ -106,7 +106,7 @@ def any_answers_in_a_transfer(program):
     source="section 3.10",
 )
 def any_term(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(20):
         mine, length = draw.randint(2, 20), draw.randint(0, 4)
         node = follower_with(program, *terms_up_to(draw, mine, length), term=mine, nodes=draw.choice((2, 3, 5)), role=ROLE)

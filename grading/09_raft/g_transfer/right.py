@@ -1,6 +1,6 @@
 """Lab 09, part `transfer`: right answers, written differently from the course's."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 # -- case by case --------------------------------------------------------------------------------------
 

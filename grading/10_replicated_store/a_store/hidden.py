@@ -21,8 +21,8 @@ from checks import (
 )
 from given import NOOP, AppendEntries, LogEntry, Reply, Request
 
-from labkit import Walk, checks, dice, expect, expect_equal, walks
-from labkit.judging.portfolio import Liveness, Small, portfolio
+from labkit import Walk, checks, expect, expect_equal, seeded_random, walks
+from labkit.judging.randomized_testing import Liveness, Small, portfolio
 
 
 class OneStore:
@@ -57,7 +57,7 @@ def any_command(draw):
 
 @checks("10.1", "random logs with duplicates are executed correctly", points=3)
 def any_log(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(25):
         node, model, said, count = replica(program), OneStore(), [], {"c1": 0, "c2": 0}
         for _ in range(18):
@@ -82,7 +82,7 @@ def any_log(program):
 
 @checks("10.2", "clients get the right replies wherever leadership is lost", points=3)
 def any_lost_lead(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(25):
         node, calls = leader(program), []
         for _ in range(draw.randint(1, 6)):
@@ -114,7 +114,7 @@ def expect_answers(node, calls, kept):
 
 @checks("10.3", "the client handles random sequences of replies and timeouts", points=3)
 def any_replies(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(30):
         node, number = clerk(program), 0
         for _ in range(draw.randint(2, 5)):
@@ -169,7 +169,7 @@ def one_reply(node, draw, number, call):
 
 @checks("10.S", "the store is linearizable for random cluster sizes and faults", points=3, invariants=INVARIANTS)
 def any_trouble(program, role="Store"):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(4):
         under_trouble(
             program, role, nodes=draw.choice((3, 5)), clients=draw.randint(2, 6), each=draw.randint(4, 8),

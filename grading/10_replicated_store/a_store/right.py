@@ -1,6 +1,6 @@
 """Lab 10, part `store`: right answers, written differently from the course's."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 # -- guards first --------------------------------------------------------------------------------
 

@@ -1,6 +1,6 @@
 """Lab 10, part `store`: wrong answers, each named after the misconception behind it."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 # -- 10.1 --------------------------------------------------------------------------------------
 

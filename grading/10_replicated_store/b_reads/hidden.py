@@ -19,13 +19,13 @@ from checks import (
 from checks_b_reads import LEASE_MS, MODES, PUT, ask, beat, elected, lease_is, newsroom, reads, ready
 from given import NOOP, LogEntry, Ping, Pong, Reply, Request
 
-from labkit import Walk, checks, dice, expect, expect_equal, walks
+from labkit import Walk, checks, expect, expect_equal, seeded_random, walks
 from labkit.runs.network import Stream
 
 
 @checks("10.4", "a new leader appends and commits a no-op for any log and cluster size", points=2)
 def any_log_gets_a_noop(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(12):
         log, nodes = (PUT,) * draw.randint(0, 5), draw.choice((3, 5, 7))
         node = elected(program, log=log, nodes=nodes)
@@ -46,7 +46,7 @@ def any_log_gets_a_noop(program):
 
 @checks("10.6", "reads are served correctly in whatever order rounds are confirmed", points=3)
 def any_rounds(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(20):
         nodes = draw.choice((3, 5))
         node, best, begun, answered = ready(program, nodes=nodes), {}, {}, set()
@@ -77,7 +77,7 @@ def any_rounds(program):
 
 @checks("10.7", "the lease is correct for random rounds and delays", points=3)
 def any_leases(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(15):
         nodes = draw.choice((3, 5))
         node = ready(program, "LeaseStore", nodes=nodes, at_ms=500)
@@ -101,7 +101,7 @@ def any_leases(program):
 
 @checks("10.8", "a read is served locally before the lease expires, and falls back to ReadIndex afterwards", points=2)
 def any_moment(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(15):
         node = ready(program, "LeaseStore", at_ms=draw.randint(100, 5_000))
         node.deliver(draw.choice(("n2", "n3")), Pong(2, node.sent_to("n2", Ping).round))
@@ -124,7 +124,7 @@ def any_moment(program):
 
 @checks("10.R", "reads are linearizable for random cluster sizes and faults", points=3, invariants=INVARIANTS)
 def any_trouble_three_ways(program):
-    draw = dice()
+    draw = seeded_random()
     for role in MODES:
         under_trouble(
             program, role, nodes=draw.choice((3, 5)), clients=draw.randint(2, 5), each=draw.randint(6, 10),

@@ -40,7 +40,7 @@ from checks_c_snapshots import (
 from given import GROWTH, LOG_BYTES, AppendEntries, LogEntry
 from hidden import OneStore, any_command
 
-from labkit import System, Walk, checks, dice, expect, expect_equal, walks
+from labkit import System, Walk, checks, expect, expect_equal, seeded_random, walks
 
 
 def any_day(draw, count, clients):
@@ -61,7 +61,7 @@ def any_day(draw, count, clients):
 
 @checks("10.9", "the snapshot is complete after random commands", points=2)
 def any_state(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(20):
         said, model = any_day(draw, 8, ("c1", "c2", "c3", "c4")[: draw.randint(1, 4)])
         node = replica(program, "CountingStore")
@@ -72,7 +72,7 @@ def any_state(program):
 
 @checks("10.10", "a restored store detects random duplicates", points=3)
 def any_restore(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(20):
         said, model = any_day(draw, 8, ("c1", "c2", "c3"))
         node = replica(program, "CountingStore", {"snapshot": snapshot(8, model.data, model.best), "log": ()})
@@ -91,7 +91,7 @@ def any_restore(program):
 
 @checks("10.11", "is_due is correct for random log and snapshot sizes", points=3)
 def any_sizes(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(40):
         size, count = draw.randint(150, 2_000), draw.randint(2, 12)
         bound = max(LOG_BYTES, GROWTH * size)
@@ -109,7 +109,7 @@ def any_sizes(program):
 
 @checks("10.12", "waiting clients get the right replies for random session tables", points=3)
 def any_skipped(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(40):
         calls, numbers = [], {"c1": 0, "c2": 0}
         for _ in range(draw.randint(1, 7)):
@@ -150,7 +150,7 @@ def expect_told(node, calls, index, table):
     invariants=SNAPSHOT_INVARIANTS,
 )
 def any_trouble_with_snapshots(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(4):
         through(
             program, nodes=draw.choice((3, 5)), clients=draw.randint(2, 8), each=draw.randint(4, 10), runs=3,

@@ -1,6 +1,6 @@
 """Lab 10, part `snapshots`: right answers, written differently from the course's."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 # -- loops, and the snapshot's own words -----------------------------------------------------------
 

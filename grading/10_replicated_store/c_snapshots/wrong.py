@@ -1,6 +1,6 @@
 """Lab 10, part `snapshots`: wrong answers, each named after the misconception behind it."""
 
-from grading.answers import answer, edit
+from grading.authoring.answers import answer, edit
 
 # -- 10.9 --------------------------------------------------------------------------------------
 

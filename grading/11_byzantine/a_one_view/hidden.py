@@ -8,7 +8,7 @@ from __future__ import annotations
 from checks import INVARIANTS, asker, beside, book, committed, names, ordered, prepare, replica
 from given import Commit, PrePrepare, Reply, asked, digest, faulty
 
-from labkit import System, Walk, checks, dice, expect, expect_equal, walks
+from labkit import System, Walk, checks, expect, expect_equal, seeded_random, walks
 
 
 @checks("11.1", "the quorum size is safe and live for 4 to 59 replicas", points=1)
@@ -22,7 +22,7 @@ def any_quorum(program):
 @checks("11.2", "random pre-prepares: only the primary's first one for each sequence number is accepted",
         points=2)  # fmt: skip
 def any_orders(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(6):
         node, wanted = replica(program, "Listener", "n3"), {}
         for turn in range(40):
@@ -41,7 +41,7 @@ def any_orders(program):
 
 @checks("11.3", "votes in random order: requests are prepared and executed at the right moment", points=3)
 def any_votes(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(8):
         node, requests = replica(program), {n: asked("c1", n, f"{draw.getrandbits(20):x}") for n in (1, 2, 3)}
         steps = [("order", "n1", n) for n in requests]
@@ -72,7 +72,7 @@ def any_votes(program):
 
 @checks("11.4", "random replies: a result is accepted after exactly f+1 matching ones", points=2)
 def any_answers(program):
-    draw = dice()
+    draw = seeded_random()
     for count in (4, 7, 10):
         for _ in range(10):
             node, said = asker(program, count), {}

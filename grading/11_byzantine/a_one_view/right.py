@@ -1,6 +1,6 @@
 """Lab 11, part one_view: right answers, written differently from the course's."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("11.1", variant="as many as can be waited for")

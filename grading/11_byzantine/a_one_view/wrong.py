@@ -1,6 +1,6 @@
 """Lab 11, part one_view: wrong answers, each what a learner would type, named after its misconception."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("11.1", misconception="a majority", rejected_by="two quorums share an honest replica, whoever lies")

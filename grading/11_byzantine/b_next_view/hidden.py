@@ -9,12 +9,12 @@ from checks import INVARIANTS, beside, names
 from checks_b_next_view import change, first_orders, proof
 from given import NOTHING, asked
 
-from labkit import System, Walk, checks, dice, expect_equal, walks
+from labkit import System, Walk, checks, expect_equal, seeded_random, walks
 
 
 @checks("11.6", "for random certificates, orders_for returns the requests that the docstring specifies", points=3)
 def any_proofs(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(60):
         told, best = [], {}
         for _ in range(3):

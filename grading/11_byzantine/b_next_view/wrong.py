@@ -1,6 +1,6 @@
 """Lab 11, part next_view: wrong answers, each what a learner would type, named after its misconception."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("11.5", misconception="clean start", rejected_by="whoever leaves a view says what is prepared, with the proof")

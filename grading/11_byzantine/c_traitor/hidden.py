@@ -6,12 +6,12 @@ from checks import names, replica
 from checks_c_traitor import checkpoint
 from given import CHECKPOINT
 
-from labkit import checks, dice, expect
+from labkit import checks, expect, seeded_random
 
 
 @checks("11.8", "Checkpoints in random order: a quorum of matching ones makes a checkpoint stable", points=2)
 def any_checkpoints(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(10):
         node, said, agreed, low = replica(program, "Skipping"), {}, set(), 0
         for _ in range(40):

@@ -1,6 +1,6 @@
 """Lab 11, part traitor: right answers, written differently from the course's."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("11.8", variant="one at a time")

@@ -1,7 +1,6 @@
 """Lab 11, part traitor: wrong answers, each what a learner would type, named after its misconception."""
 
-from grading.answers import answer
-from grading.authoring.answers import edit
+from grading.authoring.answers import answer, edit
 
 
 @answer("11.8", misconception="said by one", rejected_by="the past is stable when a quorum says the same of it")

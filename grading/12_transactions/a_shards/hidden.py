@@ -8,12 +8,12 @@ from __future__ import annotations
 from checks import KEY, SERVERS, copies, full, letters, owned, owners, served, server, there_and_back
 from given import SHARDS, Confirmed, Plan, Request, Shard
 
-from labkit import Walk, checks, dice, expect, walks
+from labkit import Walk, checks, expect, seeded_random, walks
 
 
 @checks("12.1", "random servers: keys move only to the server that joins", points=2)
 def any_towns(program):
-    draw = dice()
+    draw = seeded_random()
     keys = [f"{draw.getrandbits(40):x}" for _ in range(60)]
     for _ in range(6):
         town = tuple(f"{draw.getrandbits(30):x}" for _ in range(draw.randint(1, 6)))
@@ -26,7 +26,7 @@ def any_towns(program):
 
 @checks("12.2", "random configurations, acknowledgements and crashes: the right shards are served and sent", points=3)
 def any_plans(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(4):
         node = server(program, home=[full(number) for number in range(SHARDS)])
         plan, home, gone = Plan(1, owned()), set(range(SHARDS)), {}
@@ -71,7 +71,7 @@ def expect_places(node, home, gone, last):
 
 @checks("12.3", "random handoffs and duplicates: a shard is installed exactly once for each handoff", points=3)
 def any_visits(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(5):
         node, text, number, here = server(program, "s2", plan=Plan(1, owned())), "", 1, False
         visits = []

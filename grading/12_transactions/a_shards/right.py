@@ -3,7 +3,7 @@
 from bisect import bisect
 from functools import cache
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @cache

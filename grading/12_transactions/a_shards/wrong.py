@@ -2,7 +2,7 @@
 
 from functools import cache
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @cache

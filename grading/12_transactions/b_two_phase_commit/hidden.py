@@ -24,13 +24,13 @@ from checks_b_two_phase_commit import (
 )
 from given import Ask, Decision
 
-from labkit import Walk, checks, dice, expect, expect_equal, walks
+from labkit import Walk, checks, expect, expect_equal, seeded_random, walks
 
 
 @checks("12.4", "random Prepares, decisions, duplicates and crashes: votes and versions are correct",
         points=3)  # fmt: skip
 def any_transactions(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(5):
         node, names = participant(program), [f"{draw.getrandbits(24):x}" for _ in range(4)]
         known, prepared, decided, lists = {}, {}, {}, {}
@@ -79,7 +79,7 @@ def any_transactions(program):
 @checks("12.5", "random votes, Asks and crashes: each transaction has one decision, and it is the right one",
         points=3)  # fmt: skip
 def any_votes(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(6):
         node, told, yes, running = coordinator(program), {}, {}, {}
         for turn in range(50):

@@ -1,6 +1,6 @@
 """Lab 12, part two_phase_commit: right answers, written differently from the course's."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 def lists_of(prepare):

@@ -1,6 +1,6 @@
 """Lab 12, part two_phase_commit: wrong answers, each what a learner would type, named after its misconception."""
 
-from grading.answers import answer, edit
+from grading.authoring.answers import answer, edit
 
 # -- 12.4 ------------------------------------------------------------------------------------------
 

@@ -19,14 +19,14 @@ from checks_c_isolation import (
 )
 from given import Decision
 
-from labkit import Requirement, checks, dice, expect, walks
+from labkit import Requirement, checks, expect, seeded_random, walks
 
 VOTES = Requirement("a shard votes yes exactly when the written keys are free and the transaction has no conflict")
 
 
 def any_life(program, role, judge):
     """One shard through many transactions: `judge` is told who is asked for, and says the vote; None if it is free."""
-    draw = dice()
+    draw = seeded_random()
     for _ in range(4):
         node, names = participant(program, role), [f"{draw.getrandbits(24):x}" for _ in range(4)]
         lists, prepared, time = dict.fromkeys(names, ()), {}, 1
@@ -88,7 +88,7 @@ def any_first_committer(program):
 
 @checks("12.9", "the edges reveal the right anomaly in larger histories", points=2)
 def finds_more_circles(program):
-    draw = dice()
+    draw = seeded_random()
     for _ in range(150):
         transactions = some_transactions(draw, draw.randint(4, 7))
         wanted, got = worst_circle(e for e in true_edges(transactions) if e[0] != e[1]), named_by(program, transactions)

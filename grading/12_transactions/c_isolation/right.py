@@ -1,6 +1,6 @@
 """Lab 12, part isolation: right answers, written differently from the course's."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 def newest(entries):

@@ -24,8 +24,8 @@ from checks import (
 )
 from given import CONTROLLER, Alter, Lead
 
-from labkit import Link, checks, dice, expect, questions, scenarios
-from labkit.runs.nemesis import Nemesis, calm
+from labkit import Link, checks, expect, model_based_test, scenarios, seeded_random
+from labkit.runs.simulator.nemesis import Nemesis, calm
 
 
 class InSync:
@@ -133,13 +133,13 @@ class InSync:
 
 @checks("13.4", "ISR changes are safe under random follower failures and controller delays", points=3)
 def any_changes(program):
-    questions(program, InSync, nodes=30, longest=30)
+    model_based_test(program, InSync, nodes=30, longest=30)
 
 
 @checks("13.R", "no committed record is lost under random faults", points=3)
 def survives_anything(program):
     def play(run):
-        draw = dice(run.seed)
+        draw = seeded_random(run.seed)
         kinds = draw.sample(("crash", "crash within", "churn", "pause", "partition", "one way", "slow"), 2)
         Nemesis(run, kinds, until_ms=2_500, aim=0.7)
         run.run(2_700)

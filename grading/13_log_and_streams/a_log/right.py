@@ -1,6 +1,6 @@
 """Lab 13, part log: right answers, written differently from the course's."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 # -- step by step ----------------------------------------------------------------------------------
 

@@ -7,20 +7,20 @@ from __future__ import annotations
 
 from checks_b_readers import LOG_INVARIANTS, OFFICE, Desk, Office, Reader, charged_once, service
 
-from labkit import Link, Walk, checks, dice, questions, scenarios, walks
-from labkit.runs.nemesis import calm
+from labkit import Link, Walk, checks, model_based_test, scenarios, seeded_random, walks
+from labkit.runs.simulator.nemesis import calm
 
 
 @checks("13.5", "records are appended and acknowledged as specified, in long runs with duplicates and failures",
         points=2)  # fmt: skip
 def long_stories(program):
-    questions(program, Desk, nodes=12, longest=90)
+    model_based_test(program, Desk, nodes=12, longest=90)
 
 
 @checks("13.7", "consumer and coordinator are correct in long runs with rebalances", points=2)
 def long_days(program):
-    questions(program, Reader, nodes=10, longest=80)
-    questions(program, Office, nodes=10, longest=100)
+    model_based_test(program, Reader, nodes=10, longest=80)
+    model_based_test(program, Office, nodes=10, longest=100)
 
 
 @checks("13.7", "each parcel is billed exactly once under long random schedules", points=2)
@@ -32,7 +32,7 @@ def once_in_long_schedules(program):
 @checks("13.G", "each parcel is billed exactly once despite network partitions", points=3, invariants=LOG_INVARIANTS)
 def charges_once_through_cuts(program):
     def play(run):
-        draw = dice(run.seed)
+        draw = seeded_random(run.seed)
         for time_ms in (200, 900, 1_500):
             run.at(time_ms, run.isolate, draw.choice(("b1", "b2", "b3", "accounts1", "accounts2", "accounts3")))
             run.at(time_ms + 450, run.heal)

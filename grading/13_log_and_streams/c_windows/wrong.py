@@ -1,6 +1,6 @@
 """Lab 13, part windows: wrong answers, each what a learner would type, named after its misconception."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 KEPT = ("positions", "newest", "windows", "published", "too_late")
 

@@ -5,20 +5,20 @@ from __future__ import annotations
 from checks import Ring, expect_next_hop, expect_result, keys_around, run_lookups, sample_starts, starts_of
 from given import RING_SIZE
 
-from labkit import checks, dice
+from labkit import checks, seeded_random
 from labkit.nodes.program import Program
 
 
 @checks("14.1", "the finger starts are valid for any identifier", points=1)
 def valid_starts_everywhere(program: Program) -> None:
     powers = [2**bit for bit in range(16)]
-    for identifier in (*dice().sample(range(RING_SIZE), 50), *powers, *(RING_SIZE - n for n in powers)):
+    for identifier in (*seeded_random().sample(range(RING_SIZE), 50), *powers, *(RING_SIZE - n for n in powers)):
         starts_of(program)(identifier)
 
 
 @checks("14.2", "the next hop is correct for random routing tables", points=2)
 def random_next_hops(program: Program) -> None:
-    draw = dice()
+    draw = seeded_random()
     for _ in range(100):
         ring = Ring(draw.sample(range(RING_SIZE), 12), sample_starts, r=draw.randint(1, 4))
         node = draw.choice(ring.nodes)
@@ -29,7 +29,7 @@ def random_next_hops(program: Program) -> None:
 
 @checks("14.2", "concurrent lookups are correct on random rings with many failures", points=3)
 def random_failures(program: Program) -> None:
-    draw = dice()
+    draw = seeded_random()
     for _ in range(60):
         ring = Ring(draw.sample(range(RING_SIZE), draw.randint(3, 24)), sample_starts, r=draw.randint(1, 5))
         origin, *crashed = draw.sample(ring.nodes, 1 + draw.randint(0, len(ring.nodes) // 2))

@@ -2,7 +2,7 @@
 
 import random
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("14.1", misconception="adjacent fingers", rejected_by="logarithmic_hops")

@@ -2,7 +2,7 @@
 
 from itertools import takewhile
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("14.4", variant="clear the predecessor")

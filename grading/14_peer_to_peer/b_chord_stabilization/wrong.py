@@ -1,6 +1,6 @@
 """Lab 14b: wrong answers, each named after its misconception."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("14.3", misconception="a single successor, as published", rejected_by="ring_is_correct")

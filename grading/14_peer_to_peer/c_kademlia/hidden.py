@@ -6,18 +6,18 @@ from checks_c_churn import SMALL
 from checks_c_handoff import expect_handoff, expect_republishing
 from checks_c_kademlia import RandomContacts, expect_lookups
 
-from labkit import checks, dice, questions
+from labkit import checks, model_based_test, seeded_random
 from labkit.nodes.program import Program
 
 
 @checks("14.7", "the buckets are correct after long sequences of events", points=2)
 def long_bucket_sequences(program: Program) -> None:
-    questions(program, RandomContacts, nodes=30, longest=100)
+    model_based_test(program, RandomContacts, nodes=30, longest=100)
 
 
 @checks("14.8", "lookups are correct for random networks, parameters and failures", points=3)
 def random_node_lookups(program: Program) -> None:
-    draw = dice()
+    draw = seeded_random()
     for _ in range(15):
         size, k, alpha = draw.randint(2, 120), draw.randint(1, 10), draw.randint(1, 5)
         failures, concurrent = draw.randint(0, size // 2), draw.randint(1, 2)
@@ -26,7 +26,7 @@ def random_node_lookups(program: Program) -> None:
 
 @checks("14.9", "handoff and republishing are correct for random contacts and Stores", points=2)
 def random_replication(program: Program) -> None:
-    draw = dice()
+    draw = seeded_random()
     others = [node for node in SMALL if node != "n5"]
     for _ in range(20):
         expect_handoff(program, draw.randint(1, 5), (), draw.sample(others, 12))

@@ -1,6 +1,6 @@
 """Lab 14c: correct answers that differ from the reference solutions."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("14.7", variant="strict rounds, and one sender")

@@ -1,6 +1,6 @@
 """Lab 14c: wrong answers, each named after its misconception."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("14.7", misconception="unconditional eviction", rejected_by="keeps_live_contacts")

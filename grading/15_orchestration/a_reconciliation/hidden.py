@@ -6,13 +6,13 @@ from checks import ControllerTest, SchedulerTest, random_state, replica_rule
 from checks_a_kubelet import RandomKubeletEvents
 from checks_a_system import CLUSTER, SIEVE_PATTERNS, UNRELIABLE, play_sieve_patterns
 
-from labkit import checks, dice, questions, scenarios
+from labkit import checks, model_based_test, scenarios, seeded_random
 from labkit.nodes.program import Program
 
 
 @checks("15.1", "the controller converges from random states, whatever it saw before", points=3)
 def reconciles_random_states(program: Program) -> None:
-    test, random = ControllerTest(program, "PinnedController", replica_rule), dice()
+    test, random = ControllerTest(program, "PinnedController", replica_rule), seeded_random()
     for _ in range(100):
         test.converge(random_state(random))
     test.expect_stateless([random_state(random) for _ in range(20)])
@@ -20,14 +20,14 @@ def reconciles_random_states(program: Program) -> None:
 
 @checks("15.2", "the scheduler respects capacity and zones in random clusters", points=2)
 def schedules_random_clusters(program: Program) -> None:
-    test, random = SchedulerTest(program), dice()
+    test, random = SchedulerTest(program), seeded_random()
     for _ in range(300):
         test.try_random_cluster(random)
 
 
 @checks("15.3", "the kubelet is correct for long random sequences of events", points=3)
 def kubelet_handles_random_events(program: Program) -> None:
-    questions(program, RandomKubeletEvents, nodes=30, longest=80)
+    model_based_test(program, RandomKubeletEvents, nodes=30, longest=80)
 
 
 @checks("15.C", "the cluster converges under further fault schedules", points=2)

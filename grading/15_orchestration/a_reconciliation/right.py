@@ -1,6 +1,6 @@
 """Correct answers for lab 15a that are designed differently from the reference solutions."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("15.1", variant="create first")

@@ -17,13 +17,13 @@ from checks_b_rolling_updates import (
 )
 from given_b_rolling_updates import AcquireLease
 
-from labkit import checks, dice, questions, scenarios
+from labkit import checks, model_based_test, scenarios, seeded_random
 from labkit.nodes.program import Program
 
 
 @checks("15.4", "rollouts of 1 to 10 replicas, and from random states, respect their limits", points=3)
 def rolls_any_size(program: Program) -> None:
-    test, random = ControllerTest(program, "RolloutController", rollout_rule), dice()
+    test, random = ControllerTest(program, "RolloutController", rollout_rule), seeded_random()
     for replicas in range(1, 11):
         run_rollout(
             test, rollout(replicas, random.randint(0, 4), random.randint(0, 4), *["v1 ready"] * replicas)
@@ -38,12 +38,12 @@ def fences_random_writes(program: Program) -> None:
     test.node.deliver("ctl2", AcquireLease(0.0))
     test.node.restart()
     test._write("ctl2")
-    questions(program, ApiServerTest, nodes=24, longest=80)
+    model_based_test(program, ApiServerTest, nodes=24, longest=80)
 
 
 @checks("15.6", "the lease is safe for random sequences of requests, grants and restarts", points=2)
 def lease_handles_random_events(program: Program) -> None:
-    questions(program, LeaseTest, nodes=30, longest=60)
+    model_based_test(program, LeaseTest, nodes=30, longest=60)
 
 
 @checks("15.U", "a rollout survives further failovers", points=3, invariants=ROLLOUT_INVARIANTS)

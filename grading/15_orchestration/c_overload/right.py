@@ -1,6 +1,6 @@
 """Correct answers for lab 15c that are designed differently from the reference solutions."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("15.7", variant="sliding windows and random choice")

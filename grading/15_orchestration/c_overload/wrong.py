@@ -1,6 +1,6 @@
 """Wrong answers for lab 15c, each named after its mistake."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("15.7", misconception="no stabilization window", rejected_by="scales_down_slowly")

@@ -1,6 +1,6 @@
 """Correct answers for lab 15d that are designed differently from the reference solutions."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("15.10", variant="random order, and late backups")

@@ -1,6 +1,6 @@
 """Wrong answers for lab 15d, each named after its mistake."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer(

@@ -11,13 +11,13 @@ from checks import (
     random_blocks,
 )
 
-from labkit import checks, dice
+from labkit import checks, seeded_random
 from labkit.nodes.program import Program
 
 
 @checks("16.1", "random lists have valid, short proofs", points=2)
 def proves_random_lists(program: Program) -> None:
-    draw = dice()
+    draw = seeded_random()
     for count in (64, 65, *(draw.randint(34, 300) for _ in range(8))):
         leaves = [draw.choice(("", "a", "b", str(draw.random()))) for _ in range(count)]
         expect_valid_proofs(program, leaves, (0, draw.randrange(count), count - 1))
@@ -25,7 +25,7 @@ def proves_random_lists(program: Program) -> None:
 
 @checks("16.2", "proofs in large trees are verified", points=2)
 def verifies_large_trees(program: Program) -> None:
-    draw = dice()
+    draw = seeded_random()
     for _ in range(4):
         leaves = numbered(draw.randint(65, 300))
         index = draw.randrange(len(leaves))
@@ -37,4 +37,4 @@ def verifies_large_trees(program: Program) -> None:
 @checks("16.3", "long random sequences of blocks give the right state", points=2)
 def applies_long_sequences(program: Program) -> None:
     for number in range(4):
-        random_blocks(dice(number), 50).check(program)
+        random_blocks(seeded_random(number), 50).check(program)

@@ -3,7 +3,7 @@
 from collections import Counter
 from copy import deepcopy
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("16.1", variant="recursive halves")

@@ -1,6 +1,6 @@
 """Wrong answers for lab 16a, each with the check that must reject it."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("16.1", misconception="pairs an unpaired node with itself", rejected_by="roots_are_distinct")

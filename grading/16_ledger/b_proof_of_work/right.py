@@ -2,7 +2,7 @@
 
 import math
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("16.4", variant="recursion, and 19 intervals")

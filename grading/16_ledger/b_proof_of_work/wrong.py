@@ -1,6 +1,6 @@
 """Wrong answers for lab 16b, each with the check that must reject it."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("16.4", misconception="chooses the longest chain", rejected_by="follows_the_most_work")

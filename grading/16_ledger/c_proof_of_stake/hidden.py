@@ -5,26 +5,26 @@ from __future__ import annotations
 from checks_c_casper import audit_randomly, count_randomly, sign_randomly
 from checks_c_safety import CASPER_INVARIANTS, attack_with_a_minority, attack_with_a_third
 
-from labkit import checks, dice
+from labkit import checks, seeded_random
 from labkit.nodes.program import Program
 
 
 @checks("16.8", "long sequences of requests and crashes leave a validator unslashable", points=3)
 def signs_safely_for_long(program: Program) -> None:
     for number in range(12):
-        sign_randomly(program, dice(number), 70)
+        sign_randomly(program, seeded_random(number), 70)
 
 
 @checks("16.9", "large random trees of links give the right checkpoints", points=3)
 def counts_many_votes(program: Program) -> None:
     for number in range(12):
-        count_randomly(program, dice(number), 12)
+        count_randomly(program, seeded_random(number), 12)
 
 
 @checks("16.10", "exactly the offenders are found in long histories", points=3)
 def audits_long_histories(program: Program) -> None:
     for number in range(12):
-        audit_randomly(program, dice(number), 16)
+        audit_randomly(program, seeded_random(number), 16)
 
 
 @checks(

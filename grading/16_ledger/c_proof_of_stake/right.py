@@ -2,7 +2,7 @@
 
 from itertools import combinations
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("16.8", variant="full history, and a fixed point")

@@ -1,6 +1,6 @@
 """Wrong answers for lab 16c, each with the check that must reject it."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("16.8", misconception="keeps its votes only in memory", rejected_by="remembers_votes_after_a_crash")

@@ -1,6 +1,6 @@
 """Lab 17a: correct answers that differ from the reference solution."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("17.1", variant="explicit loops, two of four")

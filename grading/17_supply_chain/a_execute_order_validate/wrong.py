@@ -1,6 +1,6 @@
 """Lab 17a: wrong answers, each named after its misconception."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer(

@@ -1,6 +1,6 @@
 """Lab 17b: correct answers that differ from the reference solution."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("17.4", variant="keys by lot, search the ancestors")

@@ -2,7 +2,7 @@
 
 import random
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("17.4", misconception="a mixed lot has only its first input as parent", rejected_by="transforms_lots")

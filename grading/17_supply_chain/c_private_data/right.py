@@ -3,7 +3,7 @@
 import hmac
 import os
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("17.7", variant="HMAC, loops")

@@ -1,6 +1,6 @@
 """Lab 17c: wrong answers, each named after its misconception."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("17.7", variant="hashes without the salt", rejected_by="resists_dictionary_attack")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from checks import expect_optimal, expect_random_optimum, expect_random_predictions
 from given import REGIONS, Constraint
 
-from labkit import checks, dice
+from labkit import checks, seeded_random
 from labkit.nodes.program import Program
 
 
@@ -16,7 +16,7 @@ def random_placements(program: Program) -> None:
 
 @checks("18.2", "the placement is optimal for random clients, regions and constraints", points=3)
 def random_constraints(program: Program) -> None:
-    rng = dice()
+    rng = seeded_random()
     for _ in range(80):
         expect_random_optimum(program, rng)
     # Even an answer that tries every permutation has no more work here than in a public case.

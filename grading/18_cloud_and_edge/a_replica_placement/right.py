@@ -3,7 +3,7 @@
 from itertools import combinations, permutations
 from statistics import mean, median_high
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("18.1", variant="followers only, best leader first")

@@ -2,7 +2,7 @@
 
 from itertools import combinations
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("18.1", misconception="waits for all replicas", rejected_by="three_replicas")

@@ -2,7 +2,7 @@
 
 from itertools import pairwise
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("18.3", variant="thins everything at once, extrapolates, persists chunks")

@@ -1,6 +1,6 @@
 """Wrong answers for lab 18b, each named after its misconception."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 def ordinary(records):

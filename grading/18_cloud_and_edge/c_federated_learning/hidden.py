@@ -13,7 +13,7 @@ from checks_c_training import expect_no_canaries
 from given_c_model import GREENHOUSES
 from given_c_rounds import ModelUpdate
 
-from labkit import checks, dice, questions
+from labkit import checks, model_based_test, seeded_random
 from labkit.nodes.program import Program
 
 
@@ -25,7 +25,7 @@ class LargerRoundModel(RoundModel):
 
 @checks("18.6", "local steps and averages are correct for random inputs", points=3)
 def random_updates(program: Program) -> None:
-    rng = dice()
+    rng = seeded_random()
     for size in range(1, 15):
         expect_gradient_descent(program, rng, rng.randint(1, 40), size, rng.choice([0.05, 0.3, 1.0, 4.0]))
         counts = [rng.randint(1, 9), *(rng.choice([0, 1, 30, 5_000]) for _ in range(size - 1))]
@@ -35,12 +35,12 @@ def random_updates(program: Program) -> None:
 @checks("18.7", "rounds are correct for random updates, deadlines and restarts", points=3)
 def random_round_events(program: Program) -> None:
     for model in (RoundModel, LargerRoundModel):
-        questions(program, model, nodes=10, longest=70)
+        model_based_test(program, model, nodes=10, longest=70)
 
 
 @checks("18.T", "no message contains a reading, for greenhouses with no, few or many readings", points=2)
 def sends_no_readings_of_any_size(program: Program) -> None:
-    rng = dice()
+    rng = seeded_random()
     sizes = (0, 1, 2, 3, 4, 6, 6, 8, 10, 12, 18, 24)
     expect_no_canaries(
         program, {name: random_readings(rng, n) for name, n in zip(GREENHOUSES, sizes, strict=True)}

@@ -2,7 +2,7 @@
 
 from math import fsum
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 def finish_round(aggregator, updates):

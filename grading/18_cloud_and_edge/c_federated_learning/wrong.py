@@ -1,6 +1,6 @@
 """Wrong answers for lab 18c, each named after its misconception."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("18.6", misconception="climbs the gradient", rejected_by="matches_centralized_training")

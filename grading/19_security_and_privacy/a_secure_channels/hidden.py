@@ -9,13 +9,13 @@ from checks_a_channel import RandomSession
 from given import TODAY, enroll
 from given_a_secure_channels import Policy, Request
 
-from labkit import checks, dice, questions
+from labkit import checks, model_based_test, seeded_random
 from labkit.nodes.program import Program
 
 
 @checks("19.1", "a certificate for a similar name is rejected", points=1)
 def handshake_compares_whole_names(program: Program) -> None:
-    run = Exchange(program, dice(), "n12", "n21")
+    run = Exchange(program, seeded_random(), "n12", "n21")
     for party, names in ((run.client, ("n1", "n123", "n21")), (run.server, ("n2", "n210", "n12"))):
         for name in names:
             impostor = replace(
@@ -30,12 +30,12 @@ def handshake_compares_whole_names(program: Program) -> None:
 
 @checks("19.2", "the channel matches its model over long random sessions", points=2)
 def channel_matches_model(program: Program) -> None:
-    questions(program, RandomSession, nodes=12, longest=100)
+    model_based_test(program, RandomSession, nodes=12, longest=100)
 
 
 @checks("19.3", "random requests get the right decision under changing policies", points=2)
 def authorize_random_requests(program: Program) -> None:
-    draw, cases = dice(), []
+    draw, cases = seeded_random(), []
     subjects, actions, resources = ("n1", "n10", "admin"), ("read", "write"), ("a", "b")
     certificates = [enroll(name, serial, TODAY + 4).certificate for serial, name in enumerate(subjects * 2)]
     grants = [(s, a, r) for s in subjects for a in actions for r in resources]

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 def signed(key, unsigned, *context):

@@ -1,6 +1,6 @@
 """Wrong answers for lab 19a, each with the check that must reject it."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer(

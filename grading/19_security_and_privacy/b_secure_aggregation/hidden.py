@@ -5,7 +5,7 @@ from __future__ import annotations
 from checks_b_rounds import Rounds
 from checks_b_secure_aggregation import expect_reconstruction, expect_secrecy, expect_sum
 
-from labkit import checks, dice
+from labkit import checks, seeded_random
 from labkit.nodes.program import Program
 
 
@@ -19,7 +19,7 @@ def sharing_in_other_fields(program: Program) -> None:
 
 @checks("19.5", "the sum is exact for other numbers of clients, moduli and thresholds", points=2)
 def sum_in_other_configurations(program: Program) -> None:
-    draw = dice()
+    draw = seeded_random()
     for ids, threshold in (([f"n{number}" for number in range(6, 13)], 4), (["west", "east"], 2)):
         rounds = Rounds(program, ids, threshold=threshold, modulus=draw.randrange(10**5, 10**6), length=4)
         for size in (threshold, len(ids), threshold, draw.randint(threshold, len(ids))):

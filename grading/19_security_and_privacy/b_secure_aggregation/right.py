@@ -3,7 +3,7 @@
 from functools import reduce
 from math import prod
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 def interpolate(points, at, prime):

@@ -1,6 +1,6 @@
 """Wrong answers for lab 19b, each with the check that must reject it."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("19.4", misconception="0 is never drawn as a coefficient", rejected_by="shares_are_perfectly_secret")

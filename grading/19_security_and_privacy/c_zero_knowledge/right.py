@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("19.7", variant="nested hashes, and a nonzero nonce")

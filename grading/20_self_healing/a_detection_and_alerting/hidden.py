@@ -6,19 +6,19 @@ from checks import expect_detection, expect_page, expect_predictions
 from given import PAGE_BURN_RATE
 from given_a_data import generate_traffic
 
-from labkit import checks, dice
+from labkit import checks, seeded_random
 from labkit.nodes.program import Program
 
 
 @checks("20.1", "the detector works for a service with another size and peak hour", points=2)
 def detects_in_other_services(program: Program) -> None:
-    rng = dice()
+    rng = seeded_random()
     expect_detection(program, generate_traffic(rng.getrandbits(32), 2_000_000, rng.uniform(0, 6)), margin=2)
 
 
 @checks("20.2", "the alert is correct for random counts and SLOs", points=2)
 def pages_for_random_counts(program: Program) -> None:
-    rng = dice()
+    rng = seeded_random()
     for _ in range(300):
         slo = rng.choice((0.98, 0.995, 0.999, 0.9995))
         limit = PAGE_BURN_RATE * (1 - slo)

@@ -3,7 +3,7 @@
 import math
 from statistics import fmean, median, pstdev
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("20.1", variant="floor on the spread, integer counts, learned thresholds")

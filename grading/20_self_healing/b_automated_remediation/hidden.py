@@ -6,7 +6,7 @@ from checks_b_chunks import RandomManagerEvents
 from checks_b_elections import Follower
 from given_b_retries import MAX_TOKENS
 
-from labkit import checks, dice, expect, questions
+from labkit import checks, expect, model_based_test, seeded_random
 from labkit.nodes.program import Program
 
 
@@ -18,12 +18,12 @@ class OtherClusters(RandomManagerEvents):
 
 @checks("20.4", "every plan is correct in long sequences on other clusters", points=3)
 def plans_for_other_clusters(program: Program) -> None:
-    questions(program, OtherClusters, nodes=40, longest=60)
+    model_based_test(program, OtherClusters, nodes=40, longest=60)
 
 
 @checks("20.5", "the timeout is correct for random RTTs", points=2)
 def follows_random_rtts(program: Program) -> None:
-    rng = dice()
+    rng = seeded_random()
     for _ in range(10):
         follower = Follower(program)
         for _ in range(3):
@@ -35,7 +35,7 @@ def follows_random_rtts(program: Program) -> None:
 
 @checks("20.6", "the budget stays within its limits over many outages", points=2)
 def budgets_many_outages(program: Program) -> None:
-    rng = dice()
+    rng = seeded_random()
     # All the events share one CPU time limit, so there are no more than in a public run of 100 s.
     phases = [(rng.choice((1, 10, 45, 100)), rng.choice((1, 3, 8, 40))) for _ in range(150)]
     events = "".join("fs" * successes + "ft" * timeouts for successes, timeouts in phases)

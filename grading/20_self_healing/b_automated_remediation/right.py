@@ -2,7 +2,7 @@
 
 from statistics import fmean
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("20.4", variant="emptiest target, trimmed mean, strictest budget")

@@ -2,7 +2,7 @@
 
 from statistics import fmean, median
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("20.4", misconception="re-replicates everything at once", rejected_by="repairs_without_harm")

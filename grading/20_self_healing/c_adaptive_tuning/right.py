@@ -3,7 +3,7 @@
 import math
 from statistics import fmean
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("20.7", variant="two draws with replacement, an hour ahead, epsilon-greedy")

@@ -2,7 +2,7 @@
 
 from statistics import fmean
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("20.7", misconception="always the least-loaded server", rejected_by="tolerates_stale_reports")

@@ -4,7 +4,7 @@ from collections import Counter, defaultdict
 from itertools import groupby
 from statistics import median
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("21.1", variant="plain loops")

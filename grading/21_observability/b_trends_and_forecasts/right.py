@@ -2,7 +2,7 @@
 
 import math
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 ATTACKS = {
     "night_logins": "stolen_credentials",

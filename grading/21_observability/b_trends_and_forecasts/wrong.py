@@ -1,6 +1,6 @@
 """Wrong answers for lab 21b, each with its misconception and the check that rejects it."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("21.5", misconception="resamples single days", rejected_by="forecast_coverage")

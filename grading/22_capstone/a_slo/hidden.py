@@ -6,14 +6,14 @@ from checks import NOW_MS, expect_missed, healthy, ops, stale_read
 from checks_a_store import STATES, Leadership, Replica
 from given import CLIENT_REGIONS, Incident, Op
 
-from labkit import checks, dice, expect
+from labkit import checks, expect, seeded_random
 from labkit.judging.verdict import trial
 from labkit.nodes.program import Program
 
 
 @checks("22.1", "exactly the planted violations are found in random histories", points=3)
 def planted_violations(program: Program) -> None:
-    chance = dice()
+    chance = seeded_random()
     for _ in range(trial().count(60)):
         first, second, third = chance.sample(CLIENT_REGIONS, 3)
         incidents = [
@@ -44,7 +44,7 @@ def planted_violations(program: Program) -> None:
 
 @checks("22.3", "leadership follows random shifts and ignores random bursts", points=3)
 def random_load(program: Program) -> None:
-    chance = dice()
+    chance = seeded_random()
     for size in (3, 5, 7):
         cluster = Leadership(program, size, f"n{chance.randint(1, size)}")
         for _ in range(trial().count(12)):
@@ -67,7 +67,7 @@ def random_load(program: Program) -> None:
 
 @checks("22.4", "a replica decides correctly for random bounds, skews and safe times", points=3)
 def random_reads(program: Program) -> None:
-    chance, replica = dice(), Replica(program)
+    chance, replica = seeded_random(), Replica(program)
     for _ in range(trial().count(200)):
         bound = chance.choice((800, 5_000, 40_000))
         skew = chance.randrange(bound // 4)

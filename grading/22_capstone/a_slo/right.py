@@ -1,6 +1,6 @@
 """Right answers for lab 22a, designed differently from the reference solutions."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("22.1", variant="one function per objective")

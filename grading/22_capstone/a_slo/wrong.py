@@ -1,6 +1,6 @@
 """Wrong answers for lab 22a, each named after its misconception."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("22.1", misconception="pools all regions", rejected_by="per_region")

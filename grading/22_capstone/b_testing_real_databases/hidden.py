@@ -7,7 +7,7 @@ from typing import Any
 
 from checks_b_databases import expect_outcome
 
-from labkit import checks, dice
+from labkit import checks, seeded_random
 from labkit.nodes.program import Program
 
 REJECTIONS = {"etcd": ("400",), "redis": ("READONLY", "NOREPLICAS"), "postgresql": ("40001", "40P01")}
@@ -35,6 +35,6 @@ def all_errors(program: Program) -> None:
             is_definite = is_rejected or not is_write or context.get("commit_sent") is False
             if is_write or "replicas_wanted" not in context:
                 cases.append(("fail" if is_definite else "info", store, is_write, error | context))
-    dice().shuffle(cases)
+    seeded_random().shuffle(cases)
     for outcome, store, is_write, fields in cases:
         expect_outcome(program, outcome, store, is_write, **fields)

@@ -1,6 +1,6 @@
 """Right answers for lab 22b, designed differently from the reference solutions."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("22.5", variant="a table per store, and a crash without split brain")

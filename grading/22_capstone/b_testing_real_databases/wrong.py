@@ -1,6 +1,6 @@
 """Wrong answers for lab 22b, each named after its misconception."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("22.5", misconception="treats a timeout as a failure", rejected_by="indeterminate_writes")

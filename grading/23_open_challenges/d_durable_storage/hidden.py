@@ -8,7 +8,7 @@ from itertools import combinations
 from checks import run_scenario, wait
 from checks_d_durable_storage import REPAIR_MS, SIX_NODES, STORAGE_LINK, STORAGE_SYSTEM, Store
 
-from labkit import NodeId, Simulation, checks, dice
+from labkit import NodeId, Simulation, checks, seeded_random
 from labkit.nodes.program import Program
 
 
@@ -25,6 +25,6 @@ def any_two_disks(program: Program) -> None:
         store.expect_all_readable()
 
     # Five pairs in each run, so that a run needs fewer events than the longest public one.
-    pairs = dice().sample(list(combinations(SIX_NODES, 2)), 15)
+    pairs = seeded_random().sample(list(combinations(SIX_NODES, 2)), 15)
     for start in 0, 5, 10:
         run_scenario(program, STORAGE_SYSTEM, partial(play, pairs=pairs[start : start + 5]), 2, STORAGE_LINK)

@@ -1,6 +1,6 @@
 """Wrong designs for challenge 23.4, each with the check that rejects it."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @message

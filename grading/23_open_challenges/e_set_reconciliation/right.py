@@ -3,7 +3,7 @@
 from bisect import bisect_left
 from hashlib import sha256
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @message

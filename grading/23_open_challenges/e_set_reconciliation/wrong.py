@@ -2,7 +2,7 @@
 
 from hashlib import blake2b
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @message

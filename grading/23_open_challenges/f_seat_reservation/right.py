@@ -1,6 +1,6 @@
 """Correct designs for challenge 23.6. "naive" and "good" are the baselines that learners see."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @message

@@ -1,6 +1,6 @@
 """Wrong designs for challenge 23.7, each with the check that rejects it."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 LEASE_MS, RENEW_MS = 700, 200
 UNWRITTEN = ((0, ""), None)  # (version, value)

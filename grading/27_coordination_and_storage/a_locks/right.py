@@ -1,6 +1,6 @@
 """Correct answers for lab 27a, with other designs than the reference solutions."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("27.1", variant="stores only each session's latest result, and always reads back")

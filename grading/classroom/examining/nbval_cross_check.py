@@ -43,7 +43,7 @@ def run_nbval(
 
     notebooks = [notebook.path.resolve() for notebook in submission.notebooks]
     command = [
-        *(sys.executable, "-m", "pytest", "-q", "-p", "grading.nbval_plugin", "--nbval-lax"),
+        *(sys.executable, "-m", "pytest", "-q", "-p", "grading.nbval.plugin", "--nbval-lax"),
         *("--noconftest", "-p", "no:cacheprovider", "--rootdir", str(out), "-c", "/dev/null"),
         *("--nbval-cell-timeout", str(CELL_TIMEOUT_S), "--points-csv", str(table)),
         *("--junitxml", str(junit_file), f"--lab-settings={settings}"),

@@ -3,7 +3,7 @@
 A *problem* is the message of a load error. It starts with the name of its section or file, as in "exercise
 1.2, line 3: NameError: ...".
 
-A ``Uses`` is one top-level statement, with the global names that it defines and reads.
+A ``TopLevelStatement`` is one top-level statement, with the global names that it defines and reads.
 """
 
 from __future__ import annotations
@@ -14,8 +14,9 @@ from collections.abc import Sequence
 from labkit.judging.verdicts.causes import failed_because
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.evidence import Cause
+from labkit.loading.analysis.def_use import TopLevelStatement
 from labkit.loading.analysis.exercise_markers import answers_within, marked_exercise
-from labkit.loading.analysis.statements import Uses, parsed
+from labkit.loading.analysis.statements import parsed
 from labkit.loading.loaded import is_in_file
 from labkit.loading.sections import Section
 
@@ -59,16 +60,16 @@ def _needs_exercise(verdict: Verdict, exercise: str | None) -> bool:
     return exercise in (verdict.check.exercise, verdict.awaits)
 
 
-def _needs_statement(verdict: Verdict, statement: Uses) -> bool:
+def _needs_statement(verdict: Verdict, statement: TopLevelStatement) -> bool:
     """Whether a statement contains an answer that the check needs, or defines a name that it misses."""
     if any(_needs_exercise(verdict, marked_exercise(answer)) for answer in answers_within(statement)):
         return True
     return any(_is_reported_missing(name, verdict) for name in statement.defined_names)
 
 
-def _statements_of_failed_cell(problem: str, sections: Sequence[Section]) -> list[Uses]:
+def _statements_of_failed_cell(problem: str, sections: Sequence[Section]) -> list[TopLevelStatement]:
     """Return all top-level statements of the section that `problem` names."""
-    statements: list[Uses] = []
+    statements: list[TopLevelStatement] = []
     for section in sections:
         if problem.startswith((f"{section.name}:", f"{section.name}, line ")):
             statements.extend(parsed(section.source).statements)

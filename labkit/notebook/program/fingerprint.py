@@ -9,7 +9,7 @@ True
 >>> before == answer_fingerprint(["SIZE = 5", answer], "9.1")
 False
 
-A ``Uses`` is a top-level statement, with the global names that it defines and reads.
+A ``TopLevelStatement`` is a top-level statement, with the global names that it defines and reads.
 """
 
 from __future__ import annotations
@@ -19,9 +19,10 @@ import hashlib
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
+from labkit.loading.analysis.def_use import TopLevelStatement
 from labkit.loading.analysis.effects import effects_of
 from labkit.loading.analysis.statement_kinds import ASSIGNMENTS, DEFINITIONS
-from labkit.loading.analysis.statements import Uses, names_defined_by, parsed, statements_in
+from labkit.loading.analysis.statements import names_defined_by, parsed, statements_in
 from labkit.loading.bundle import Bundle
 from labkit.notebook.course.cell_answers import answered_in
 from labkit.notebook.course.lab_contents import Lab
@@ -50,7 +51,7 @@ def answer_cell(sources: Sequence[str], exercise: str) -> str:
     return next((source for source in reversed(sources) if exercise in answered_in(source)), "")
 
 
-def _definitions(names: Iterable[str], sources: Sequence[str]) -> list[Uses]:
+def _definitions(names: Iterable[str], sources: Sequence[str]) -> list[TopLevelStatement]:
     """Return the statements that define these names and all that they depend on, without the imports."""
     by_name = _statements_by_name(sources)
     definitions = []
@@ -62,7 +63,7 @@ def _definitions(names: Iterable[str], sources: Sequence[str]) -> list[Uses]:
     return definitions
 
 
-def _statements_by_name(sources: Sequence[str]) -> dict[str, list[Uses]]:
+def _statements_by_name(sources: Sequence[str]) -> dict[str, list[TopLevelStatement]]:
     """Map each name to its latest definition, and to the later statements that change its value.
 
     ``Server.helper = helper`` is listed under ".helper" rather than "Server", so that it counts only for the
@@ -70,8 +71,8 @@ def _statements_by_name(sources: Sequence[str]) -> dict[str, list[Uses]]:
     """
     statements = statements_in(sources)
     variables = names_defined_by(use for use in statements if isinstance(use.statement, ASSIGNMENTS))
-    by_name: dict[str, list[Uses]] = {}
-    class_attributes: dict[AssignedAttribute, Uses] = {}
+    by_name: dict[str, list[TopLevelStatement]] = {}
+    class_attributes: dict[AssignedAttribute, TopLevelStatement] = {}
     for use in statements:
         attribute = _assigned_attribute(use.statement)
         if attribute and attribute.owner not in variables:
@@ -83,7 +84,7 @@ def _statements_by_name(sources: Sequence[str]) -> dict[str, list[Uses]]:
     return by_name
 
 
-def _add_statement(by_name: dict[str, list[Uses]], use: Uses) -> None:
+def _add_statement(by_name: dict[str, list[TopLevelStatement]], use: TopLevelStatement) -> None:
     """Index a statement. ``n += 1`` is appended to n's statements, whereas ``n = 0`` replaces them."""
     changed = effects_of(use.statement).changed | (use.defined_names & use.read_immediately)
     for name in changed & by_name.keys():
@@ -108,13 +109,13 @@ def _assigned_attribute(statement: ast.stmt) -> AssignedAttribute | None:
     return None
 
 
-def _mentioned(use: Uses) -> set[str]:
+def _mentioned(use: TopLevelStatement) -> set[str]:
     """Return the globals and attributes that a statement uses: {"log", ".append"} for ``log.append(1)``."""
     attributes = {f".{node.attr}" for node in ast.walk(use.statement) if isinstance(node, ast.Attribute)}
     return attributes | use.read
 
 
-def _digest(statements: Iterable[Uses]) -> str:
+def _digest(statements: Iterable[TopLevelStatement]) -> str:
     texts = sorted({_normalized(use.statement) for use in statements})
     return hashlib.sha256(ascii(texts).encode()).hexdigest()
 

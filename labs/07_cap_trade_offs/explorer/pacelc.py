@@ -9,7 +9,7 @@ from typing import Any
 from labkit.figures.display import image
 from labkit.figures.theme import clean
 from labkit.figures.vega import enable, rendered
-from labkit.judging.watchdog import watched
+from labkit.judging.verdicts.watchdog import watched
 
 from . import overview
 from .availability import DEFINITION, percent

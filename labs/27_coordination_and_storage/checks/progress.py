@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 
 from labkit import NodeId, Requirement, Simulation
-from labkit.judging.uptime import Uptime
+from labkit.judging.directed.uptime import Uptime
 from labkit.judging.verdict import NotExercised
 
 POLL_MS = 20

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from grading.__main__ import main
-from grading.authoring.build import outputs
+from grading.authoring.build import generated_files as outputs
 from grading.authoring.claims import FalseClaim, evaluate
 from grading.content.course import CourseLab
 from grading.content.lint import SourceError, read_checked

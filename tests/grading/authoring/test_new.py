@@ -8,7 +8,8 @@ import pytest
 
 from grading.__main__ import main
 from grading.authoring.attempt import try_answers
-from grading.authoring.build import both_ways, stale
+from grading.authoring.build import stale_files as stale
+from grading.authoring.build import verify_notebooks as both_ways
 from grading.authoring.kill_matrix import witnesses
 from grading.content.course import open_lab
 

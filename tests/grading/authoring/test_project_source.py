@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from grading.authoring.build import both_ways, stale
+from grading.authoring.build import stale_files as stale
+from grading.authoring.build import verify_notebooks as both_ways
 from grading.content.course import open_lab
 from grading.content.lint import SourceError
 from grading.teaching.handouts.handout import hand_out

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from grading.authoring.build import stale
+from grading.authoring.build import stale_files as stale
 from grading.content.course import open_lab
 from labkit.command.update.revisions import read_revisions
 from labkit.notebook.course.errors import CourseError

@@ -13,7 +13,8 @@ import pytest
 from grading.__main__ import main
 from grading.authoring.answers import AnswersError, read_answers
 from grading.authoring.attempt import try_answers
-from grading.authoring.build import build, stale
+from grading.authoring.build import build
+from grading.authoring.build import stale_files as stale
 from grading.authoring.kill_matrix import witnesses
 from grading.content.course import CourseLab, all_labs, open_lab
 from grading.content.titles import TITLES_FILE

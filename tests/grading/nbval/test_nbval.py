@@ -32,7 +32,7 @@ def lab(tmp_path: Path) -> CourseLab:
 def run(lab: CourseLab, folder: Path, *options: str) -> tuple[str, dict[str, str]]:
     """Return pytest's output, and the points by student and question."""
     table = folder / "points.csv"
-    command = [sys.executable, "-m", "pytest", "-p", "grading.nbval_plugin", "--nbval-lax", "-v"]
+    command = [sys.executable, "-m", "pytest", "-p", "grading.nbval.plugin", "--nbval-lax", "-v"]
     command += ["-p", "no:cacheprovider", "--rootdir", str(folder), "-c", "/dev/null"]
     command += ["--course", str(lab.lab.root), "--points-csv", str(table)]
     command += ["--junitxml", str(folder / "junit.xml"), str(folder / "submitted"), *options]

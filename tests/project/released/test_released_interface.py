@@ -18,7 +18,7 @@ import pytest
 from labkit.notebook.course.cells import Definition
 from labkit.notebook.course.cells import parameters as parameters_of
 from labkit.notebook.course.lab import load_lab
-from labkit.notebook.program.project import project_of
+from labkit.notebook.program.projects.project import project_of
 from tests.testkit.released_data import RELEASED, unpack
 from tests.testkit.released_interface import PROGRAMS, make_interface, parameters, parser_of, resolve
 
@@ -155,7 +155,7 @@ def test_labkit_grader_runs_the_same_program_as_python_m_grading(monkeypatch: py
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("loading", [[], ["-p", "grading.nbval_plugin"]], ids=["automatically", "by name"])
+@pytest.mark.parametrize("loading", [[], ["-p", "grading.nbval.plugin"]], ids=["automatically", "by name"])
 def test_the_pytest_plugin_loads_and_accepts_its_flags(loading: list[str], tmp_path: Path) -> None:
     """The flags up to cc777ccb work without a submission. The next test covers the later ones too."""
     flags = [line.split()[1] for line in pinned("cc777ccb/commands.txt") if line.startswith("pytest ")]

@@ -20,10 +20,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
+from labkit.loading.analysis.def_use import TopLevelStatement
 from labkit.loading.analysis.effects import effects_of
 from labkit.loading.analysis.exercise_markers import answers_within
 from labkit.loading.analysis.statement_kinds import IMPORTS
-from labkit.loading.analysis.statements import Uses, names_defined_by, parsed, rewritten, statements_in, uses
+from labkit.loading.analysis.statements import names_defined_by, parsed, rewritten, statements_in, uses
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.nodes.phrases import NOT_WRITTEN
@@ -318,7 +319,7 @@ class RequiredClasses:
                 if definition.name not in map(ast.unparse, definition.bases):
                     yield definition
 
-    def _imported_classes(self, use: Uses, read: ReadModule) -> set[str]:
+    def _imported_classes(self, use: TopLevelStatement, read: ReadModule) -> set[str]:
         """Return the required classes that a statement imports from one of the student's modules."""
         module = _student_module(use.statement, self.file)
         if not module:
@@ -329,7 +330,7 @@ class RequiredClasses:
                 names |= names_defined_by(uses(read(module) or ""))
         return names.intersection(self.names)
 
-    def are_worked_on_by(self, use: Uses, read: ReadModule) -> bool:
+    def are_worked_on_by(self, use: TopLevelStatement, read: ReadModule) -> bool:
         """Whether a statement answers an exercise, or imports, changes or assigns a required class."""
         has_written_answer = any(not is_stub(answer) for answer in answers_within(use))
         if has_written_answer:
@@ -367,7 +368,7 @@ class RequiredClasses:
             f"`__all__ = {json.dumps(list(self.names))}` so that a linter does not delete the import."
         )
 
-    def may_be_imported_by(self, use: Uses) -> bool:
+    def may_be_imported_by(self, use: TopLevelStatement) -> bool:
         """Whether a statement imports a required class, or ``*``, from one of the student's modules."""
         return bool(_student_module(use.statement, self.file) and use.defined_names & {*self.names, "*"})
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from grading.authoring.attempt import try_answers
-from grading.authoring.build import both_ways, build
+from grading.authoring.build import build
+from grading.authoring.build import verify_notebooks as both_ways
 from grading.authoring.mutants import mutants
 from grading.content.course import open_lab
 from grading.content.lint import SourceError
@@ -87,7 +88,7 @@ class First(Node):
     def on_start(self):
         raise NotImplementedError("Exercise 90.1: greet the other node")'''
 ANSWERS = """
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 @message
 class Hello:

@@ -3,7 +3,7 @@
 from given import Add
 from given_replies import Sum
 
-from labkit import by_hand, checks, dice, expect
+from labkit import node_harness, checks, seeded_random, expect
 
 
 def expect_total(node, request, total):
@@ -14,13 +14,13 @@ def expect_total(node, request, total):
 
 @checks("92.1", "the reply is the sum so far", points=30)
 def adds_up(program):
-    node, amount = by_hand(program, "Counter", "n1", clients=("c1",)), dice().randint(1, 9)
+    node, amount = node_harness(program, "Counter", "n1", clients=("c1",)), seeded_random().randint(1, 9)
     expect_total(node, Add(1, amount), amount)
     expect_total(node, Add(2, 4), amount + 4)
 
 
 @checks("92.1", "a duplicate is applied once", points=30)
 def ignores_duplicates(program):
-    node = by_hand(program, "Counter", "n1", clients=("c1",))
+    node = node_harness(program, "Counter", "n1", clients=("c1",))
     expect_total(node, Add(1, 3), 3)
     expect_total(node, Add(1, 3), 3)

@@ -6,14 +6,14 @@ import random
 
 from given import Add, Sum
 
-from labkit.judging.by_hand import by_hand
+from labkit.judging.node_harness import node_harness
 from labkit.judging.verdict import checks, expect, trial
 
 
 @checks("90.1", "any numbers add up", points=1)
 def adds_up_any(program):
     draw, total = random.Random(trial().seed), 0
-    node = by_hand(program, "Counter", "n1", clients=("c1",))
+    node = node_harness(program, "Counter", "n1", clients=("c1",))
     for _ in range(10):
         amount = draw.randint(-1000, 1000)
         total += amount

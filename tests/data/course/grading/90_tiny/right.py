@@ -2,7 +2,7 @@
 
 import operator
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 def plus(a, b):

@@ -1,6 +1,6 @@
 """Wrong answers to lab 90, by misconception."""
 
-from grading.answers import answer
+from grading.authoring.answers import answer
 
 
 @answer("90.1", misconception="the last number is the sum", rejected_by="any numbers add up")

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from given import Add, Sum
 
-from labkit.judging.by_hand import by_hand
+from labkit.judging.node_harness import node_harness
 from labkit.judging.verdict import checks, expect
 
 
 @checks("90.1", "the answer is the sum so far", points=2, source="Lab 90", look_at="self.total")
 def adds_up(program):
-    node = by_hand(program, "Counter", "n1", clients=("c1",))
+    node = node_harness(program, "Counter", "n1", clients=("c1",))
     for amount, total in ((1, 1), (4, 5), (-2, 3)):
         node.deliver("c1", Add(amount))
         got = node.sent_to("c1", Sum).total
@@ -26,7 +26,7 @@ def doubles(program):
 
 @checks("90.E", "sums survive a crash", points=2)
 def survives(program):
-    node = by_hand(program, "Counter", "n1", clients=("c1",))
+    node = node_harness(program, "Counter", "n1", clients=("c1",))
     node.deliver("c1", Add(3))
     node.restart()
     node.deliver("c1", Add(4))

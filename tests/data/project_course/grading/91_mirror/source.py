@@ -59,10 +59,10 @@ print([operation.result for operation in run.history])
 assert output.strip() == "[2, 5]"
 
 # %% run
-from labkit import by_hand
+from labkit import node_harness
 
 def responds(program):
-    node = by_hand(program, "Server", "n1", clients=("c1",))
+    node = node_harness(program, "Server", "n1", clients=("c1",))
     node.deliver("c1", Add(2))
     assert node.sent_to("c1", Sum) == Sum(2)
 
