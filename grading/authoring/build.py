@@ -25,7 +25,6 @@ from pathlib import Path
 from grading.authoring.execute import Executed, execute
 from grading.authoring.misleading import misleading
 from grading.authoring.revisions import revisions_text
-from grading.authoring.validation import require_valid_sources as require_valid_sources
 from grading.content.backups import keep_backup
 from grading.content.cell_ids import extended_history
 from grading.content.course import ROOT, CourseLab, open_lab
@@ -263,10 +262,3 @@ def _require_matching_checks(lab: CourseLab) -> None:
 def _location_of(check: Check) -> str:
     code = inspect.unwrap(check.function).__code__
     return f"{code.co_filename}:{code.co_firstlineno}: {check.name}"
-
-
-# Released names.
-both_ways = verify_notebooks
-outputs = generated_files
-record = record_clusters
-stale = stale_files

@@ -15,7 +15,7 @@ from typing import Any
 
 from grading.authoring.batch_kernel import run_notebook
 from grading.authoring.claims import kernel_code
-from grading.authoring.kernel_setup import KIT, UNWANTED, course_copy, environment, hide_installed_solutions
+from grading.authoring.kernel_setup import course_copy, environment
 from grading.content.course import CourseLab
 from grading.content.source_cells import Claim
 from labkit.notebook.course.cell_kinds import OUTCOME_SUFFIX
@@ -162,4 +162,4 @@ def _cell_result(cell: Any, false_claims: Sequence[str] = ()) -> Executed:
 
 
 # These names can also be imported from this module.
-__all__ = ["KIT", "UNWANTED", "course_copy", "environment", "hide_installed_solutions"]
+__all__ = ["course_copy", "environment"]

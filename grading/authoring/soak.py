@@ -13,8 +13,6 @@ from hashlib import sha256
 from typing import NamedTuple
 
 from grading.authoring.answer_runs import relevant_check_names, run_named_checks, stored_answers
-from grading.authoring.kill_matrix import find_kills, format_matrix, late_kill_warnings
-from grading.authoring.kill_matrix import witnesses as witnesses
 from grading.authoring.soak_inputs import inputs_digest
 from grading.content.course import CourseLab
 from labkit.loading.bundle import Bundle
@@ -97,10 +95,3 @@ class _SoakProgress:
     def save(self, seed: int) -> None:
         self._file.parent.mkdir(parents=True, exist_ok=True)
         self._file.write_text(json.dumps({"digest": self._digest, "done": seed}), encoding="utf-8")
-
-
-# The names of these functions in earlier releases.
-kills = find_kills
-late = late_kill_warnings
-matrix = format_matrix
-soaked = soak_and_print

@@ -18,17 +18,10 @@ from pathlib import Path
 from typing import IO, Any
 
 from grading.classroom.configuration.course_settings import Settings
-from grading.classroom.records.record import Record, final_score
-from grading.classroom.records.record_text import (
-    comments,
-    label,
-    lateness_text,
-    policy_notes,
-    printable,
-    summary,
-)
-from grading.classroom.records.safe_output import FORMULA, as_text, replacing
-from grading.classroom.records.store import STORE, append
+from grading.classroom.records.record import Record
+from grading.classroom.records.record_text import summary
+from grading.classroom.records.safe_output import replacing
+from grading.classroom.records.store import append
 from grading.classroom.table_rows import (
     CHECK_COLUMNS,
     LAST_COLUMNS,
@@ -37,27 +30,16 @@ from grading.classroom.table_rows import (
     check_rows,
     grades_row,
     item_columns,
-    nbgrader_row,
     summary_row,
 )
 
 __all__ = [
     "CHECK_COLUMNS",
-    "FORMULA",
     "LAST_COLUMNS",
     "NBGRADER",
-    "STORE",
     "SUMMARY",
     "append",
-    "as_text",
-    "comments",
-    "final_score",
-    "label",
-    "lateness_text",
-    "nbgrader_row",
     "open_tables",
-    "policy_notes",
-    "printable",
     "question_order",
     "replacing",
     "summary",

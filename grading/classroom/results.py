@@ -12,25 +12,15 @@ import json
 from collections.abc import Sequence
 from pathlib import Path
 
-from grading.classroom.last_run import DETAILS, LAST_RUN, RunDetails, note_run, verified_submissions_folder
+from grading.classroom.last_run import RunDetails, verified_submissions_folder
 from grading.classroom.people.identity import Directory, Origin, identifiers
 from grading.classroom.records.record import Record, is_waived, lab_of
 from grading.classroom.records.record_text import label, printable
 from grading.classroom.records.store import STORE
-from grading.classroom.staleness import differing, outdated_messages, ungraded_messages
+from grading.classroom.staleness import outdated_messages, ungraded_messages
 from labkit.notebook.course.errors import CourseError
 
-__all__ = [
-    "DETAILS",
-    "LAST_RUN",
-    "RunDetails",
-    "differing",
-    "note_run",
-    "one_student",
-    "read_results",
-    "students_of",
-    "submission_folder",
-]
+__all__ = ["RunDetails", "one_student", "read_results", "students_of", "submission_folder"]
 
 NAMES_SHOWN = 20
 NO_POINTS = "The settings leave lab {} no points, so it has no grades, feedback or export."

@@ -11,7 +11,6 @@ from grading.classroom.reading.submissions import Location, read_submission
 from grading.classroom.records.record import Record
 from grading.content.course import CourseLab, open_lab
 from grading.untrusted import sandbox
-from grading.untrusted.process_pool import WorkerLost as WorkerLost
 from grading.untrusted.process_pool import map_in_processes
 
 

@@ -26,15 +26,7 @@ from dataclasses import replace
 from itertools import pairwise
 from pathlib import Path
 
-from grading.content.solution_stubs import BEGIN, DEFAULT_STUB_MESSAGE, END, STUB, is_mark
-from grading.content.source_cells import (
-    CLASS_EXERCISE,
-    Claim,
-    Part,
-    SourceCell,
-    exercise_functions,
-    milestone_ids,
-)
+from grading.content.source_cells import Claim, Part, SourceCell, milestone_ids
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.program.reference_solutions import REFERENCE_PROGRAM
 
@@ -194,15 +186,4 @@ def _part(name: str, cells_and_claims: list[SourceCell], *, is_optional: bool = 
 
 
 # These names can also be imported from this module.
-__all__ = [
-    "BEGIN",
-    "CLASS_EXERCISE",
-    "DEFAULT_STUB_MESSAGE",
-    "END",
-    "STUB",
-    "Claim",
-    "Part",
-    "SourceCell",
-    "exercise_functions",
-    "is_mark",
-]
+__all__ = ["Claim", "Part", "SourceCell"]

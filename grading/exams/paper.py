@@ -19,7 +19,6 @@ from dataclasses import asdict, dataclass, replace
 from itertools import islice
 from string import ascii_uppercase
 
-from grading.exams.planning import MAX_PER_KIND as MAX_PER_KIND  # also public under this module
 from grading.exams.planning import WORKING_PERCENT, Slot, choose_cases, choose_kinds, eligible
 from grading.questions.catalog import KINDS, variants
 from grading.questions.drafting import Draw, RuleParagraph

@@ -15,7 +15,6 @@ import jinja2
 
 from grading.exams.paper import Version
 from grading.questions.catalog import KINDS
-from grading.questions.kind import MIN_OPTIONS_FOR_PARTIAL_CREDIT as MIN_OPTIONS_FOR_PARTIAL_CREDIT
 from grading.questions.kind import has_half_credit
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.notebook.course.errors import CourseError

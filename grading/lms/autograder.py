@@ -22,7 +22,7 @@ from grading.classroom.records.record_text import summary
 from grading.classroom.workers import Worker
 from grading.content.course import ROOT, CourseLab, all_labs, open_lab
 from grading.lms.attribution.uploads import Upload
-from grading.lms.autograder_archive import PACKAGES, RUN, SETUP, TIMEOUT, write_autograder
+from grading.lms.autograder_archive import TIMEOUT
 from grading.lms.collecting.collect import Collection
 from grading.lms.downloads.download import files_in
 from grading.lms.exporting.gradescope import write_results
@@ -30,7 +30,7 @@ from grading.lms.rosters.times import moment
 from grading.untrusted import sandbox
 from grading.untrusted.limits import Limits
 
-__all__ = ["PACKAGES", "RUN", "SETUP", "run", "write_autograder"]
+__all__ = ["run"]
 
 STUDENT = "submission"
 """The placeholder for the student's name. Each run grades only one submission."""

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from grading.questions.consistent_cuts import CONSISTENT_CUTS, consistent_cuts
-from grading.questions.execution import Execution
-from grading.questions.random_execution import EVENTS
-from grading.questions.vector_clocks import VECTOR_CLOCKS, vector_clocks
+from grading.questions.consistent_cuts import CONSISTENT_CUTS
+from grading.questions.vector_clocks import VECTOR_CLOCKS
 
-__all__ = ["EVENTS", "KINDS", "Execution", "consistent_cuts", "vector_clocks"]
+__all__ = ["KINDS"]
 
 KINDS = (VECTOR_CLOCKS, CONSISTENT_CUTS)

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from grading.questions.counter_merge import COUNTER_MERGE, counter_merge
-from grading.questions.crdt_steps import REPLICAS
-from grading.questions.or_set_merge import ELEMENTS, OR_SET_MERGE, or_set_merge
+from grading.questions.counter_merge import COUNTER_MERGE
+from grading.questions.or_set_merge import OR_SET_MERGE
 
-__all__ = ["ELEMENTS", "KINDS", "REPLICAS", "counter_merge", "or_set_merge"]
+__all__ = ["KINDS"]
 
 KINDS = (COUNTER_MERGE, OR_SET_MERGE)

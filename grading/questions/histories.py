@@ -11,9 +11,6 @@ from dataclasses import dataclass
 
 from grading.questions import figures
 from grading.questions.drafting import Draft, Draw, RuleParagraph, choice
-from grading.questions.history_analysis import CLIENTS as CLIENTS
-from grading.questions.history_analysis import Analysis as Analysis
-from grading.questions.history_analysis import Edges as Edges
 from grading.questions.kind import AnswersByPart, Kind, QuestionCase, WrongSolver
 from grading.questions.random_history import random_history
 from labkit.notebook.study.question_format import Question

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from grading.questions.swim_updates import STATUSES, SWIM_UPDATES, swim_updates
-from grading.questions.view_changes import SERVERS, VIEW_CHANGES, view_changes
-from grading.questions.view_service import ViewService
+from grading.questions.swim_updates import SWIM_UPDATES
+from grading.questions.view_changes import VIEW_CHANGES
 
-__all__ = ["KINDS", "SERVERS", "STATUSES", "ViewService", "swim_updates", "view_changes"]
+__all__ = ["KINDS"]
 
 KINDS = (SWIM_UPDATES, VIEW_CHANGES)

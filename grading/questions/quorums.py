@@ -10,7 +10,6 @@ from typing import Any, NamedTuple
 
 from grading.questions.drafting import Draft, Draw, RuleParagraph, integer, listing, subset, table
 from grading.questions.kind import AnswersByPart, Kind, QuestionCase
-from grading.questions.pbft import pbft_quorums as pbft_quorums  # also public under this module
 from labkit.notebook.study.question_format import Part, Question
 
 REPLICAS = ["n1", "n2", "n3", "n4", "n5"]

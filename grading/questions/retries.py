@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from grading.questions.client_sessions import CLIENT_SESSIONS, client_sessions
-from grading.questions.rpc_retries import FATES, RPC_RETRIES, rpc_retries
+from grading.questions.client_sessions import CLIENT_SESSIONS
+from grading.questions.rpc_retries import RPC_RETRIES
 
-__all__ = ["FATES", "KINDS", "client_sessions", "rpc_retries"]
+__all__ = ["KINDS"]
 
 KINDS = (RPC_RETRIES, CLIENT_SESSIONS)

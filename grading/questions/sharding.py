@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from grading.questions.hash_ring import HASH_RING, hash_ring
-from grading.questions.two_phase_commit import MEANING, RECORDS, TWO_PHASE_COMMIT, two_phase_commit
+from grading.questions.hash_ring import HASH_RING
+from grading.questions.two_phase_commit import TWO_PHASE_COMMIT
 
-__all__ = ["KINDS", "MEANING", "RECORDS", "hash_ring", "two_phase_commit"]
+__all__ = ["KINDS"]
 
 KINDS = (HASH_RING, TWO_PHASE_COMMIT)

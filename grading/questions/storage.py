@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from grading.questions.cache_leases import CACHE_LEASES, cache_leases
-from grading.questions.fencing_tokens import FENCING_TOKENS, fencing_tokens
-from grading.questions.record_append import CHUNK_SIZE, RECORD_APPEND, record_append
+from grading.questions.cache_leases import CACHE_LEASES
+from grading.questions.fencing_tokens import FENCING_TOKENS
+from grading.questions.record_append import RECORD_APPEND
 
-__all__ = ["CHUNK_SIZE", "KINDS", "cache_leases", "fencing_tokens", "record_append"]
+__all__ = ["KINDS"]
 
 KINDS = (FENCING_TOKENS, CACHE_LEASES, RECORD_APPEND)

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from grading.questions.event_time_windows import EVENT_TIME_WINDOWS, event_time_windows
-from grading.questions.high_watermark import FOLLOWERS, HIGH_WATERMARK, high_watermark
+from grading.questions.event_time_windows import EVENT_TIME_WINDOWS
+from grading.questions.high_watermark import HIGH_WATERMARK
 
-__all__ = ["FOLLOWERS", "KINDS", "event_time_windows", "high_watermark"]
+__all__ = ["KINDS"]
 
 KINDS = (HIGH_WATERMARK, EVENT_TIME_WINDOWS)

@@ -38,7 +38,6 @@ from grading.untrusted.launch import (
 )
 from grading.untrusted.limits import NOT_LOADED, SAMPLE_S, STOPPED, usage_of
 from grading.untrusted.node_pipe import CALL_S as CALL_S
-from grading.untrusted.node_pipe import COMPUTED_S as COMPUTED_S
 from grading.untrusted.node_pipe import READ_S
 from grading.untrusted.node_pipe import Pipe as Pipe
 from grading.untrusted.node_pipe import ProcessGone as ProcessGone

@@ -23,12 +23,9 @@ from typing import Any
 
 import msgpack
 
-from grading.untrusted.base_codec import BIG_INT as BIG_INT
 from grading.untrusted.base_codec import CACHE_BYTES_MAX as CACHE_BYTES_MAX
 from grading.untrusted.base_codec import CACHE_ENTRY_BYTES, BaseCodec
-from grading.untrusted.base_codec import ENUM as ENUM
 from grading.untrusted.base_codec import MESSAGE as MESSAGE
-from grading.untrusted.base_codec import SET as SET
 from labkit.nodes.plain_data.message_class import restore_unchecked
 from labkit.nodes.plain_data.plain import DECODED_NESTING_MAX, TAGGED_LEVELS
 

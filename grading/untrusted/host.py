@@ -30,8 +30,8 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT)]  # make `grading` importable: Python runs with -s -P, which restrict sys.path
 
 from grading.untrusted import json_lines, seccomp, wire  # noqa: E402
-from grading.untrusted.request_loop import CPU_S, TooLong, run, serve  # noqa: E402  # noqa: E402
-from grading.untrusted.served_node import PROCESS_CPU_S, ServedNode  # noqa: E402
+from grading.untrusted.request_loop import run  # noqa: E402  # noqa: E402
+from grading.untrusted.served_node import PROCESS_CPU_S  # noqa: E402
 from labkit.loading.bundle import Bundle  # noqa: E402
 from labkit.loading.loaded import Loaded  # noqa: E402
 from labkit.loading.own_modules import import_libraries  # noqa: E402
@@ -39,7 +39,7 @@ from labkit.loading.precompilation import precompile_files, precompiled  # noqa:
 from labkit.loading.sections import Section, main_file  # noqa: E402
 from labkit.nodes.message import classes_of  # noqa: E402
 
-__all__ = ["CPU_S", "PROCESS_CPU_S", "ServedNode", "TooLong", "serve"]
+__all__ = ["PROCESS_CPU_S"]
 
 MEMORY_BYTES = 768 << 20
 FILE_BYTES = 16 << 20
@@ -193,8 +193,6 @@ def limit(processes: int) -> None:
             wanted = min(wanted, hard_limit)
         resource.setrlimit(kind, (wanted, wanted))
 
-
-load = run_zygote  # the name in earlier releases
 
 if __name__ == "__main__":
     main()

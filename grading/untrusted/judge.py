@@ -15,7 +15,6 @@ from contextlib import contextmanager
 from grading.content.course import CourseLab
 from grading.untrusted.channel import Template
 from grading.untrusted.limits import Limits
-from grading.untrusted.load_problems import Judged as Judged
 from grading.untrusted.load_problems import with_load_problems
 from grading.untrusted.programs import TrustedProgram
 from grading.untrusted.remote import RemoteProgram

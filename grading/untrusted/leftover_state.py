@@ -149,10 +149,6 @@ class LeftoverState:
             return False
 
 
-# Released names.
-Remains = LeftoverState
-FIXED = STATELESS_TYPES
-
 # -- Recording the baseline ------------------------------------------------------------------------
 
 _METHOD_WRAPPERS = (functools.cached_property, functools.partialmethod, functools.singledispatchmethod)

@@ -21,7 +21,6 @@ from typing import Any, NoReturn
 
 from grading.untrusted import wire
 from grading.untrusted.leftover_state import LeftoverState
-from grading.untrusted.served_node import PROCESS_CPU_S as PROCESS_CPU_S
 from grading.untrusted.served_node import ServedNode as ServedNode
 from labkit.loading.loaded import Loaded
 from labkit.loading.sections import Section

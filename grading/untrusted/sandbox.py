@@ -154,9 +154,6 @@ def open_seccomp_filter() -> IO[bytes]:
     return file
 
 
-# Released names.
-forbidding = open_seccomp_filter
-
 # -- Building the file system ----------------------------------------------------------------------
 
 

@@ -15,49 +15,16 @@ import struct
 from collections.abc import Mapping
 from typing import Any
 
-from grading.untrusted.class_descriptions import write_classes
-from grading.untrusted.json_lines import from_line, to_line
-from grading.untrusted.reply_validation import (
-    TEXT_MAX,
-    TEXTS_MAX,
-    Expected,
-    read_effects,
-    read_name,
-    read_pairs,
-    read_text,
-    read_texts,
-)
-from grading.untrusted.stand_ins import read_classes
+from grading.untrusted.reply_validation import TEXT_MAX
 from labkit.nodes.events import Effect
 from labkit.nodes.history import Operation
 from labkit.nodes.message import decode, encode
-from labkit.nodes.plain_data.classes import CLASSES_MAX, FIELDS_MAX, NAME_MAX
 from labkit.nodes.plain_data.plain import BYTES_MAX
 
-__all__ = [
-    "CLASSES_MAX",
-    "NAME_MAX",
-    "TEXTS_MAX",
-    "TEXT_MAX",
-    "Expected",
-    "from_line",
-    "read_classes",
-    "read_effects",
-    "read_name",
-    "read_operation",
-    "read_pairs",
-    "read_text",
-    "read_texts",
-    "to_line",
-    "write_classes",
-    "write_effect",
-    "write_operation",
-    "write_pairs",
-]
+__all__ = ["TEXT_MAX", "read_operation", "write_effect", "write_operation", "write_pairs"]
 
 LINE_BYTES_MAX = 2 * BYTES_MAX
 """The size limit for a reply. It is twice labkit's limit for one handler, which uses estimated sizes."""
-MEMBERS_MAX = FIELDS_MAX  # another name for the limit on a message class's fields
 READ_BYTES = 1 << 14
 """The size of a read. No write to a node's socket may be larger, because a read would truncate it."""
 HEADER = struct.Struct("<IIq")

@@ -34,7 +34,6 @@ from labkit.cluster.merge import ENDS, Decoder, history_of
 from labkit.cluster.processes.process import ClusterError
 from labkit.cluster.program_source import program_of
 from labkit.cluster.recording import Recording
-from labkit.cluster.recording import load_recording as load_recording
 from labkit.cluster.waiting import text_of, waiting
 from labkit.cluster.watch import Watch
 from labkit.loading.bundle import Bundle

@@ -31,6 +31,3 @@ def run_on_cluster(
     ):
         executor.submit(asyncio.run, scenario(cluster)).result()
     return cluster
-
-
-played = run_on_cluster  # the released name, in ``labkit.cluster.cluster_check``

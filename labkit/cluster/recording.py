@@ -138,7 +138,3 @@ def _encode_client_event(event: ClientEvent) -> list[Any]:
 
 def _decode_client_event(encoded: list[Any], classes: Mapping[str, type]) -> ClientEvent:
     return [decode(part, classes) for part in encoded]
-
-
-# The name of this type in earlier releases.
-Said = ClientEvent

@@ -3,13 +3,11 @@
 from collections.abc import Iterable, Mapping, Sequence
 
 from labkit.command.update.cells import DigestedCell as Known
-from labkit.command.update.cells import cells_of
 from labkit.command.update.history import Digests
 from labkit.command.update.merge import Merged
 from labkit.command.update.merge import merge as merge_cells
-from labkit.notebook.course.cell_digests import digest_of as mark
 
-__all__ = ["Known", "Merged", "cells_of", "mark", "merge"]
+__all__ = ["Known", "Merged", "merge"]
 
 
 def merge(

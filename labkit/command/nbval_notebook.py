@@ -21,14 +21,14 @@ import nbformat
 import pytest
 from nbval.plugin import IPyNbFile, NbCellError, find_comment_markers, find_metadata_tags
 
-from labkit.command.nbval_items import CourseCell, CourseCheck, Unreadable, UnreadableNotebook
+from labkit.command.nbval_items import CourseCell, CourseCheck
 from labkit.command.nbval_kernel import KernelDied, run_quietly, start_kernel
 from labkit.command.nbval_outputs import IGNORE_OUTPUT_TAG, varying_cells
 from labkit.notebook.course.cell_kinds import OWN, Cell, exercise_of, kind_of
 from labkit.notebook.course.cells import is_in_program
 from labkit.notebook.program.earlier_cells import used_answers
 
-__all__ = ["CourseCell", "CourseCheck", "CourseNotebook", "Unreadable", "UnreadableNotebook"]
+__all__ = ["CourseCell", "CourseCheck", "CourseNotebook"]
 
 STRICT_MODE_PRELUDE = '__import__("os").environ.update(LABKIT_STRICT="1")\nfrom labkit import check\n'
 """Code prepended to each check cell, in case an earlier cell disabled strict mode or redefined ``check``."""

@@ -13,7 +13,6 @@ from collections.abc import Sequence
 
 from labkit.diagnosis.ranking.excerpt import Excerpt
 from labkit.diagnosis.steps.run_step import State
-from labkit.diagnosis.storm_state import storm_state_lines as storm_state_lines
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.nodes.views import view
 from labkit.runs.simulator.scripted import ScriptedSimulation

@@ -89,7 +89,3 @@ def _comes_later(missing: str, exercise: str) -> bool:
     missing_number = missing.rpartition(".")[2]
     checked_number = exercise.rpartition(".")[2]
     return missing_number.isdigit() and checked_number.isdigit() and int(missing_number) > int(checked_number)
-
-
-# An alias that earlier releases of the labs import.
-questions = model_based_test

@@ -267,7 +267,3 @@ def _fail(experiment: Experiment, schedule: Sequence[ScheduleStep], violation: V
         raise failure_of(violation)
     shrunk = counterexample(experiment, schedule, violation, check=trial().check.exercise, seed=SEED)
     raise failure_of(violation, shrunk)
-
-
-# An alias that earlier releases of the labs import.
-all_orders = model_check

@@ -234,10 +234,6 @@ class NodeHarness:
         self.ended[operation] = (kind, result)
 
 
-# Aliases that earlier releases of the labs import.
-ByHand = NodeHarness
-by_hand = node_harness
-
 # -- Recording the steps, for reports and the debugger ---------------------------------------------
 
 

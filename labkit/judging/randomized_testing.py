@@ -19,9 +19,7 @@ from functools import partial
 
 from labkit.judging.seeded_runs.experiments import begin_experiment, seed_of_run, seeds_to_run, share
 from labkit.judging.seeded_runs.random_walks import run_walks
-from labkit.judging.seeded_runs.random_walks import walks as walks
 from labkit.judging.seeded_runs.schedule_failure import fail
-from labkit.judging.seeded_runs.simulation_testing import scenarios as scenarios
 from labkit.judging.seeded_runs.timed import play_one
 from labkit.judging.seeded_runs.timed_scenario import Play
 from labkit.judging.verdicts.assertions import expect

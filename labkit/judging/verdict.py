@@ -21,24 +21,16 @@ from weakref import WeakKeyDictionary
 from labkit.interpreter import breakpoints
 from labkit.judging.classification import run_and_classify
 from labkit.judging.seeded_runs.experiments import share
-from labkit.judging.verdicts.assertions import checks as checks
-from labkit.judging.verdicts.assertions import expect as expect
-from labkit.judging.verdicts.assertions import expect_equal as expect_equal
 from labkit.judging.verdicts.assertions import monitored as monitored
 from labkit.judging.verdicts.causes import explained
 from labkit.judging.verdicts.check_types import Check as Check
 from labkit.judging.verdicts.check_types import CheckViolation as CheckViolation
-from labkit.judging.verdicts.check_types import NoLongerFails as NoLongerFails
 from labkit.judging.verdicts.check_types import NotExercised as NotExercised
-from labkit.judging.verdicts.check_types import Requirement as Requirement
-from labkit.judging.verdicts.check_types import Status as Status
 from labkit.judging.verdicts.check_types import Undecided as Undecided
 from labkit.judging.verdicts.check_types import Verdict as Verdict
 from labkit.judging.verdicts.inspector import Inspector
 from labkit.judging.verdicts.replayed import base_seed_of
-from labkit.judging.verdicts.trials import BUDGETS as BUDGETS
 from labkit.judging.verdicts.trials import Trial as Trial
-from labkit.judging.verdicts.trials import seeded_random
 from labkit.judging.verdicts.trials import trial as trial
 from labkit.loading.environment.deprecations import recording_deprecations
 from labkit.mistakes import nondeterminism
@@ -105,8 +97,3 @@ def _run_with_inspector(current: Trial, program: LocalProgram) -> Verdict:
     needs_explanation = not verdict.passed and current.explains  # unless only the status matters
     causes = _inspectors[program].causes(ran_nodes=program.nodes > nodes_before, has_failed=needs_explanation)
     return explained(verdict, causes)
-
-
-# Aliases that earlier releases of the labs import.
-Broken = CheckViolation
-dice = seeded_random

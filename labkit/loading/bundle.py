@@ -27,12 +27,8 @@ from labkit.loading.environment.modules import fresh_module, program_builtins
 from labkit.loading.environment.substitutes import Substitutes
 from labkit.loading.environment.system_calls import watched_open
 from labkit.loading.loaded import Loaded as Loaded
-from labkit.loading.loaded import is_in_file as is_in_file
 from labkit.loading.loaded import loading as loading
-from labkit.loading.precompilation import precompiled as precompiled
-from labkit.loading.sections import REFERENCE as REFERENCE
 from labkit.loading.sections import Section as Section
-from labkit.loading.sections import own_sources as own_sources
 from labkit.loading.sections import run_text
 from labkit.mistakes import blocking
 from labkit.nodes.message import canonical

@@ -33,7 +33,6 @@ from labkit.loading.analysis.syntax import find_nodes, package_of
 from labkit.loading.analysis.unrunnable_assignments import missing_input
 from labkit.loading.annotations import compile_statements
 from labkit.loading.guarded_execution import CPU_S, OutOfTime, prepare_undo, time_limit
-from labkit.nodes.exception_text import OMISSION as OMISSION  # re-exported for compatibility
 
 QUOTE_CHARS_MAX = 60
 UNDEFINED = "which the program does not define"

@@ -15,7 +15,6 @@ from contextvars import ContextVar
 from typing import Any
 
 from labkit.interpreter import breakpoints, running
-from labkit.nodes.exception_text import BLOCKED_CALL as BLOCKED_CALL
 
 _is_forbidden: ContextVar[bool] = ContextVar("is_forbidden", default=False)
 

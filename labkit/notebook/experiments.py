@@ -150,6 +150,3 @@ def _note_warnings(system: System) -> None:
 model_check = _accepting_classes(model_checking.model_check)
 walks = _accepting_classes(random_walks.walks)
 scenarios = _accepting_classes(simulation_testing.scenarios)
-
-# An alias that earlier releases of the labs import.
-all_orders = model_check

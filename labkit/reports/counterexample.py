@@ -32,15 +32,9 @@ from labkit.nodes.plain_data.plain_text import counted
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.reports import step_listing
 from labkit.reports.formatted_step import FormattedStep, Results
-from labkit.reports.run_summary import FAULTS as FAULTS
-from labkit.reports.run_summary import FINAL_STATE as FINAL_STATE
-from labkit.reports.run_summary import LAST_PROGRESS as LAST_PROGRESS
-from labkit.reports.run_summary import MINIMIZED as MINIMIZED
-from labkit.reports.run_summary import STATE_THEN as STATE_THEN
 from labkit.reports.run_summary import RunSummary
 from labkit.reports.step_listing import STATE_LINES_MAX, key_numbers, select_steps
 from labkit.state.tables import Comparison
-from labkit.state.text import brief as brief
 
 # The labels of the rows in `Counterexample.evidence`, which `labkit.diagnosis` writes.
 LEFT_OVER = "left over"
@@ -298,8 +292,3 @@ def _with_labels(step: FormattedStep, raw: Any) -> FormattedStep:
 
 def _with_results(step: FormattedStep, raw: Any) -> FormattedStep:
     return step if raw is None else replace(step, results=Results.from_encoded(raw))
-
-
-# The names in earlier versions of the kit, which must stay importable.
-Told = FormattedStep
-Step = ScheduleStep

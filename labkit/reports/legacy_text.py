@@ -15,14 +15,7 @@ from dataclasses import fields
 from typing import Any
 
 from labkit.nodes import wording
-from labkit.nodes.exception_text import BLOCKED_CALL as BLOCKED_CALL
-from labkit.nodes.exception_text import OMISSION as OMISSION
-from labkit.nodes.exception_text import Raised as Raised
-from labkit.nodes.exception_text import exercise_id_in_stub_error as exercise_id_in_stub_error
-from labkit.nodes.exception_text import read_exception as read_exception
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import read_network_change as read_network_change
-from labkit.nodes.network_change import read_rule_change as read_rule_change
 from labkit.nodes.plain_data.plain import is_message
 from labkit.reports.effect_lines import EffectLine
 from labkit.state.text import (

@@ -177,9 +177,6 @@ def _setup(experiment: Experiment, *, is_shrunk: bool) -> dict[str, Any]:
     return setup
 
 
-# An earlier name, which released labs may import.
-retell = replay_steps
-
 # -- Reordering the remaining steps --------------------------------------------------------------------------
 
 

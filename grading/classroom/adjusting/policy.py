@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from grading.classroom.adjusting.adjustments import add_adjustment, adjustment_basis, adjustment_flags
-from grading.classroom.adjusting.policy_entries import PER_STUDENT, Entries
+from grading.classroom.adjusting.policy_entries import Entries
 from grading.classroom.adjusting.policy_flags import time_flags
 from grading.classroom.adjusting.slip_days import SlipDayLedger
 from grading.classroom.configuration.course_settings import Settings
@@ -28,7 +28,7 @@ from grading.classroom.records.record import (
     without_policy,
 )
 
-__all__ = ["PER_STUDENT", "Policy"]
+__all__ = ["Policy"]
 
 
 class Policy:

@@ -6,14 +6,13 @@ from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta, tzinfo
 from typing import NamedTuple
 
-from grading.classroom.adjusting.adjustments import adjustment_flags
 from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.configuration.lateness import LatePolicy
 from grading.classroom.configuration.settings import ASSUMED_UTC
 from grading.classroom.reading.timestamps import is_whole_day, parse_time
 from grading.classroom.records.record import Record, has_grade, lab_of
 
-__all__ = ["adjustment_flags", "due_in_lms", "may_be_late", "submitted_at", "time_flags"]
+__all__ = ["due_in_lms", "may_be_late", "submitted_at", "time_flags"]
 
 PLAUSIBLE = timedelta(days=180)
 """The largest plausible gap between submission time and due date. A larger gap suggests a mistyped year."""

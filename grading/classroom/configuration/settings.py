@@ -35,11 +35,9 @@ from zoneinfo import ZoneInfo
 from grading.classroom.configuration.adaptation import Adaptation, parse_adaptation
 from grading.classroom.configuration.course_settings import MARKS
 from grading.classroom.configuration.course_settings import NO_SECRET as NO_SECRET
-from grading.classroom.configuration.course_settings import Adjustment as Adjustment
 from grading.classroom.configuration.course_settings import Settings as Settings
 from grading.classroom.configuration.hint_policy import SETTING, HintPolicy
 from grading.classroom.configuration.lateness import LatePolicy
-from grading.classroom.configuration.settings_labs import Item as Item
 from grading.classroom.configuration.settings_labs import (
     parse_file_name,
     parse_labs,

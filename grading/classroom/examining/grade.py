@@ -21,7 +21,6 @@ from pathlib import Path
 
 from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.examining.examiner import Examiner
-from grading.classroom.examining.flags import REVIEW as REVIEW
 from grading.classroom.examining.flags import failure_flags
 from grading.classroom.examining.leaks import LeakFilter
 from grading.classroom.examining.nbval_cross_check import run_nbval
@@ -43,7 +42,6 @@ from labkit.loading.bundle import Bundle
 from labkit.nodes.message import canonical
 from labkit.nodes.phrases import NOT_WRITTEN
 from labkit.notebook.checking.slips import with_slips
-from labkit.notebook.course.document import PROSE_CHARS_MAX as PROSE_CHARS_MAX
 from labkit.notebook.course.document import Document
 from labkit.notebook.program.hand_in_file import kit_version
 

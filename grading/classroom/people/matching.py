@@ -19,7 +19,6 @@ from dataclasses import dataclass
 from itertools import product
 
 from grading.classroom.people.names import Strength, compare_names, folded, keys, overlap
-from grading.classroom.people.person import KIND_OF_SERVICE as KIND_OF_SERVICE
 from grading.classroom.people.person import KINDS as KINDS
 from grading.classroom.people.person import SERVICE_KINDS as SERVICE_KINDS
 from grading.classroom.people.person import Person as Person

@@ -21,7 +21,6 @@ from grading.classroom.reading.optional import is_ungraded
 from grading.classroom.reading.program_files import copy_python_files, python_files
 from grading.classroom.reading.submitted_notebook import Notebook as Notebook
 from grading.classroom.reading.submitted_notebook import handout_name, is_edited, own_work
-from grading.classroom.reading.submitted_notebook import own_documents as own_documents
 from grading.classroom.reading.submitted_notebook import read as read
 from grading.classroom.reading.unread_files import NAMES_SHOWN, other_files, unread_files, wrong_format
 from grading.content.course import CourseLab

@@ -19,13 +19,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from grading.classroom.reading.answer_cells import Repaired, syntax_errors
-from grading.classroom.reading.program_files import (
-    ProgramFile,
-    copy_python_files,
-    named_program,
-    python_files,
-    read_programs,
-)
+from grading.classroom.reading.program_files import ProgramFile, named_program, read_programs
 from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.cells import is_in_program
 from labkit.notebook.program.projects.embedding import (
@@ -38,7 +32,7 @@ from labkit.notebook.program.projects.project import Project
 from labkit.notebook.program.projects.project_code import ProjectCode
 from labkit.notebook.program.projects.student_files import FILE_BYTES_MAX, ModuleFiles
 
-__all__ = ["copy_python_files", "python_files", "with_project_file"]
+__all__ = ["with_project_file"]
 
 
 def with_project_file(

@@ -15,13 +15,13 @@ from grading.classroom.people.identity import Origin, read_origin
 from grading.classroom.reading.earlier_attempts import Timing, counted_timing
 from grading.classroom.reading.notebooks import choose, lab_of_folder
 from grading.classroom.reading.submitted_notebook import Notebook
-from grading.classroom.reading.timestamps import SUMMER_HOURS, submission_time
+from grading.classroom.reading.timestamps import submission_time
 from grading.classroom.reading.unread_files import NAMES_SHOWN, unread_flag
 from grading.content.course import CourseLab
 from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.errors import CourseError
 
-__all__ = ["SUMMER_HOURS", "Location", "Submission", "find_submissions", "locate", "read_submission"]
+__all__ = ["Location", "Submission", "find_submissions", "locate", "read_submission"]
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,9 +12,8 @@ from typing import Any
 import labkit
 from grading.classroom.people.identity import Origin
 from grading.classroom.records.record import Record, without_policy
-from grading.classroom.records.stored_counterexamples import counterexample_of, messages_of
 
-__all__ = ["counterexample_of", "for_student", "messages_of"]
+__all__ = ["for_student"]
 
 GRADER_FAILED = "The grader could not finish this submission. Your instructor will grade it again."
 

@@ -15,14 +15,9 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 
 from grading.classroom.people.identity import Origin
-from grading.lms.attribution.folder_names import COPY_SUFFIX as COPY_SUFFIX
 from grading.lms.attribution.named_folders import LAYOUT as NAMED_AFTER_STUDENTS
 from grading.lms.attribution.named_folders import NamedFolders
 from grading.lms.attribution.pattern import Pattern
-from grading.lms.attribution.services import AMBIGUOUS_CANVAS as AMBIGUOUS_CANVAS
-from grading.lms.attribution.services import CANVAS as CANVAS
-from grading.lms.attribution.services import GRADESCOPE_METADATA as GRADESCOPE_METADATA
-from grading.lms.attribution.services import MOODLE as MOODLE
 from grading.lms.attribution.services import Services
 from grading.lms.attribution.submitted_folder import Parts
 from grading.lms.attribution.uploads import Upload as Upload

@@ -18,7 +18,6 @@ from enum import Enum, auto
 
 from grading.classroom.people.identity import Origin
 from grading.classroom.people.names import words
-from grading.lms.attribution.folder_names import COPY_SUFFIX as COPY_SUFFIX
 from grading.lms.attribution.folder_names import SECTION, is_class_folder, may_identify, student_name_in
 from grading.lms.attribution.submitted_folder import Parts as Parts
 from grading.lms.attribution.submitted_folder import SubmittedFolder, folders_at, group_by_part

@@ -31,14 +31,12 @@ from grading.lms.collecting.choice import Choice
 from grading.lms.collecting.delivery import Delivery
 from grading.lms.collecting.history import TIME, History, write_origin
 from grading.lms.collecting.ledger import Fate, Ledger
-from grading.lms.collecting.owners import UNOWNED as UNOWNED
 from grading.lms.collecting.owners import OwnerAssignment
 from grading.lms.collecting.staging import Chooser
 from grading.lms.collecting.student_folders import StudentFolders
 from grading.lms.collecting.upload_details import is_from_service
 from grading.lms.downloads.files import Download
 from grading.lms.rosters.roster import Roster
-from grading.lms.rosters.times import TIME_COLUMNS as TIME_COLUMNS
 from grading.lms.rosters.times import Listed, contradict, look_up
 
 SKIPPED_HOMES_SHOWN = 20

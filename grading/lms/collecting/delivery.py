@@ -39,7 +39,7 @@ from grading.classroom.reading.submissions import Submission
 from grading.classroom.reading.submitted_notebook import Notebook
 from grading.content.course import CourseLab
 from grading.lms.attribution.uploads import joined
-from grading.lms.collecting.history import PREVIOUS, TIME, History, uploaded_notebooks, write_origin
+from grading.lms.collecting.history import TIME, History, uploaded_notebooks, write_origin
 from grading.lms.collecting.resubmission import (
     graded_digest,
     is_earlier,
@@ -49,7 +49,7 @@ from grading.lms.collecting.resubmission import (
     uploaded_files,
 )
 
-__all__ = ["PREVIOUS", "TIME", "Delivery", "write_origin"]
+__all__ = ["TIME", "Delivery", "write_origin"]
 
 
 @dataclass(frozen=True, slots=True)

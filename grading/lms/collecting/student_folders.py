@@ -19,7 +19,6 @@ from grading.classroom.people.identity import Directory, Origin, identifiers, re
 from grading.classroom.people.person import KINDS, SERVICE_KINDS, Person, conflict
 from grading.classroom.results import one_student
 from grading.lms.attribution.folder_names import without_versions
-from grading.lms.collecting.safe_names import NAME_BYTES_MAX as NAME_BYTES_MAX
 from grading.lms.collecting.safe_names import legacy_safe_name, short_hash
 from grading.lms.collecting.safe_names import safe_name as safe_name
 from grading.lms.downloads.files import normal

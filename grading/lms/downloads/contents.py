@@ -21,12 +21,8 @@ from tempfile import mkdtemp
 
 from grading.lms.downloads import download
 from grading.lms.downloads.archives import (
-    ARCHIVE_BYTES_MAX,
-    ARCHIVE_DEPTH_MAX,
-    ARCHIVE_FILES_MAX,
     ARCHIVE_SUFFIX,
     DAMAGE,
-    DECOMPRESSORS,
     START_BYTES,
     UNSUPPORTED,
     ArchiveTooLarge,
@@ -44,18 +40,7 @@ from labkit.notebook.program.hand_in_file import MANIFEST, is_manifest
 from labkit.notebook.program.projects.missing_program import may_be_program
 from labkit.notebook.program.projects.student_files import FILE_BYTES_MAX
 
-__all__ = [
-    "ARCHIVE_BYTES_MAX",
-    "ARCHIVE_DEPTH_MAX",
-    "ARCHIVE_FILES_MAX",
-    "ARCHIVE_SUFFIX",
-    "DAMAGE",
-    "DECOMPRESSORS",
-    "START_BYTES",
-    "UNSUPPORTED",
-    "Examiner",
-    "is_one_students",
-]
+__all__ = ["ARCHIVE_SUFFIX", "DAMAGE", "START_BYTES", "UNSUPPORTED", "Examiner", "is_one_students"]
 
 NOTEBOOK_SUFFIX = re.compile(r"(?i)\.ipynb(?:\.json|\.txt)?$")
 NOTEBOOK_KEY = re.compile(rb'"(?:cell_type|nbformat)"\s*:')

@@ -18,35 +18,14 @@ from pathlib import Path
 from grading.lms.downloads.files import Download, File, is_ignored, member, normal, split
 from grading.lms.downloads.folder_listing import (
     ANY_OWNER,
-    DEPTH_MAX,
-    FILES_MAX,
     FolderLister,
     empty_folder_problem,
     sorted_within_limit,
 )
-from grading.lms.downloads.homes import COURSE_DEPTH_MAX, LOGIN_FILES
-from grading.lms.downloads.safe_reading import (
-    UTF8_NAMES,
-    entry_name,
-    open_entry,
-    read_entry,
-    read_regular_file,
-)
+from grading.lms.downloads.safe_reading import entry_name, open_entry, read_entry, read_regular_file
 from labkit.notebook.course.errors import CourseError
 
-__all__ = [
-    "COURSE_DEPTH_MAX",
-    "DEPTH_MAX",
-    "FILES_MAX",
-    "LOGIN_FILES",
-    "TOTAL_BYTES_MAX",
-    "UTF8_NAMES",
-    "File",
-    "files_in",
-    "in_archive",
-    "notebook_file",
-    "open_download",
-]
+__all__ = ["TOTAL_BYTES_MAX", "File", "files_in", "in_archive", "notebook_file", "open_download"]
 
 
 TOTAL_BYTES_MAX = 2_000_000_000

@@ -20,11 +20,11 @@ from grading.classroom.records.record import Record, final_score, has_grade, is_
 from grading.classroom.records.record_text import label
 from grading.classroom.records.tables import Table, number, points_text
 from grading.classroom.staleness import differing
-from grading.lms.exporting.gradebook_rows import CANVAS_TEST_STUDENT, RowMatcher, match_class
+from grading.lms.exporting.gradebook_rows import RowMatcher
 from grading.lms.rosters.roster import Roster
 from labkit.notebook.course.errors import CourseError
 
-__all__ = ["CANVAS_TEST_STUDENT", "Export", "match_class", "parse_maximum"]
+__all__ = ["Export", "parse_maximum"]
 
 THOUSANDS_SEPARATOR = re.compile(r"(?<=\d)[., ](?=\d{3}[.,]\d)")
 """Matches the first separator in "1,000.00" or "1.000,00"."""

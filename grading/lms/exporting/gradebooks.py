@@ -10,27 +10,16 @@ from __future__ import annotations
 from collections.abc import Sequence
 from pathlib import Path
 
-from grading.classroom.records.record import EXCUSED, Record, lab_of, subject_of
+from grading.classroom.records.record import Record, lab_of, subject_of
 from grading.classroom.records.safe_output import has_headings
 from grading.classroom.table_rows import NBGRADER, nbgrader_row
 from grading.lms.exporting.canvas_gradebook import CANVAS_COLUMNS, SPLIT_NAME, CanvasGradebook
 from grading.lms.exporting.export import Export
-from grading.lms.exporting.moodle_worksheet import FORMULA_START, MOODLE_COMMENT, MoodleWorksheet
+from grading.lms.exporting.moodle_worksheet import MoodleWorksheet
 from grading.lms.rosters.roster import Roster
 from labkit.notebook.course.errors import CourseError
 
-__all__ = [
-    "CANVAS_COLUMNS",
-    "EXCUSED",
-    "FORMULA_START",
-    "MOODLE_COMMENT",
-    "SPLIT_NAME",
-    "Export",
-    "canvas",
-    "is_gradebook",
-    "moodle",
-    "nbgrader",
-]
+__all__ = ["CANVAS_COLUMNS", "SPLIT_NAME", "Export", "canvas", "is_gradebook", "moodle", "nbgrader"]
 
 
 def canvas(

@@ -28,16 +28,8 @@ from grading.content.confidential import ADVICE, secrets_in_file, secrets_in_sou
 from grading.content.course import CourseLab
 from grading.teaching.handouts import handout_settings, withheld_hints
 from grading.teaching.handouts.handout_conflicts import HandoutConflict
-from grading.teaching.handouts.handout_labs import FIRST_LAB as FIRST_LAB
 from grading.teaching.handouts.handout_labs import choose_labs
-from grading.teaching.handouts.handout_labs import selected_labs as selected_labs
-from grading.teaching.handouts.handout_pages import (
-    PARTIAL_TEXT as PARTIAL_TEXT,  # also public under this module
-)
-from grading.teaching.handouts.handout_solutions import release_solutions as release_solutions
 from grading.teaching.handouts.handout_solutions import solutions_to_release
-from grading.teaching.handouts.handout_solutions import solved_by as solved_by
-from grading.teaching.handouts.handout_writing import MARKER_TEXT as MARKER_TEXT
 from grading.teaching.handouts.handout_writing import HandoutPlan, write_handout
 from labkit.command.update.course_files import learners_files
 from labkit.command.update.notes import lab_of_notes, notes_for

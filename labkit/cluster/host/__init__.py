@@ -216,8 +216,3 @@ COMMANDS: dict[str, Callable[..., Any]] = {
 def _restore_tuples(values: Mapping[str, Any]) -> dict[str, Any]:
     """Convert list values back to the tuples that they were before msgpack serialized them."""
     return {name: tuple(value) if isinstance(value, list) else value for name, value in values.items()}
-
-
-# Released names.
-CHANGES = LINK_METHODS
-started = start_time

@@ -288,10 +288,6 @@ def _payload_of(arguments: Sequence[object]) -> object:
     return tuple(arguments) or None
 
 
-# The name of this class in earlier releases.
-Life = Incarnation
-
-
 class NodeTime:
     """One node's local clock and pending timers. ``on_timer(name)`` is called when a timer fires.
 

@@ -23,8 +23,6 @@ Reading order:
 """
 
 from labkit.consistency.linearizability.check import check_linearizable
-from labkit.consistency.linearizability.judgement import Contradiction, Judgement, timeline
+from labkit.consistency.linearizability.judgement import Judgement
 
-Violation = Contradiction  # an alias for code written against the first release
-
-__all__ = ["Contradiction", "Judgement", "Violation", "check_linearizable", "timeline"]
+__all__ = ["Judgement", "check_linearizable"]

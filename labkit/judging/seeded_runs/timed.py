@@ -18,7 +18,6 @@ from labkit.judging.seeded_runs.schedule_failure import fail_early
 from labkit.judging.seeded_runs.timed_scenario import Play, TimedScenario
 from labkit.judging.verdicts.assertions import failure_of
 from labkit.judging.verdicts.check_types import NotExercised
-from labkit.judging.verdicts.failed_assertions import assertion_text as assertion_text
 from labkit.judging.verdicts.trials import Trial
 from labkit.nodes.program import Unwritten
 from labkit.reports.counterexample import Counterexample

@@ -14,8 +14,6 @@ from labkit.judging.verdicts.causes import main_cause
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.evidence import Cause
 from labkit.judging.verdicts.storm_ordering import is_storm
-from labkit.judging.verdicts.storm_ordering import safety_first as safety_first
-from labkit.judging.verdicts.storm_ordering import seeks_cause_of_storm as seeks_cause_of_storm
 from labkit.loading.sections import REFERENCE
 from labkit.nodes.exception_text import read_exception
 from labkit.nodes.plain_data.plain_text import listed

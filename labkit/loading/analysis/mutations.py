@@ -19,7 +19,6 @@ from collections.abc import Iterable, Iterator
 
 from labkit.loading.analysis.call_effects import effects_of_call
 from labkit.loading.analysis.def_use import TopLevelStatement
-from labkit.loading.analysis.effects import ANSWER as ANSWER
 from labkit.loading.analysis.effects import MUTATING_FUNCTIONS, Effects, NamedCall, effects_of
 from labkit.loading.analysis.exercise_markers import marked_exercise
 from labkit.loading.analysis.statement_kinds import NOTEBOOK_API

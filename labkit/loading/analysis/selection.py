@@ -26,9 +26,6 @@ from labkit.loading.analysis.def_use import TopLevelStatement
 from labkit.loading.analysis.effects import effects_of
 from labkit.loading.analysis.load_safety import LoadSafety
 from labkit.loading.analysis.mutations import Mutations
-from labkit.loading.analysis.needed_names import closure as closure
-from labkit.loading.analysis.needed_names import defined_answers as defined_answers
-from labkit.loading.analysis.needed_names import is_method as is_method
 from labkit.loading.analysis.needed_names import needed_names
 from labkit.loading.analysis.statement_kinds import ASSIGNMENTS, LOADED_BY_DEFAULT, NOTEBOOK_API
 from labkit.loading.analysis.statements import Parsed, parsed

@@ -18,30 +18,12 @@ from functools import lru_cache
 from typing import NamedTuple, TypeVar
 
 from labkit.loading.analysis.cell_text import as_python
-from labkit.loading.analysis.def_use import TopLevelStatement, analyse, global_names
-from labkit.loading.analysis.exercise_markers import answers_within, marked_exercise
-from labkit.loading.analysis.statement_kinds import (
-    ASSIGNMENTS,
-    DEFINITIONS,
-    IMPORTS,
-    NOTEBOOK_API,
-    first_line,
-    imported_names,
-    is_always_loaded,
-)
+from labkit.loading.analysis.def_use import TopLevelStatement, analyse
+from labkit.loading.analysis.statement_kinds import first_line, is_always_loaded
 
 __all__ = [
-    "ASSIGNMENTS",
-    "DEFINITIONS",
-    "IMPORTS",
-    "NOTEBOOK_API",
     "Parsed",
-    "Uses",
-    "answers_within",
     "first_line",
-    "global_names",
-    "imported_names",
-    "marked_exercise",
     "names_defined_by",
     "names_read_by",
     "parsed",
@@ -51,7 +33,6 @@ __all__ = [
     "uses",
 ]
 
-Uses = TopLevelStatement  # its name in earlier versions of the kit
 Located = TypeVar("Located", bound=ast.stmt | ast.expr)
 
 

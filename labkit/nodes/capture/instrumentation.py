@@ -22,8 +22,6 @@ from contextvars import ContextVar
 from typing import Any
 
 from labkit.nodes.capture.scorecard import elapsed_ms as elapsed_ms
-from labkit.nodes.capture.scorecard import reference_figures as reference_figures
-from labkit.nodes.capture.scorecard import scorecard_table as scorecard_table
 from labkit.nodes.capture.scorecard import time_ms as time_ms
 from labkit.nodes.events import Effect
 

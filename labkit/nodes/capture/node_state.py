@@ -18,7 +18,6 @@ from typing import Any
 
 from labkit.nodes.capture.given_code import private_names
 from labkit.nodes.capture.node_display import display_of
-from labkit.nodes.capture.observed_state import observed_snapshot as observed_snapshot
 from labkit.nodes.history import Operation
 from labkit.nodes.node import Node, Storage, own_attributes
 from labkit.state.declaration import Snapshot

@@ -12,36 +12,19 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 
 from labkit.loading.sections import Section
-from labkit.notebook.course.cell_answers import Definition, answered_in, is_stub, parameters
-from labkit.notebook.course.cell_kinds import (
-    OUTCOME_SUFFIX,
-    OWN,
-    RELEASED_ID,
-    Cell,
-    exercise_of,
-    kind_of,
-    lab_in,
-)
-from labkit.notebook.course.notebook_file import NOTEBOOK_BYTES_MAX, read_notebook
+from labkit.notebook.course.cell_answers import answered_in
+from labkit.notebook.course.cell_kinds import OWN, Cell, exercise_of, kind_of
 
 # Callers and released labs also import the names of the neighbouring modules from here.
 __all__ = [
-    "NOTEBOOK_BYTES_MAX",
-    "OUTCOME_SUFFIX",
     "OWN",
     "PROGRAM_KINDS",
-    "RELEASED_ID",
     "Cell",
-    "Definition",
     "answered_in",
     "exercise_of",
     "is_in_program",
-    "is_stub",
     "kind_of",
-    "lab_in",
-    "parameters",
     "program_cells",
-    "read_notebook",
 ]
 
 PROGRAM_KINDS = ("setup", "given", "ex", OWN)

@@ -15,21 +15,14 @@ import os
 import re
 from pathlib import Path
 
-from labkit.notebook.course.check_modules import checks_in as checks_in
-from labkit.notebook.course.check_modules import load_modules as load_modules
 from labkit.notebook.course.errors import CourseError as CourseError
 from labkit.notebook.course.folder import (
     lab_folders,
     released_files,
     uses_labkit,
 )
-from labkit.notebook.course.lab_contents import HINTS_FILE as HINTS_FILE
 from labkit.notebook.course.lab_contents import PROJECT_FILE
-from labkit.notebook.course.lab_contents import WITHHELD_KEY as WITHHELD_KEY
 from labkit.notebook.course.lab_contents import Lab as Lab
-from labkit.notebook.course.lab_files import files_of as files_of
-from labkit.notebook.course.location import PACKED as PACKED
-from labkit.notebook.course.location import SOLUTIONS as SOLUTIONS
 from labkit.notebook.course.location import course_root, installed_course
 from labkit.notebook.course.strict import is_strict as is_strict
 

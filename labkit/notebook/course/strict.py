@@ -23,6 +23,3 @@ def is_strict() -> bool:
 def is_under_nbgrader() -> bool:
     """Whether nbgrader is grading ("marking") or validating this notebook. See the nbgrader FAQ."""
     return "NBGRADER_EXECUTION" in os.environ
-
-
-is_marked = is_under_nbgrader  # its name in earlier releases

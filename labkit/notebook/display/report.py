@@ -9,9 +9,9 @@ from typing import Any
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.explanation import broken_rule
 from labkit.notebook.display.layout import as_text
-from labkit.notebook.display.outline import Outline, name_of
+from labkit.notebook.display.outline import Outline
 
-__all__ = ["Report", "name_of", "say", "skipped_milestones"]
+__all__ = ["Report", "say", "skipped_milestones"]
 
 
 @dataclass(frozen=True)

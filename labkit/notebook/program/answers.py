@@ -18,7 +18,6 @@ from labkit.notebook.course.lab import load_lab
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.program.progress_file import kept as kept
 from labkit.notebook.program.progress_file import remember_all
-from labkit.notebook.program.reference_solutions import REFERENCE_PROGRAM as REFERENCE_PROGRAM
 from labkit.notebook.program.reference_solutions import course_answer
 
 SETUP = "from labkit import exercise\nfrom given import *"

@@ -28,13 +28,10 @@ from labkit.notebook.display.shell import GivenFinder, cell_id, notebook_file, n
 from labkit.notebook.program.cell_recorder import recorder
 from labkit.notebook.program.current import current_bundle as current_bundle
 from labkit.notebook.program.current import current_code
-from labkit.notebook.program.decorator import exercise as exercise
-from labkit.notebook.program.decorator import unwritten as unwritten
 from labkit.notebook.program.edited_experiment import show_if_edited
 from labkit.notebook.program.editor_help import explain_self
 from labkit.notebook.program.not_run import NOT_RUN_ADVICE, advice_on_undefined, not_run
 from labkit.notebook.program.pending import Pending, replace_output
-from labkit.notebook.program.source_listing import show_source as show_source
 
 
 def record_cells() -> None:

@@ -34,7 +34,6 @@ from labkit.notebook.course.cell_answers import answered_in, written_in
 from labkit.notebook.course.cell_kinds import Cell, exercise_of, is_part, kind_of
 from labkit.notebook.course.cells import is_in_program
 from labkit.notebook.program.scratch_code import QUOTES_MAX
-from labkit.notebook.program.scratch_code import without_scratch_code as without_scratch_code
 from labkit.notebook.program.ungraded_definitions import why_undefined
 
 

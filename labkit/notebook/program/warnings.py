@@ -115,6 +115,3 @@ def _defined_twice(cells: Iterable[Cell]) -> set[str]:
         for name, statement in last_definitions(cell).items():
             versions.setdefault(name, set()).add(ast.unparse(statement))
     return {name for name, texts in versions.items() if len(texts) > 1}
-
-
-doubts = program_warnings  # the name in earlier releases

@@ -20,7 +20,6 @@ from labkit.notebook.course.strict import is_strict
 from labkit.notebook.program import progress_file, reference_solutions
 from labkit.notebook.program.projects.project import project_of
 from labkit.notebook.study.prediction_views import VerbatimText
-from labkit.notebook.study.predictions import predict as predict
 
 HINT_SUBTITLES = ("where to look", "the idea", "almost the solution")
 """The subtitles of an exercise's three hints. The hints of a project lab have none."""

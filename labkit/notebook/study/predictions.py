@@ -16,7 +16,6 @@ from labkit.nodes import stops
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import lab_of, load_lab
 from labkit.notebook.course.strict import is_strict
-from labkit.notebook.study.guesses import NotAnOption as NotAnOption
 from labkit.notebook.study.guesses import PosedQuestion, read_guess
 from labkit.notebook.study.prediction_views import PredictionPrompt, RevealedOutcome, VerbatimText
 

@@ -30,9 +30,6 @@ def progress_report() -> VerbatimText:
     return VerbatimText(text) if is_strict() else _Progress(text, overview)
 
 
-progress = progress_report  # the released name
-
-
 class _Progress(VerbatimText):
     """Text that a notebook displays like the home page."""
 

@@ -25,8 +25,6 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.runs.random_stream import DRAW_BITS, DRAW_RANGE, Stream
 from labkit.runs.schedules.experiment import Experiment as Experiment
-from labkit.runs.schedules.experiment import Judge as Judge
-from labkit.runs.schedules.experiment import schedule_of as schedule_of
 from labkit.runs.schedules.world import Option, World
 
 # The probability of each fault at a step of a walk, while the walk's limits allow that fault.

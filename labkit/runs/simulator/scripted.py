@@ -43,9 +43,6 @@ from labkit.runs.derived_facts import Derive
 from labkit.runs.member import Member
 from labkit.runs.network import Link
 from labkit.runs.simulator.event_loop import CONTROL, TIME, PendingEvent
-from labkit.runs.simulator.injections import FAULTS as FAULTS
-from labkit.runs.simulator.injections import FOREVER as FOREVER
-from labkit.runs.simulator.injections import MESSAGE_FAULTS as MESSAGE_FAULTS
 from labkit.runs.simulator.injections import OPERATIONS, Injected, InjectionLog, group_of
 from labkit.runs.simulator.interception import INTERCEPTION, Delivery, Rule, RuleDecision
 from labkit.runs.simulator.script import (
@@ -57,7 +54,6 @@ from labkit.runs.simulator.script import (
     encodable,
     encode_script,
 )
-from labkit.runs.simulator.script import link_of as link_of
 from labkit.runs.simulator.simulation import LATE_COPY, Simulation
 
 POLL_COST = 5

@@ -11,7 +11,7 @@ Read ``snapshot_types`` first, then ``copying``, ``reading`` and ``equality``.
 False
 """
 
-from labkit.state.values.copying import DEPTH_MAX, SCALARS, Rules, snapshot
+from labkit.state.values.copying import DEPTH_MAX, Rules, snapshot
 from labkit.state.values.equality import is_same, is_same_type, is_unchanged
 from labkit.state.values.reading import (
     Attribute,
@@ -26,7 +26,6 @@ from labkit.state.values.reading import (
 )
 from labkit.state.values.snapshot_types import (
     MISSING,
-    OMITTED,
     Extended,
     Instance,
     LastChange,
@@ -40,8 +39,6 @@ from labkit.state.values.snapshot_types import (
 __all__ = [
     "DEPTH_MAX",
     "MISSING",
-    "OMITTED",
-    "SCALARS",
     "Attribute",
     "Extended",
     "Instance",

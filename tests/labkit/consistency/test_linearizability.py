@@ -8,8 +8,9 @@ from typing import Any
 
 import pytest
 
-from labkit.consistency.linearizability import check_linearizable, timeline
+from labkit.consistency.linearizability import check_linearizable
 from labkit.consistency.linearizability.attempts import find_order
+from labkit.consistency.linearizability.judgement import timeline
 from labkit.consistency.models import (
     ANYTHING,
     ILLEGAL,

@@ -15,8 +15,8 @@ from pathlib import Path
 
 import pytest
 
-from labkit.notebook.course.cells import Definition
-from labkit.notebook.course.cells import parameters as parameters_of
+from labkit.notebook.course.cell_answers import Definition
+from labkit.notebook.course.cell_answers import parameters as parameters_of
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.program.projects.project import project_of
 from tests.testkit.released_data import RELEASED, unpack

@@ -22,8 +22,6 @@ from labkit.loading.module_calls import changes_on_import
 from labkit.loading.sections import Section
 from labkit.notebook.program.projects.import_statements import Import, attributes_used, imports_in
 from labkit.notebook.program.projects.module_origin import ReadModule, is_student_module, is_third_party
-from labkit.notebook.program.projects.module_search import MODULES_MAX as MODULES_MAX
-from labkit.notebook.program.projects.module_search import PROGRAM_BYTES_MAX as PROGRAM_BYTES_MAX
 from labkit.notebook.program.projects.module_search import ImportedModules, follow_imports
 from labkit.notebook.program.projects.project_source import file_syntax_error
 from labkit.notebook.program.projects.unused_functions import is_main_block

@@ -41,7 +41,6 @@ from labkit.notebook.program.projects.imports import find_modules
 from labkit.notebook.program.projects.module_origin import ReadModule, is_standard
 from labkit.notebook.program.projects.module_search import ImportedModules
 from labkit.notebook.program.projects.project_code import ProjectCode
-from labkit.notebook.program.projects.project_code import ProjectError as ProjectError
 from labkit.notebook.program.projects.project_source import (
     file_syntax_error,
     normalized,

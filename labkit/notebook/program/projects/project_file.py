@@ -13,20 +13,11 @@ from dataclasses import replace
 from pathlib import Path
 
 from labkit.notebook.course.cell_kinds import Cell
-from labkit.notebook.program.projects.embedding import embedded_cell as embedded_cell
-from labkit.notebook.program.projects.embedding import embedded_cells as embedded_cells
-from labkit.notebook.program.projects.embedding import embedded_code as embedded_code
 from labkit.notebook.program.projects.embedding import embedded_in as embedded_in
 from labkit.notebook.program.projects.embedding import embedded_modules
-from labkit.notebook.program.projects.embedding import is_embedded as is_embedded
-from labkit.notebook.program.projects.embedding import with_embedded as with_embedded
-from labkit.notebook.program.projects.missing_program import CANDIDATES_MAX as CANDIDATES_MAX
 from labkit.notebook.program.projects.missing_program import explain_missing_program
-from labkit.notebook.program.projects.missing_program import may_be_program as may_be_program
-from labkit.notebook.program.projects.missing_program import programs_in as programs_in
 from labkit.notebook.program.projects.project import Project
 from labkit.notebook.program.projects.project_code import ProjectCode
-from labkit.notebook.program.projects.student_files import FILE_BYTES_MAX as FILE_BYTES_MAX
 from labkit.notebook.program.projects.student_files import ModuleFiles
 from labkit.notebook.program.projects.student_files import read_file as read_file
 

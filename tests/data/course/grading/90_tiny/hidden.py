@@ -7,7 +7,8 @@ import random
 from given import Add, Sum
 
 from labkit.judging.node_harness import node_harness
-from labkit.judging.verdict import checks, expect, trial
+from labkit.judging.verdicts.assertions import checks, expect
+from labkit.judging.verdict import trial
 
 
 @checks("90.1", "any numbers add up", points=1)
