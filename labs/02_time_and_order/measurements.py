@@ -38,15 +38,3 @@ def mean_latency_ms(run: Simulation) -> float:
         if reader != post.node
     ]
     return sum(latencies_us) / max(1, len(latencies_us)) / 1000
-
-
-def median_latency_ms(run: Simulation) -> float:
-    """Return the median time from a post by a fast node to its delivery at a fast node.
-
-    Released notebooks call this. It includes the author's own delivery, so prefer `mean_latency_ms`.
-    """
-    events = [event for event in run.trace if event.node in FAST_NODES]
-    written_us = {event.data: event.time_us or 0 for event in events if event.kind == "timer"}
-    deliveries = [(event.data[1], event.time_us or 0) for event in events if event.kind == "fact"]
-    latencies = sorted(time_us - written_us[text] for text, time_us in deliveries if text in written_us)
-    return latencies[len(latencies) // 2] / 1000 if latencies else 0

@@ -79,21 +79,6 @@ def is_key_message(event: Event) -> bool:
     return not ("n2" in (event.node, event.peer) and second_ping_ms <= time_ms < max(VIEWS))
 
 
-def key_events(trace: Trace) -> Trace:
-    """Remove disk writes, idle ticks and routine pings. Earlier versions of notebook 04a call this."""
-    promotion_ms = max(VIEWS)
-    kept = []
-    for row, event in enumerate(trace):
-        time_ms = (event.time_us or 0) / 1000
-        is_idle_tick = (event.kind, event.node) == ("timer", "vs") and time_ms != promotion_ms
-        is_routine = not is_key_message(event)
-        if not (event.kind == "save" or is_idle_tick or is_routine):
-            kept.append(row)
-    shown = Trace(trace.nodes, [trace.rows[row] for row in kept])
-    shown.leadership = [(bisect_left(kept, row), node, leads) for row, node, leads in trace.leadership]
-    return shown
-
-
 def replicated_write() -> Simulation:
     """One write travels from the client through the primary to the backup, and back."""
     return simulate(Relay, nodes=dict.fromkeys(("ann", "n1", "n2"), "Relay"), delay_ms=(10, 10), until_ms=45)

@@ -35,8 +35,6 @@ from labkit.consistency import check_causal, check_convergence, check_sequential
 from labkit.consistency.models import Register
 from labkit.runs.workload import reads_and_writes
 
-JUDGES = check_linearizable, check_sequential, check_causal, check_sessions, check_convergence, Register
-"""The checkers and the model that exercise 7.2 uses."""
 
 lab04 = earlier_lab("04", quiet=True)  # quiet: each output names the exercise that it lacks
 lab05 = earlier_lab("05", quiet=True)
@@ -222,18 +220,6 @@ def raft_store() -> Made:
             self.tries = lab10.TRIES_MAX - 12
 
     return Made(five(lab10.Store), RaftClient)
-
-
-def whose_stores() -> None:
-    """Print how many exercises of labs 04 to 06 use your answers, and how many use other solutions."""
-    from labkit.notebook.course.lab import load_lab
-    from labkit.notebook.program.answers import NOBODY, find
-
-    for lab in map(load_lab, ("04", "05", "06")):
-        whose = Counter(find(lab, id)[0] for id in lab.questions() if id[-1].isdigit())
-        print(f"lab {lab.id}: " + ", ".join(f"{count} × {origin}" for origin, count in whose.items()))
-        if NOBODY in whose:
-            print(f"  Its stores cannot run yet. Finish lab {lab.id}, or install the reference solutions.")
 
 
 # -- a run --------------------------------------------------------------------------------------------
@@ -429,15 +415,6 @@ def answer_of(value: Any, method: str) -> str:
         return "?"
 
 
-def workload_by(make: Any, each: int) -> dict[NodeId, Any]:
-    """The workload from `make`, or a random one if that exercise is not written."""
-    try:
-        return dict(make(CLIENTS, KEYS, each))
-    except NotImplementedError as unwritten_yet:
-        print(f"{unwritten_yet}; using a random workload instead")
-        return reads_and_writes(len(CLIENTS), each, keys=KEYS)
-
-
 def side_of(client: NodeId, far: Iterable[NodeId] = EAST) -> str:
     """The side of the partition that a client is on."""
     return "east" if client in far else "west"
@@ -484,18 +461,6 @@ def round_trips(found: Sequence[Measured]) -> list[dict[str, Any]]:
     """Reference lines for the PACELC chart: one and two round trips from the median client to a majority."""
     ms = found[0].trip_ms
     return [{"latency_ms": ms, "line": "1 round trip"}, {"latency_ms": 2 * ms, "line": "2 round trips"}]
-
-
-def pacelc_rows(found: Iterable[Measured]) -> list[dict[str, Any]]:
-    """Points for the PACELC chart. Availability is the mean of both sides, and equal points share a label."""
-    rows: dict[Any, dict[str, Any]] = {}
-    for one in found:
-        share = statistics.fmean(percent for _, percent in one.answered) / 100
-        name = f"{one.store} {answer_of(one, 'place')}"
-        row = {"store": name, "latency_ms": one.latency_ms, "availability": share, "consistency": one.cut_level}
-        spot = one.latency_ms, share, one.cut_level
-        rows[spot] = row | {"store": f"{rows[spot]['store']}; {name}"} if spot in rows else row
-    return list(rows.values())
 
 
 def ages_of(run: Any) -> dict[int, float]:
@@ -579,47 +544,6 @@ def around(judgement: Any, history: History) -> History:
     core = [*judgement.violation.core, *judgement.violation.possible]
     first, last = min(op.invoked for op in core), max(op.returned or op.invoked for op in core)
     return History([op for op in history if op.key == core[0].key and first <= op.invoked <= last])
-
-
-def start_store(store: str, workload: Mapping[NodeId, Sequence[Sequence[Any]]]) -> Any:
-    """Start a store on real processes with link delays of 5 to 15 ms. Without Ray, return a recorded run."""
-    from labkit import start_cluster
-
-    made = STORES[store]
-    roles = {id: role.__name__ for id, role in made.nodes.items()}
-    name = "_".join(re.findall(r"\w+", store.lower()))
-    link: dict[str, Any] = {"gap_ms": 60, "delay_ms": (5, 15), "recorded": name}
-    return start_cluster(made.nodes["n1"], roles, client=made.client, workload=workload, **link)
-
-
-def cut_controls(show: Any) -> None:
-    """Display ``show(far, length_ms)``, with controls that redraw it if widgets are available.
-
-    The chart is part of the cell's output, so it is saved and exported with the notebook.
-    """
-    from IPython.display import display
-
-    start = {"far": ("n1", "n2"), "length_ms": 1_200}
-    try:
-        import ipywidgets
-    except ImportError:
-        display(show(**start))
-        return
-    regions = [(region, id) for id, region in REGIONS.items()]
-    controls = {
-        "far": ipywidgets.SelectMultiple(options=regions, value=start["far"], description="cut off"),
-        "length_ms": ipywidgets.IntSlider(
-            start["length_ms"], min=200, max=2_400, step=200, description="ms", continuous_update=False
-        ),
-    }
-    display(*controls.values())
-    shown = display(show(**start), display_id=True)
-
-    def draw(_change: object) -> None:
-        shown.update(show(**{name: control.value for name, control in controls.items()}))
-
-    for control in controls.values():
-        control.observe(draw, "value")
 
 
 # -- part b: a tunable store --------------------------------------------------------------------------------
@@ -835,26 +759,10 @@ def at_level(
     return {id: [(f"{f} {level[f]}", *rest) for f, *rest in calls] for id, calls in workload.items()}
 
 
-def head_office(each: int) -> dict[NodeId, list[tuple[Any, ...]]]:
-    """A workload in which only c1 writes the price of tea, and every client reads it."""
-    writes = [("write", "tea", f"€{n}") if n % 2 else ("read", "tea") for n in range(each)]
-    return {"c1": writes} | {client: [("read", "tea")] * each for client in CLIENTS[1:]}
-
-
-def one_writes_one_reads(each: int) -> dict[NodeId, list[tuple[Any, ...]]]:
-    """A workload in which c1 repeatedly writes the price of tea, and c5 reads it on the minority side."""
-    return {"c1": [("write ONE", "tea", f"€{n}") for n in range(each)], "c5": [("read ONE", "tea")] * each}
-
-
 def plain_history(history: Iterable[Operation], level: str = "") -> History:
     """The history with the levels removed from operation names, restricted to one `level` if given."""
     kept = [op for op in history if op.f.endswith(level)]
     return History([replace(op, f=op.f.split()[0]) for op in kept])
-
-
-def shopper() -> dict[NodeId, list[tuple[Any, ...]]]:
-    """The opening scenario: Kim writes a price and reads it twice, all at ONE."""
-    return {"c4": [("write ONE", "tea", "€4"), ("read ONE", "tea"), ("read ONE", "tea")]}
 
 
 def travels(run: Any, client: NodeId, visits: Sequence[tuple[float, NodeId]]) -> None:
@@ -886,26 +794,6 @@ def answered_of(history: Iterable[Operation], client: NodeId, span_ms: tuple[flo
     first_us, last_us = (ms * 1000 for ms in span_ms)
     told = [op.outcome == "ok" for op in history if op.client == client and first_us <= op.invoked_us < last_us]
     return round(100 * statistics.fmean(told)) if told else 0
-
-
-def quorum_choices(rows: Sequence[Mapping[str, Any]]) -> Any:
-    """Three grids over R and W, with controls that select the rows' ``n`` and ``length_ms``."""
-    from labkit.figures import charts
-
-    alt = charts.enable()
-    counts, lengths = (sorted({row[name] for row in rows}) for name in ("n", "length_ms"))
-    n = alt.param("n", value=counts[-1], bind=alt.binding_select(options=counts, name="Replicas (N): "))
-    length = alt.param(
-        "length_ms", value=lengths[-1], bind=alt.binding_radio(options=lengths, name="Partition (ms): ")
-    )
-    asked = {"reads": "Minority reads, %", "writes": "Majority writes, %", "oldest": "Maximum staleness, s"}
-    grids = [
-        charts.quorum_grid(rows, value, title=title)
-        .properties(title=title, width=190, height=170)
-        .transform_filter((alt.datum.n == n) & (alt.datum.length_ms == length))
-        for value, title in asked.items()
-    ]
-    return alt.hconcat(*grids).resolve_scale(color="independent").add_params(n, length)
 
 
 def each_of(function: Any, tasks: Iterable[tuple[Any, ...]]) -> list[dict[str, Any]]:

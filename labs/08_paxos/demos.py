@@ -105,20 +105,6 @@ def standalone(role: type[Node], id: NodeId, peers: Iterable[NodeId], **storage:
     return node_harness(LocalProgram.of(role), role.__name__, id, peers=peers, clients=clients, storage=storage)
 
 
-def later_ballots(run: Any) -> Any:
-    """Remove each proposer's first ballot, and disk writes. Earlier versions of notebook 08a call this."""
-    if run.violation:
-        return run
-    rows: list[Any] = []
-    is_later = False
-    for event in run.trace.of_kind("send", "deliver", "ok"):
-        if event.kind != "ok":  # a decision belongs to the message before it
-            is_later = event.data.ballot[0] > 1
-        if is_later:
-            rows.append(event)
-    return Trace(run.trace.nodes, rows)
-
-
 def decision_times(run: Any) -> dict[str, float]:
     """Time the first and the last decision. An undecided proposer counts with the length of the run."""
     times = [op.returned_us / 1000 if op.outcome == "ok" else run.now_ms for op in run.history]

@@ -190,26 +190,6 @@ def duplicate_cas() -> Outcome:
     ), f"For the duplicate, execute returned {result}."
 
 
-def replaced_entry() -> Outcome:
-    """A new leader replaces the entry that Ana is waiting for."""
-    node = _leader(Store)
-    node.deliver("ana", Request(7, "put", "x", "a"))
-    node.deliver("n3", AppendEntries(3, "n3", 0, 0, (LogEntry(3, ("ben", 1, "put", "x", "b")),), 1))
-    reply = node.sent_to("ana", Reply)
-    return "done" if reply.done else "retry", f"Ana received {reply}."
-
-
-def retry_number() -> Outcome:
-    """A client times out and retries."""
-    client = node_harness(LocalProgram.of(Clerk), "Clerk", "ana", peers=("n1", "n2", "n3"))
-    client.invoke("append", "x", "a")
-    client.fire("patience")
-    client.fire("pause")
-    (first_node, first), (next_node, retry) = client.sent
-    detail = f"The client sent #{first.number} to {first_node}, then #{retry.number} to {next_node}."
-    return "same" if first.number == retry.number else "next", detail
-
-
 def round_in_flight() -> Outcome:
     """Ben's read arrives while the round for Ana's read is in flight."""
     node = _leader(IndexStore)
@@ -224,19 +204,6 @@ def round_in_flight() -> Outcome:
         f"When the round was confirmed, the leader replied to {' and '.join(map(str.title, served)) or 'nobody'}."
     )
     return "yes" if "ben" in served else "no", detail
-
-
-def unapplied_index() -> Outcome:
-    """Look at a leader's data when a read is confirmed but its index is not yet applied."""
-    node = _leader(LateStore, ("ben", 1, "put", "door", "code 1"))
-    node.deliver("n2", AppendEntriesReply(2, True, 2))
-    node.deliver("ana", Request(1, "get", "door"))
-    node.deliver("n2", Pong(2, node.sent_to("n2", Ping).round))
-    early = dict(node.observe()["data"]).get("door")
-    node.fire("apply")
-    late = dict(node.observe()["data"]).get("door")
-    detail = f"The value was {early!r} when the round was confirmed, and {late!r} once the index was applied."
-    return "stale" if early != late else "correct", detail
 
 
 def lease_start() -> Outcome:
@@ -255,24 +222,6 @@ def lease_start() -> Outcome:
 
 def _snapshot(index: int, term: int, *sessions: tuple[str, int, Any]) -> Any:
     return lab09.Snapshot(index, term, (("data", (("x", "b"),)), ("sessions", sessions)))
-
-
-def duplicate_after_restore() -> Outcome:
-    """A node restarts from a snapshot and applies a duplicate of Ben's latest command."""
-    node = _follower(CountingStore, snapshot=_snapshot(8, 1, ("ben", 4, True)), log=())
-    node.deliver("n3", AppendEntries(1, "n3", 8, 1, (LogEntry(1, ("ben", 4, "cas", "x", ("a", "b"))),), 9))
-    result = node.observe()["last_result"]
-    detail = f"Ben's cas had returned True before the snapshot. Its duplicate returned {result}."
-    return {True: "original", None: "none"}.get(result, "executed"), detail
-
-
-def long_unapplied_log() -> Outcome:
-    """A node holds 1,000 entries, of which three are committed and applied."""
-    node = _follower(SnapshotStore)
-    entries = tuple(LogEntry(1, ("ana", number, "put", "x", "a")) for number in range(1, 1001))
-    node.deliver("n3", AppendEntries(1, "n3", 0, 0, entries, 3))
-    detail = f"The log has {size_of(entries):,} bytes, but only {size_of(entries[:3])} can be discarded."
-    return "yes" if node.observe()["snapshot"].last_included_index else "no", detail
 
 
 def skipped_entry() -> Outcome:

@@ -34,21 +34,3 @@ def requests(event: Event) -> str | None:
         case "fact", (("log entry", _), request):
             return f"executes {request.text}"
     return None
-
-
-def without_votes(run: Any) -> Any:
-    """Return the trace without its Prepares and Commits, except for the arrivals that cause an execution.
-
-    Notebooks of earlier releases use this.
-    """
-    if run.violation:
-        return run
-    replies = [event for event in run.trace.of_kind("send") if isinstance(event.data, Reply)]
-    executions = {(event.time_us, event.node) for event in replies}
-
-    def is_shown(event: Event) -> bool:
-        if not isinstance(event.data, Prepare | Commit):
-            return True
-        return event.kind == "deliver" and (event.time_us, event.node) in executions
-
-    return Trace(run.trace.nodes, [event for event in run.trace if is_shown(event)])

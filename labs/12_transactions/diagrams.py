@@ -82,14 +82,3 @@ def two_phase_commit() -> Trace:
 def messages(trace: Trace) -> set[Message]:
     """Return every message that was sent in a trace."""
     return {(event.node, event.peer, event.data) for event in trace.of_kind("send")}
-
-
-def in_doubt_at_restart(trace: Trace, coordinator: str) -> dict[str, list[str]]:
-    """Return the transactions that each participant had in doubt when the coordinator restarted."""
-    prepared: dict[str, list[str]] = {}
-    for event in trace:
-        if event.kind == "start" and event.node == coordinator and event.id > 1:
-            break
-        if event.kind == "save" and "prepared" in event.data:
-            prepared[event.node] = sorted(dict(event.data["prepared"]))
-    return dict(sorted(prepared.items()))

@@ -89,26 +89,6 @@ def wrapped(event: Event) -> str | None:
     return None
 
 
-def second_record(trace: Trace) -> Trace:
-    """Reduce a trace to the replication of its second record, the crashes, the election and the read.
-
-    Notebooks of earlier releases use this.
-    """
-    messages = {event.id for event in trace.of_kind("deliver") if _is_shown(event)}
-    kept, step_start = set(), 0
-    for index, event in enumerate(trace):
-        if event.kind in ("deliver", "timer", "invoke"):
-            step_start = index
-        if event.kind in ("send", "deliver") and event.id in messages:
-            kept |= {step_start, index}
-        elif event.kind in ("start", "crash"):
-            kept.add(index)
-    indexes = sorted(kept)
-    reduced = Trace(trace.nodes, [trace.rows[index] for index in indexes])
-    reduced.leadership = [(bisect_left(indexes, row), node, leads) for row, node, leads in trace.leadership]
-    return reduced
-
-
 def _is_shown(delivery: Event) -> bool:
     match delivery.data:
         case Produce(sequence=1):

@@ -489,16 +489,6 @@ def waiting_parcels(run: Any, from_ms: int, until_ms: int) -> list[dict[str, Any
     return rows
 
 
-def wrong_bill(coordinator: type[Coordinator]) -> Any:
-    """Draw a counterexample in which this single-partition coordinator produces a wrong bill."""
-    from labkit import spacetime
-
-    found = find_wrong_bill(coordinator)
-    if isinstance(found, str):
-        return print(found)
-    return spacetime(found, title="Counterexample: a wrong bill")
-
-
 def find_wrong_bill(coordinator: type[Coordinator]) -> Any:
     """Model-check this coordinator. Return a counterexample, or a message if there is none."""
     from labkit import System

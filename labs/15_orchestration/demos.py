@@ -195,18 +195,6 @@ def model_check(api: type[Node]) -> Found:
     return Found(None, (), 0, 0, False)
 
 
-def print_writes(found: Found) -> None:
-    """Print the violation that a search found, and the writes that led to it."""
-    print(found)
-    for step in found.schedule:
-        if isinstance(write := step.data, Write):
-            action = "delete" if write.pod.phase == "terminating" else "create"
-            version = f"version {write.resource_version}, term {write.term}"
-            print(f"  api receives from {step.source}: {action} {write.pod.name} ({version})")
-    if found.violation:
-        print(found.violation.what)
-
-
 def print_versions(found: Found, api: type[Node]) -> None:
     """Replay a counterexample of `model_check(api)`, and print the cause of each new resource version."""
     print(found)

@@ -15,7 +15,6 @@ Example = tuple[float, float, float, float, int]
 """One training reading: the four features, and 1 if hail followed or 0 if it did not."""
 
 GREENHOUSES = tuple(f"g{number:02d}" for number in range(1, 13))
-FEATURES = ("temperature", "humidity", "wind", "light drop")
 INITIAL_MODEL: Model = (0.0, 0.0, 0.0, 0.0, 0.0)
 LEARNING_RATE = 0.5
 L2_PENALTY = 0.001

@@ -217,13 +217,3 @@ def drift_chart(rows: Sequence[Row]) -> Any:
     lines = _loss_lines(rows, alt.X("round:Q"), "local steps").properties(width=170, height=190)
     panels = lines.facet(alt.Column("split:N", title=None, sort=splits))
     return finished(panels, rows, "Convergence of FedAvg")
-
-
-def traffic_chart(rows: Sequence[Row], centralized_kb: float) -> Any:
-    """Plot the excess loss against the traffic, and mark the cost of uploading all readings."""
-    alt = enable()
-    lines = _loss_lines(rows, alt.X("kB:Q", title="traffic (kB)"), "local steps")
-    upload = chart_of([{"kB": centralized_kb, "text": "centralized: upload all readings"}]).encode(x="kB:Q")
-    rule = upload.mark_rule(color=INK, strokeDash=[2, 3])
-    label = upload.mark_text(align="left", dx=5, color=INK).encode(y=alt.value(10), text="text:N")
-    return finished(alt.layer(lines, rule, label), rows, "Loss against traffic")

@@ -44,7 +44,6 @@ def your_analysis(name: str, tables: tuple[tuple[str, Any], ...], *arguments: An
     return json.dumps(to_plain(getattr(Analyses, name)(*frames, *arguments)))
 
 
-call_with_dataframes = your_analysis  # its earlier name
 
 
 def to_plain(value: Any) -> Any:
