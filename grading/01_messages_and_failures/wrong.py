@@ -5,18 +5,18 @@ from grading.authoring.answers import answer
 # -- 1.1 -------------------------------------------------------------------------------------------
 
 
-@answer("1.1", misconception="the message itself can go back", rejected_by="the reply carries the same text")
+@answer("1.1", misconception="the message itself can go back", rejected_by="echo_returns_the_text")
 def on_echo(self, source, request):
     self.send(source, request)
 
 
-@answer("1.1", misconception="everybody should hear it", rejected_by="one reply, to the one who asked")
+@answer("1.1", misconception="everybody should hear it", rejected_by="echo_answers_the_asker")
 def on_echo(self, source, request):
     self.send(source, EchoReply(request.text))
     self.broadcast(EchoReply(request.text))
 
 
-@answer("1.1", misconception="who asks the same again has its answer", rejected_by="one reply, to the one who asked")
+@answer("1.1", misconception="who asks the same again has its answer", rejected_by="echo_answers_the_asker")
 def on_echo(self, source, request):
     if getattr(self, "last", None) != (source, request.text):
         self.last = source, request.text
@@ -26,45 +26,45 @@ def on_echo(self, source, request):
 # -- 1.2 -------------------------------------------------------------------------------------------
 
 
-@answer("1.2", misconception="a name and a count are enough", rejected_by="a restart repeats no id")
+@answer("1.2", misconception="a name and a count are enough", rejected_by="ids_differ_over_restarts")
 def new_id(self):
     return f"{self.id}-{self.made}"
 
 
-@answer("1.2", misconception="boots and count are enough", rejected_by="two nodes never make the same id")
+@answer("1.2", misconception="boots and count are enough", rejected_by="ids_differ_between_nodes")
 def new_id(self):
     return f"{self.boots}-{self.made}"
 
 
 @answer(
-    "1.2", misconception="parts need nothing between them", rejected_by="two nodes never make the same id"
+    "1.2", misconception="parts need nothing between them", rejected_by="ids_differ_between_nodes"
 )
 def new_id(self):
     return f"{self.id}{self.boots}{self.made}"
 
 
-@answer("1.2", misconception="time never stands still", rejected_by="one node never repeats an id")
+@answer("1.2", misconception="time never stands still", rejected_by="ids_differ_in_one_life")
 def new_id(self):
     return f"{self.id}-{self.now_ms}"
 
 
-@answer("1.2", misconception="a small random number is unique", rejected_by="one node never repeats an id")
+@answer("1.2", misconception="a small random number is unique", rejected_by="ids_differ_in_one_life")
 def new_id(self):
     return f"{self.id}-{self.random.randrange(10_000)}"
 
 
-@answer("1.2", misconception="somebody must hand out the numbers", rejected_by="an id takes no other node")
+@answer("1.2", misconception="somebody must hand out the numbers", rejected_by="ids_need_nobody")
 def new_id(self):
     self.broadcast(NewId())
     return f"{self.id}-{self.boots}-{self.made}"
 
 
-@answer("1.2", misconception="a thousand ids are enough for a life", rejected_by="a restart repeats no id")
+@answer("1.2", misconception="a thousand ids are enough for a life", rejected_by="ids_differ_over_restarts")
 def new_id(self):
     return f"{self.id}-{1_000 * self.boots + self.made}"
 
 
-@answer("1.2", misconception="one dash separates three parts", rejected_by="two nodes never make the same id")
+@answer("1.2", misconception="one dash separates three parts", rejected_by="ids_differ_between_nodes")
 def new_id(self):
     return f"{self.id}{self.boots}-{self.made}"
 
@@ -72,7 +72,7 @@ def new_id(self):
 @answer(
     "1.2",
     misconception="a class counts for all its nodes",
-    rejected_by="two nodes never make the same id",
+    rejected_by="ids_differ_between_nodes",
 )
 def new_id(self):
     IdServer.total = getattr(IdServer, "total", 0) + 1
@@ -82,7 +82,7 @@ def new_id(self):
 # -- 1.3 -------------------------------------------------------------------------------------------
 
 
-@answer("1.3", misconception="append is put", rejected_by="append adds to the end, and tells the new text")
+@answer("1.3", misconception="append is put", rejected_by="append_adds_to_the_end")
 def apply(self, request):
     if request.f == "get":
         return self.tabs.get(request.key)
@@ -93,7 +93,7 @@ def apply(self, request):
 @answer(
     "1.3",
     misconception="nothing is an empty text",
-    rejected_by="get reads what was written, and nothing else",
+    rejected_by="get_reads_the_latest",
 )
 def apply(self, request):
     if request.f == "get":
@@ -105,7 +105,7 @@ def apply(self, request):
     return self.tabs[request.key]
 
 
-@answer("1.3", misconception="there is one tab", rejected_by="each key has a text of its own")
+@answer("1.3", misconception="there is one tab", rejected_by="keys_are_independent")
 def apply(self, request):
     if request.f == "get":
         return self.tabs.get("tab")
@@ -119,7 +119,7 @@ def apply(self, request):
 @answer(
     "1.3",
     misconception="the same order again is a copy",
-    rejected_by="append adds to the end, and tells the new text",
+    rejected_by="append_adds_to_the_end",
 )
 def apply(self, request):
     text = self.tabs.get(request.key)
@@ -133,7 +133,7 @@ def apply(self, request):
     return self.tabs[request.key]
 
 
-@answer("1.3", misconception="appending nothing does nothing", rejected_by="append adds to the end, and tells the new text")
+@answer("1.3", misconception="appending nothing does nothing", rejected_by="append_adds_to_the_end")
 def apply(self, request):
     if request.f == "put":
         self.tabs[request.key] = request.value
@@ -143,7 +143,7 @@ def apply(self, request):
     return self.tabs.get(request.key)
 
 
-@answer("1.3", misconception="looking at a tab opens it", rejected_by="get reads what was written, and nothing else")
+@answer("1.3", misconception="looking at a tab opens it", rejected_by="get_reads_the_latest")
 def apply(self, request):
     if request.f == "get":
         found = self.tabs.get(request.key)
@@ -159,7 +159,7 @@ def apply(self, request):
 # -- 1.4 -------------------------------------------------------------------------------------------
 
 
-@answer("1.4", misconception="messages arrive", rejected_by="it watches the clock while it waits")
+@answer("1.4", misconception="messages arrive", rejected_by="request_sets_a_timer")
 def on_invoke(self, operation):
     self.number += 1
     self.tries = 1
@@ -168,7 +168,7 @@ def on_invoke(self, operation):
     self.send(self.server, self.request)
 
 
-@answer("1.4", misconception="one number is enough", rejected_by="each operation has a number of its own")
+@answer("1.4", misconception="one number is enough", rejected_by="requests_are_numbered")
 def on_invoke(self, operation):
     self.number = 1
     self.tries = 1
@@ -179,7 +179,7 @@ def on_invoke(self, operation):
 
 
 @answer(
-    "1.4", misconception="every client is the same session", rejected_by="the request says what was asked"
+    "1.4", misconception="every client is the same session", rejected_by="request_carries_the_operation"
 )
 def on_invoke(self, operation):
     self.number += 1
@@ -193,7 +193,7 @@ def on_invoke(self, operation):
 @answer(
     "1.4",
     misconception="the first request is no try",
-    rejected_by="what the other two methods need is kept",
+    rejected_by="request_is_kept",
 )
 def on_invoke(self, operation):
     self.number, self.tries, self.pending = self.number + 1, 0, operation
@@ -202,7 +202,7 @@ def on_invoke(self, operation):
     self.set_timer("retry", RETRY_MS)
 
 
-@answer("1.4", misconception="tries are counted for the client, not for the operation", rejected_by="each operation has all its tries")
+@answer("1.4", misconception="tries are counted for the client, not for the operation", rejected_by="tries_begin_anew")
 def on_invoke(self, operation):
     self.number += 1
     self.pending, self.tries = operation, self.tries or 1
@@ -211,7 +211,7 @@ def on_invoke(self, operation):
     self.set_timer("retry", RETRY_MS)
 
 
-@answer("1.4", misconception="the same order again is the same operation", rejected_by="each operation has a number of its own")
+@answer("1.4", misconception="the same order again is the same operation", rejected_by="requests_are_numbered")
 def on_invoke(self, operation):
     last = getattr(self, "request", None)
     if last is None or (last.f, last.key, last.value) != (operation.f, operation.key, operation.value):
@@ -223,7 +223,7 @@ def on_invoke(self, operation):
     self.set_timer("retry", RETRY_MS)
 
 
-@answer("1.4", misconception="only what changes something is counted", rejected_by="each operation has a number of its own")
+@answer("1.4", misconception="only what changes something is counted", rejected_by="requests_are_numbered")
 def on_invoke(self, operation):
     if operation.f != "get" or self.number == 0:
         self.number += 1
@@ -248,7 +248,7 @@ def on_invoke(self, operation):
 # -- 1.5 -------------------------------------------------------------------------------------------
 
 
-@answer("1.5", misconception="a retry is a new request", rejected_by="no reply: the same request again")
+@answer("1.5", misconception="a retry is a new request", rejected_by="retry_repeats_the_request")
 def on_timer(self, name):
     if self.tries == TRIES_MAX:
         self.give_up(self.pending)
@@ -262,7 +262,7 @@ def on_timer(self, name):
     self.set_timer("retry", RETRY_MS)
 
 
-@answer("1.5", misconception="silence means failure", rejected_by="after the last try, nobody knows")
+@answer("1.5", misconception="silence means failure", rejected_by="silence_is_unknown")
 def on_timer(self, name):
     if self.tries == TRIES_MAX:
         self.fail(self.pending)
@@ -283,7 +283,7 @@ def on_timer(self, name):
     self.set_timer("retry", RETRY_MS)
 
 
-@answer("1.5", misconception="the first try does not count", rejected_by="after the last try, nobody knows")
+@answer("1.5", misconception="the first try does not count", rejected_by="silence_is_unknown")
 def on_timer(self, name):
     if self.tries > TRIES_MAX:
         self.give_up(self.pending)
@@ -294,7 +294,7 @@ def on_timer(self, name):
     self.set_timer("retry", RETRY_MS)
 
 
-@answer("1.5", misconception="a timer goes on by itself", rejected_by="no reply: the same request again")
+@answer("1.5", misconception="a timer goes on by itself", rejected_by="retry_repeats_the_request")
 def on_timer(self, name):
     if self.tries == TRIES_MAX:
         self.give_up(self.pending)
@@ -304,7 +304,7 @@ def on_timer(self, name):
     self.send(self.server, self.request)
 
 
-@answer("1.5", misconception="giving up ends the timer", rejected_by="after the last try, nobody knows")
+@answer("1.5", misconception="giving up ends the timer", rejected_by="silence_is_unknown")
 def on_timer(self, name):
     self.set_timer("retry", RETRY_MS)
     if self.tries < TRIES_MAX:
@@ -315,7 +315,7 @@ def on_timer(self, name):
         self.pending = None
 
 
-@answer("1.5", misconception="a get that nobody answered did not happen", rejected_by="after the last try, nobody knows")
+@answer("1.5", misconception="a get that nobody answered did not happen", rejected_by="silence_is_unknown")
 def on_timer(self, name):
     if self.tries == TRIES_MAX:
         if self.pending.f == "get":
@@ -329,7 +329,7 @@ def on_timer(self, name):
     self.set_timer("retry", RETRY_MS)
 
 
-@answer("1.5", misconception="no answer means that nothing is there", rejected_by="after the last try, nobody knows")
+@answer("1.5", misconception="no answer means that nothing is there", rejected_by="silence_is_unknown")
 def on_timer(self, name):
     if self.tries == TRIES_MAX:
         if self.pending.f == "get":
@@ -363,7 +363,7 @@ def on_timer(self, name):
 
 
 @answer(
-    "1.6", misconception="any reply is my reply", rejected_by="an answer to an earlier question is no answer"
+    "1.6", misconception="any reply is my reply", rejected_by="stale_replies_are_ignored"
 )
 def on_reply(self, reply):
     if self.pending is not None:
@@ -373,7 +373,7 @@ def on_reply(self, reply):
 
 
 @answer(
-    "1.6", misconception="a timer that is not needed does no harm", rejected_by="the reply ends the operation"
+    "1.6", misconception="a timer that is not needed does no harm", rejected_by="reply_completes"
 )
 def on_reply(self, reply):
     if self.pending is not None and reply.number == self.number:
@@ -393,7 +393,7 @@ def on_reply(self, reply):
 @answer(
     "1.6",
     misconception="a stale reply means that all is well",
-    rejected_by="an answer to an earlier question is no answer",
+    rejected_by="stale_replies_are_ignored",
 )
 def on_reply(self, reply):
     self.cancel_timer("retry")
@@ -402,7 +402,7 @@ def on_reply(self, reply):
         self.pending = None
 
 
-@answer("1.6", misconception="a stale reply means that the server needs a reminder", rejected_by="an answer to an earlier question is no answer")
+@answer("1.6", misconception="a stale reply means that the server needs a reminder", rejected_by="stale_replies_are_ignored")
 def on_reply(self, reply):
     if self.pending is None:
         return
@@ -414,7 +414,7 @@ def on_reply(self, reply):
     self.pending = None
 
 
-@answer("1.6", misconception="a stale reply is a sign of life, so wait longer", rejected_by="an answer to an earlier question is no answer")
+@answer("1.6", misconception="a stale reply is a sign of life, so wait longer", rejected_by="stale_replies_are_ignored")
 def on_reply(self, reply):
     if self.pending is None:
         return
@@ -442,7 +442,7 @@ def on_reply(self, reply):
 @answer(
     "1.7",
     misconception="the network delivers once",
-    rejected_by="a request that comes twice is executed once",
+    rejected_by="duplicates_do_not_run",
 )
 def on_request(self, source, request):
     self.send(source, Reply(request.session, request.number, self.apply(request)))
@@ -462,7 +462,7 @@ def on_request(self, source, request):
 
 
 @answer(
-    "1.7", misconception="only an equal number is a copy", rejected_by="an old copy never comes to life again"
+    "1.7", misconception="only an equal number is a copy", rejected_by="old_duplicates_do_not_run"
 )
 def on_request(self, source, request):
     last = self.answered.get(request.session)
@@ -473,7 +473,7 @@ def on_request(self, source, request):
 
 
 @answer(
-    "1.7", misconception="numbers are unique over all clients", rejected_by="each session counts for itself"
+    "1.7", misconception="numbers are unique over all clients", rejected_by="sessions_are_independent"
 )
 def on_request(self, source, request):
     last = self.answered.get("last")
@@ -498,7 +498,7 @@ def on_request(self, source, request):
         self.send(source, last)
 
 
-@answer("1.7", misconception="remember everything", rejected_by="the memory does not grow with every request")
+@answer("1.7", misconception="remember everything", rejected_by="memory_is_bounded")
 def on_request(self, source, request):
     mark = f"{request.session} {request.number}"
     if mark not in self.answered:
@@ -507,7 +507,7 @@ def on_request(self, source, request):
 
 
 @answer(
-    "1.7", misconception="one client at a time", rejected_by="in any order, with any copies, each order once"
+    "1.7", misconception="one client at a time", rejected_by="once_in_any_order"
 )
 def on_request(self, source, request):
     last = self.answered.get(request.session)
@@ -518,7 +518,7 @@ def on_request(self, source, request):
         self.send(source, last)
 
 
-@answer("1.7", misconception="the next number is one higher", rejected_by="a number may be missing")
+@answer("1.7", misconception="the next number is one higher", rejected_by="gaps_are_no_matter")
 def on_request(self, source, request):
     last = self.answered.get(request.session)
     if request.number == (last.number if last else 0) + 1:
@@ -528,7 +528,7 @@ def on_request(self, source, request):
         self.send(source, last)
 
 
-@answer("1.7", misconception="a sender is a session", rejected_by="each session counts for itself")
+@answer("1.7", misconception="a sender is a session", rejected_by="sessions_are_independent")
 def on_request(self, source, request):
     last = self.answered.get(source)
     if last is None or request.number > last.number:
@@ -541,7 +541,7 @@ def on_request(self, source, request):
 @answer(
     "1.7",
     misconception="every request is owed an answer",
-    rejected_by="an old copy never comes to life again",
+    rejected_by="old_duplicates_do_not_run",
 )
 def on_request(self, source, request):
     last = self.answered.get(request.session)
@@ -551,7 +551,7 @@ def on_request(self, source, request):
     self.send(source, last)
 
 
-@answer("1.7", misconception="a put has no result, so there is nothing to remember", rejected_by="a request that comes twice is executed once")
+@answer("1.7", misconception="a put has no result, so there is nothing to remember", rejected_by="duplicates_do_not_run")
 def on_request(self, source, request):
     last = self.answered.get(request.session)
     if last is None or request.number > last.number:
@@ -562,7 +562,7 @@ def on_request(self, source, request):
         self.send(source, last)
 
 
-@answer("1.7", misconception="a request comes twice at most", rejected_by="the second copy gets the first answer again")
+@answer("1.7", misconception="a request comes twice at most", rejected_by="duplicates_get_the_same_reply")
 def on_request(self, source, request):
     again = self.__dict__.setdefault("again", set())
     last = self.answered.get(request.session)
@@ -596,14 +596,14 @@ def on_request(self, source, request):
 @answer(
     "1.9",
     misconception="the reply first, the disk when there is time",
-    rejected_by="it saves before it answers",
+    rejected_by="saves_before_it_answers",
 )
 def on_request(self, source, request):
     AtMostOnceServer.on_request(self, source, request)
     self.storage.save(tabs=pairs(self.tabs), answered=pairs(self.answered))
 
 
-@answer("1.9", misconception="only the data matters", rejected_by="tabs and answers are saved together")
+@answer("1.9", misconception="only the data matters", rejected_by="saves_both_at_once")
 def on_request(self, source, request):
     last = self.answered.get(request.session)
     if last is None or request.number > last.number:
@@ -615,7 +615,7 @@ def on_request(self, source, request):
 
 
 @answer(
-    "1.9", misconception="two saves are as good as one", rejected_by="tabs and answers are saved together"
+    "1.9", misconception="two saves are as good as one", rejected_by="saves_both_at_once"
 )
 def on_request(self, source, request):
     last = self.answered.get(request.session)
@@ -628,13 +628,13 @@ def on_request(self, source, request):
         self.send(source, last)
 
 
-@answer("1.9", misconception="an attribute is safe enough", rejected_by="it saves before it answers")
+@answer("1.9", misconception="an attribute is safe enough", rejected_by="saves_before_it_answers")
 def on_request(self, source, request):
     AtMostOnceServer.on_request(self, source, request)
 
 
 @answer(
-    "1.9", misconception="the disk remembers, so the server need not", rejected_by="at most once still holds"
+    "1.9", misconception="the disk remembers, so the server need not", rejected_by="durable_duplicates_do_not_run"
 )
 def on_request(self, source, request):
     reply = Reply(request.session, request.number, self.apply(request))
@@ -643,7 +643,7 @@ def on_request(self, source, request):
     self.send(source, reply)
 
 
-@answer("1.9", misconception="a write that changes nothing need not be saved", rejected_by="a copy from before the crash is not executed again")
+@answer("1.9", misconception="a write that changes nothing need not be saved", rejected_by="duplicates_survive")
 def on_request(self, source, request):
     last = self.answered.get(request.session)
     if last and request.number < last.number:
@@ -657,7 +657,7 @@ def on_request(self, source, request):
     self.send(source, last)
 
 
-@answer("1.9", misconception="a get leaves nothing to save", rejected_by="a copy from before the crash is not executed again")
+@answer("1.9", misconception="a get leaves nothing to save", rejected_by="duplicates_survive")
 def on_request(self, source, request):
     last = self.answered.get(request.session)
     if last is None or request.number > last.number:
@@ -669,7 +669,7 @@ def on_request(self, source, request):
         self.send(source, last)
 
 
-@answer("1.9", misconception="who found nothing has nothing to lose", rejected_by="a copy from before the crash is not executed again")
+@answer("1.9", misconception="who found nothing has nothing to lose", rejected_by="duplicates_survive")
 def on_request(self, source, request):
     last = self.answered.get(request.session)
     if last is None or request.number > last.number:
@@ -681,7 +681,7 @@ def on_request(self, source, request):
         self.send(source, last)
 
 
-@answer("1.9", misconception="the last answer is the one that may be asked for again", rejected_by="a copy from before the crash is not executed again")
+@answer("1.9", misconception="the last answer is the one that may be asked for again", rejected_by="duplicates_survive")
 def on_request(self, source, request):
     last = self.answered.get(request.session)
     if last is None or request.number > last.number:
@@ -715,13 +715,13 @@ def on_request(self, source, request):
 @answer(
     "1.8",
     misconception="the tabs are all there is",
-    rejected_by="a copy from before the crash is still a copy",
+    rejected_by="answers_are_recovered",
 )
 def recover(self):
     self.tabs = dict(self.storage.get("tabs", ()))
 
 
-@answer("1.8", misconception="starting again means starting empty", rejected_by="the tabs are there again")
+@answer("1.8", misconception="starting again means starting empty", rejected_by="tabs_are_recovered")
 def recover(self):
     pass
 
@@ -729,7 +729,7 @@ def recover(self):
 @answer(
     "1.8",
     misconception="there is always something on the disk",
-    rejected_by="a first boot begins with nothing",
+    rejected_by="first_boot_is_empty",
 )
 def recover(self):
     self.tabs = dict(self.storage.get("tabs"))
@@ -737,21 +737,21 @@ def recover(self):
 
 
 @answer(
-    "1.8", misconception="what was saved is what it was", rejected_by="a recovered server goes on working"
+    "1.8", misconception="what was saved is what it was", rejected_by="recovered_server_works"
 )
 def recover(self):
     self.tabs = self.storage.get("tabs", {})
     self.answered = self.storage.get("answered", {})
 
 
-@answer("1.8", misconception="without tabs there is nothing to remember", rejected_by="a copy from before the crash is still a copy")
+@answer("1.8", misconception="without tabs there is nothing to remember", rejected_by="answers_are_recovered")
 def recover(self):
     if self.storage.get("tabs"):
         self.tabs = dict(self.storage.get("tabs"))
         self.answered = dict(self.storage.get("answered"))
 
 
-@answer("1.8", misconception="an empty tab is no tab", rejected_by="the tabs are there again")
+@answer("1.8", misconception="an empty tab is no tab", rejected_by="tabs_are_recovered")
 def recover(self):
     self.tabs = {k: v for k, v in self.storage.get("tabs", ()) if v}
     self.answered = dict(self.storage.get("answered", ()))

@@ -6,7 +6,7 @@ from grading.authoring.answers import answer, edit
 
 
 @answer(
-    "2.1", misconception="a receipt is no event of mine", rejected_by="a letter comes later than it was sent"
+    "2.1", misconception="a receipt is no event of mine", rejected_by="lamport_believes_letters"
 )
 def next_time(self, received):
     if received is None:
@@ -16,27 +16,27 @@ def next_time(self, received):
     return self.time
 
 
-@answer("2.1", misconception="my own count is enough", rejected_by="a letter comes later than it was sent")
+@answer("2.1", misconception="my own count is enough", rejected_by="lamport_believes_letters")
 def next_time(self, received):
     self.time += 1
     return self.time
 
 
-@answer("2.1", misconception="a letter sets the clock", rejected_by="each event is later than the one before")
+@answer("2.1", misconception="a letter sets the clock", rejected_by="lamport_goes_on")
 def next_time(self, received):
     self.time = (self.time if received is None else received) + 1
     return self.time
 
 
 @answer(
-    "2.1", misconception="the clock need not remember", rejected_by="each event is later than the one before"
+    "2.1", misconception="the clock need not remember", rejected_by="lamport_goes_on"
 )
 def next_time(self, received):
     return max(self.time, received or 0) + 1
 
 
 @answer(
-    "2.1", misconception="an old letter takes no time", rejected_by="each event is later than the one before"
+    "2.1", misconception="an old letter takes no time", rejected_by="lamport_goes_on"
 )
 def next_time(self, received):
     if received is None:
@@ -46,7 +46,7 @@ def next_time(self, received):
     return self.time
 
 
-@answer("2.1", misconception="times add up", rejected_by="it counts by one from the later of the two")
+@answer("2.1", misconception="times add up", rejected_by="lamport_counts_by_one")
 def next_time(self, received):
     self.time += (received or 0) + 1
     return self.time
@@ -55,7 +55,7 @@ def next_time(self, received):
 @answer(
     "2.1",
     misconception="first count, then believe the letter",
-    rejected_by="a letter comes later than it was sent",
+    rejected_by="lamport_believes_letters",
 )
 def next_time(self, received):
     self.time = max(self.time + 1, received or 0)
@@ -68,7 +68,7 @@ def next_time(self, received):
 @answer(
     "2.2",
     misconception="a receipt does not count",
-    rejected_by="a receipt knows all that the letter knew, and itself",
+    rejected_by="vector_merges",
 )
 def next_vector(self, received):
     known = list(self.vector)
@@ -83,7 +83,7 @@ def next_vector(self, received):
 @answer(
     "2.2",
     misconception="the letter's vector is the newer one",
-    rejected_by="a receipt knows all that the letter knew, and itself",
+    rejected_by="vector_merges",
 )
 def next_vector(self, received):
     known = list(received or self.vector)
@@ -95,7 +95,7 @@ def next_vector(self, received):
 @answer(
     "2.2",
     misconception="knowledge adds up",
-    rejected_by="a receipt knows all that the letter knew, and itself",
+    rejected_by="vector_merges",
 )
 def next_vector(self, received):
     known = [a + b for a, b in zip(self.vector, received or (0,) * len(self.vector))]
@@ -107,7 +107,7 @@ def next_vector(self, received):
 @answer(
     "2.2",
     misconception="the larger vector wins",
-    rejected_by="a receipt knows all that the letter knew, and itself",
+    rejected_by="vector_merges",
 )
 def next_vector(self, received):
     known = list(max(self.vector, received or self.vector))
@@ -119,7 +119,7 @@ def next_vector(self, received):
 @answer(
     "2.2",
     misconception="a receipt is two events",
-    rejected_by="a receipt knows all that the letter knew, and itself",
+    rejected_by="vector_merges",
 )
 def next_vector(self, received):
     known = list(self.vector)
@@ -134,14 +134,14 @@ def next_vector(self, received):
 @answer(
     "2.2",
     misconception="everybody's clock ticks",
-    rejected_by="an event of one's own counts in one's own place",
+    rejected_by="vector_counts_own",
 )
 def next_vector(self, received):
     self.vector = tuple(max(a, b) + 1 for a, b in zip(self.vector, received or self.vector))
     return self.vector
 
 
-@answer("2.2", misconception="I am the first", rejected_by="an event of one's own counts in one's own place")
+@answer("2.2", misconception="I am the first", rejected_by="vector_counts_own")
 def next_vector(self, received):
     known = list(map(max, self.vector, received or self.vector))
     known[0] += 1
@@ -152,7 +152,7 @@ def next_vector(self, received):
 @answer(
     "2.2",
     misconception="only my event, the vector need not remember letters",
-    rejected_by="vectors: smaller exactly if it happened before",
+    rejected_by="vector_clock_condition",
 )
 def next_vector(self, received):
     own = list(self.vector)
@@ -167,7 +167,7 @@ def next_vector(self, received):
 @answer(
     "2.3",
     misconception="tuples compare themselves",
-    rejected_by="concurrent: each has something that the other has not",
+    rejected_by="compare_concurrent",
 )
 def compare(left, right):
     if left == right:
@@ -178,7 +178,7 @@ def compare(left, right):
 @answer(
     "2.3",
     misconception="before means smaller everywhere",
-    rejected_by="before: nowhere larger, and somewhere smaller",
+    rejected_by="compare_before",
 )
 def compare(left, right):
     if left == right:
@@ -193,7 +193,7 @@ def compare(left, right):
 @answer(
     "2.3",
     misconception="who knows more is later",
-    rejected_by="concurrent: each has something that the other has not",
+    rejected_by="compare_concurrent",
 )
 def compare(left, right):
     if left == right:
@@ -203,7 +203,7 @@ def compare(left, right):
     return Order.BEFORE if sum(left) < sum(right) else Order.AFTER
 
 
-@answer("2.3", misconception="an event is before itself", rejected_by="a vector is the same as itself")
+@answer("2.3", misconception="an event is before itself", rejected_by="compare_same")
 def compare(left, right):
     if all(a <= b for a, b in zip(left, right)):
         return Order.BEFORE
@@ -215,7 +215,7 @@ def compare(left, right):
 @answer(
     "2.3",
     misconception="what is not before is after",
-    rejected_by="concurrent: each has something that the other has not",
+    rejected_by="compare_concurrent",
 )
 def compare(left, right):
     if left == right:
@@ -226,7 +226,7 @@ def compare(left, right):
 @answer(
     "2.3",
     misconception="before and after, the wrong way round",
-    rejected_by="compare finds the past of real events",
+    rejected_by="compare_on_events",
 )
 def compare(left, right):
     ahead = any(a > b for a, b in zip(left, right))
@@ -239,7 +239,7 @@ def compare(left, right):
 @answer(
     "2.3",
     misconception="somewhere smaller is before",
-    rejected_by="concurrent: each has something that the other has not",
+    rejected_by="compare_concurrent",
 )
 def compare(left, right):
     if left == right:
@@ -255,7 +255,7 @@ def compare(left, right):
 @answer(
     "2.4",
     misconception="the wall is right",
-    rejected_by="within one millisecond, and before an old wall, it counts",
+    rejected_by="hybrid_counts",
 )
 def next_hybrid(self, received):
     self.l, self.c = self.wall_ms(), 0
@@ -265,7 +265,7 @@ def next_hybrid(self, received):
 @answer(
     "2.4",
     misconception="a good wall needs no letters",
-    rejected_by="a receipt is later than its letter and than all before",
+    rejected_by="hybrid_receives",
 )
 def next_hybrid(self, received):
     wall = self.wall_ms()
@@ -276,7 +276,7 @@ def next_hybrid(self, received):
 @answer(
     "2.4",
     misconception="the count goes on for ever",
-    rejected_by="where the wall has gone on, it is what the wall says",
+    rejected_by="hybrid_follows_the_wall",
 )
 def next_hybrid(self, received):
     l, c = max((self.l, self.c), received or (0, 0))
@@ -287,7 +287,7 @@ def next_hybrid(self, received):
 @answer(
     "2.4",
     misconception="a time that comes from elsewhere begins at zero",
-    rejected_by="a receipt is later than its letter and than all before",
+    rejected_by="hybrid_receives",
 )
 def next_hybrid(self, received):
     latest = max(self.l, (received or (0, 0))[0], self.wall_ms())
@@ -298,7 +298,7 @@ def next_hybrid(self, received):
 @answer(
     "2.4",
     misconception="of equal times my own count goes on",
-    rejected_by="a receipt is later than its letter and than all before",
+    rejected_by="hybrid_receives",
 )
 def next_hybrid(self, received):
     l, c = received or (0, 0)
@@ -316,7 +316,7 @@ def next_hybrid(self, received):
 @answer(
     "2.4",
     misconception="Lamport's clock in milliseconds",
-    rejected_by="within one millisecond, and before an old wall, it counts",
+    rejected_by="hybrid_counts",
 )
 def next_hybrid(self, received):
     self.l = max(self.l + 1, (received or (0, 0))[0] + 1, self.wall_ms())
@@ -327,7 +327,7 @@ def next_hybrid(self, received):
 @answer(
     "2.4",
     misconception="the same millisecond is a new time",
-    rejected_by="within one millisecond, and before an old wall, it counts",
+    rejected_by="hybrid_counts",
 )
 def next_hybrid(self, received):
     wall = self.wall_ms()
@@ -339,7 +339,7 @@ def next_hybrid(self, received):
 @answer(
     "2.4",
     misconception="each letter moves the time on",
-    rejected_by="hybrid: never ahead of the fastest wall it can know of",
+    rejected_by="hybrid_stays_near",
 )
 def next_hybrid(self, received):
     wall = self.wall_ms()
@@ -353,7 +353,7 @@ def next_hybrid(self, received):
 @answer(
     "2.4",
     misconception="a clock that was set back is the new truth",
-    rejected_by="hybrid: later than all that happened before, on wrong clocks too",
+    rejected_by="hybrid_clock_condition",
 )
 def next_hybrid(self, received):
     wall = self.wall_ms()
@@ -365,7 +365,7 @@ def next_hybrid(self, received):
     return self.l, self.c
 
 
-@answer("2.4", misconception="what the wall says is new", rejected_by="a receipt is later than its letter and than all before")
+@answer("2.4", misconception="what the wall says is new", rejected_by="hybrid_receives")
 def next_hybrid(self, received):
     wall, (l, c) = self.wall_ms(), received or (0, 0)
     latest = max(self.l, l, wall)
@@ -456,6 +456,6 @@ def next_hybrid(self, received):
 edit(
     "2.4",
     misconception="the clock ignores physical time",
-    rejected_by="where the wall has gone on, it is what the wall says",
+    rejected_by="hybrid_follows_the_wall",
     replace=[("self.wall_ms()", "0")],
 )

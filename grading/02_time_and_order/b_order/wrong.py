@@ -8,7 +8,7 @@ from grading.authoring.answers import answer
 @answer(
     "2.5",
     misconception="the order of each author is enough",
-    rejected_by="not before what its author had read",
+    rejected_by="author_had_read",
 )
 def may_deliver(self, post):
     author = self.members.index(post.author)
@@ -18,7 +18,7 @@ def may_deliver(self, post):
 @answer(
     "2.5",
     misconception="newer than what I have is enough",
-    rejected_by="of each author, the next post and no other",
+    rejected_by="author_by_author",
 )
 def may_deliver(self, post):
     author = self.members.index(post.author)
@@ -26,7 +26,7 @@ def may_deliver(self, post):
     return post.clock[author] > self.count[author] and all(post.clock[p] <= self.count[p] for p in others)
 
 
-@answer("2.5", misconception="a copy does no harm", rejected_by="of each author, the next post and no other")
+@answer("2.5", misconception="a copy does no harm", rejected_by="author_by_author")
 def may_deliver(self, post):
     author = self.members.index(post.author)
     return all(
@@ -37,7 +37,7 @@ def may_deliver(self, post):
 @answer(
     "2.5",
     misconception="reader and author must have read the same",
-    rejected_by="the reader may have read more than the author",
+    rejected_by="reader_knows_more",
 )
 def may_deliver(self, post):
     author = self.members.index(post.author)
@@ -49,13 +49,13 @@ def may_deliver(self, post):
 @answer(
     "2.5",
     misconception="the sum tells how many are missing",
-    rejected_by="the reader may have read more than the author",
+    rejected_by="reader_knows_more",
 )
 def may_deliver(self, post):
     return sum(post.clock) == sum(self.count) + 1
 
 
-@answer("2.5", misconception="what I know is all there is", rejected_by="not before what its author had read")
+@answer("2.5", misconception="what I know is all there is", rejected_by="author_had_read")
 def may_deliver(self, post):
     author = self.members.index(post.author)
     return post.clock[author] == self.count[author] + 1 and post.clock[self.place] <= self.count[self.place]
@@ -74,13 +74,13 @@ def may_deliver(self, post):
     )
 
 
-@answer("2.5", misconception="as many as the author had read are enough", rejected_by="not before what its author had read")
+@answer("2.5", misconception="as many as the author had read are enough", rejected_by="author_had_read")
 def may_deliver(self, post):
     author = self.members.index(post.author)
     return post.clock[author] == self.count[author] + 1 and sum(post.clock) <= sum(self.count) + 1
 
 
-@answer("2.5", misconception="who has read something of everybody misses nothing", rejected_by="not before what its author had read")
+@answer("2.5", misconception="who has read something of everybody misses nothing", rejected_by="author_had_read")
 def may_deliver(self, post):
     author = self.members.index(post.author)
     others = [p for p in range(len(self.members)) if p != author and post.clock[p]]
@@ -93,7 +93,7 @@ def may_deliver(self, post):
 @answer(
     "2.6",
     misconception="one pass through the queue",
-    rejected_by="what waits is read when its turn comes, in whatever order it came",
+    rejected_by="chain_in_any_order",
 )
 def on_post(self, post):
     author = self.members.index(post.author)
@@ -109,7 +109,7 @@ def on_post(self, post):
 @answer(
     "2.6",
     misconception="the queue is asked once, after a delivery",
-    rejected_by="what waits is read when its turn comes, in whatever order it came",
+    rejected_by="chain_in_any_order",
 )
 def on_post(self, post):
     author = self.members.index(post.author)
@@ -128,7 +128,7 @@ def on_post(self, post):
 @answer(
     "2.6",
     misconception="all that may be read now may still be read after the first",
-    rejected_by="what waits is read when its turn comes, in whatever order it came",
+    rejected_by="chain_in_any_order",
 )
 def on_post(self, post):
     author = self.members.index(post.author)
@@ -144,7 +144,7 @@ def on_post(self, post):
 @answer(
     "2.6",
     misconception="what comes too early is lost",
-    rejected_by="what waits is read when its turn comes, in whatever order it came",
+    rejected_by="chain_in_any_order",
 )
 def on_post(self, post):
     if self.may_deliver(post):
@@ -154,7 +154,7 @@ def on_post(self, post):
 @answer(
     "2.6",
     misconception="the queue is for what came before this",
-    rejected_by="what need not wait is read at once",
+    rejected_by="no_needless_waiting",
 )
 def on_post(self, post):
     author = self.members.index(post.author)
@@ -167,7 +167,7 @@ def on_post(self, post):
 
 
 @answer(
-    "2.6", misconception="a copy waits beside its original", rejected_by="a copy is read once, and not kept"
+    "2.6", misconception="a copy waits beside its original", rejected_by="copies_are_dropped"
 )
 def on_post(self, post):
     author = self.members.index(post.author)
@@ -180,7 +180,7 @@ def on_post(self, post):
 
 
 @answer(
-    "2.6", misconception="a copy of what was read can wait", rejected_by="a copy is read once, and not kept"
+    "2.6", misconception="a copy of what was read can wait", rejected_by="copies_are_dropped"
 )
 def on_post(self, post):
     if post not in self.held:
@@ -193,7 +193,7 @@ def on_post(self, post):
 @answer(
     "2.6",
     misconception="what was read may stay in the queue",
-    rejected_by="a copy is read once, and not kept",
+    rejected_by="copies_are_dropped",
 )
 def on_post(self, post):
     if post not in self.held:
@@ -205,7 +205,7 @@ def on_post(self, post):
 @answer(
     "2.6",
     misconception="whatever waits has waited long enough",
-    rejected_by="causal: no cause after its effect, in any order",
+    rejected_by="causal_in_any_order",
 )
 def on_post(self, post):
     author = self.members.index(post.author)
@@ -220,7 +220,7 @@ def on_post(self, post):
 @answer(
     "2.6",
     misconception="the oldest goes first, and the others wait for it",
-    rejected_by="causal: everybody reads everything",
+    rejected_by="causal_reads_all",
 )
 def on_post(self, post):
     author = self.members.index(post.author)
@@ -234,7 +234,7 @@ def on_post(self, post):
 @answer(
     "2.6",
     misconception="the same words are the same post",
-    rejected_by="a copy is read once, and not kept",
+    rejected_by="copies_are_dropped",
 )
 def on_post(self, post):
     if post.text in self.feed or post.text in [one.text for one in self.held]:
@@ -248,7 +248,7 @@ def on_post(self, post):
 @answer(
     "2.6",
     misconception="nobody writes the same words twice",
-    rejected_by="a copy is read once, and not kept",
+    rejected_by="copies_are_dropped",
 )
 def on_post(self, post):
     author = self.members.index(post.author)
@@ -265,7 +265,7 @@ def on_post(self, post):
 @answer(
     "2.6",
     misconception="a handler can wait until the missing post is there",
-    rejected_by="what waits is read when its turn comes, in whatever order it came",
+    rejected_by="chain_in_any_order",
 )
 def on_post(self, post):
     self.held.append(post)
@@ -277,14 +277,14 @@ def on_post(self, post):
 # -- 2.7 -------------------------------------------------------------------------------------------
 
 
-@answer("2.7", misconception="first come, first served", rejected_by="in the order of (time, author)")
+@answer("2.7", misconception="first come, first served", rejected_by="by_time_and_author")
 def next_stable(self):
     if self.queue and all(time >= self.queue[0].time for time in self.heard.values()):
         return self.queue[0]
     return None
 
 
-@answer("2.7", misconception="the time is the whole order", rejected_by="in the order of (time, author)")
+@answer("2.7", misconception="the time is the whole order", rejected_by="by_time_and_author")
 def next_stable(self):
     head = min(self.queue, key=lambda request: request.time, default=None)
     if head and all(time >= head.time for time in self.heard.values()):
@@ -292,7 +292,7 @@ def next_stable(self):
     return None
 
 
-@answer("2.7", misconception="whatever is stable may be read", rejected_by="in the order of (time, author)")
+@answer("2.7", misconception="whatever is stable may be read", rejected_by="by_time_and_author")
 def next_stable(self):
     for request in self.queue:
         if all(time >= request.time for time in self.heard.values()):
@@ -300,7 +300,7 @@ def next_stable(self):
     return None
 
 
-@answer("2.7", misconception="texts decide between equal times", rejected_by="in the order of (time, author)")
+@answer("2.7", misconception="texts decide between equal times", rejected_by="by_time_and_author")
 def next_stable(self):
     head = min(self.queue, key=lambda request: (request.time, request.text), default=None)
     if head and all(time >= head.time for time in self.heard.values()):
@@ -311,7 +311,7 @@ def next_stable(self):
 @answer(
     "2.7",
     misconception="the smallest that I have is the smallest there is",
-    rejected_by="not before every peer was heard with a time as late",
+    rejected_by="waits_for_all",
 )
 def next_stable(self):
     return min(self.queue, key=lambda request: (request.time, request.author), default=None)
@@ -332,7 +332,7 @@ def next_stable(self):
 @answer(
     "2.7",
     misconception="a majority is enough",
-    rejected_by="not before every peer was heard with a time as late",
+    rejected_by="waits_for_all",
 )
 def next_stable(self):
     head = min(self.queue, key=lambda request: (request.time, request.author), default=None)
@@ -345,7 +345,7 @@ def next_stable(self):
 @answer(
     "2.7",
     misconception="heard at all is heard",
-    rejected_by="not before every peer was heard with a time as late",
+    rejected_by="waits_for_all",
 )
 def next_stable(self):
     head = min(self.queue, key=lambda request: (request.time, request.author), default=None)
@@ -357,14 +357,14 @@ def next_stable(self):
 @answer(
     "2.7",
     misconception="my own clock is past it",
-    rejected_by="not before every peer was heard with a time as late",
+    rejected_by="waits_for_all",
 )
 def next_stable(self):
     head = min(self.queue, key=lambda request: (request.time, request.author), default=None)
     return head if head and self.time > head.time + 1 else None
 
 
-@answer("2.7", misconception="its author must acknowledge, too", rejected_by="no longer than needed")
+@answer("2.7", misconception="its author must acknowledge, too", rejected_by="not_for_ever")
 def next_stable(self):
     head = min(self.queue, key=lambda request: (request.time, request.author), default=None)
     if head and all(time > head.time for time in self.heard.values()):
@@ -372,7 +372,7 @@ def next_stable(self):
     return None
 
 
-@answer("2.7", misconception="there is always a head", rejected_by="no longer than needed")
+@answer("2.7", misconception="there is always a head", rejected_by="not_for_ever")
 def next_stable(self):
     head = min(self.queue, key=lambda request: (request.time, request.author))
     if all(time >= head.time for time in self.heard.values()):
@@ -383,7 +383,7 @@ def next_stable(self):
 @answer(
     "2.7",
     misconception="one step too early does not matter",
-    rejected_by="total: one order for all, in any order of arrival",
+    rejected_by="total_in_any_order",
 )
 def next_stable(self):
     head = min(self.queue, key=lambda request: (request.time, request.author), default=None)
@@ -395,7 +395,7 @@ def next_stable(self):
 @answer(
     "2.7",
     misconception="my own posts need not wait",
-    rejected_by="total: one order for all, in any order of arrival",
+    rejected_by="total_in_any_order",
 )
 def next_stable(self):
     head = min(self.queue, key=lambda request: (request.time, request.author), default=None)
@@ -408,7 +408,7 @@ def next_stable(self):
 @answer(
     "2.7",
     misconception="a stable one can wait for the next",
-    rejected_by="total: everybody reads everything, causes first",
+    rejected_by="total_reads_all",
 )
 def next_stable(self):
     head = min(self.queue, key=lambda request: (request.time, request.author), default=None)
@@ -417,7 +417,7 @@ def next_stable(self):
     return None
 
 
-@answer("2.7", misconception="one step behind is near enough", rejected_by="not before every peer was heard with a time as late")
+@answer("2.7", misconception="one step behind is near enough", rejected_by="waits_for_all")
 def next_stable(self):
     if not self.queue:
         return None
@@ -428,7 +428,7 @@ def next_stable(self):
 @answer(
     "2.7",
     misconception="who was first once stays first",
-    rejected_by="in the order of (time, author)",
+    rejected_by="by_time_and_author",
 )
 def next_stable(self):
     if not self.queue:
@@ -444,7 +444,7 @@ def next_stable(self):
 @answer(
     "2.8",
     misconception="a balance is what one began with",
-    rejected_by="it records what the branch has at this moment",
+    rejected_by="records_its_balance",
 )
 def begin_snapshot(self):
     self.recorded = BALANCE
@@ -456,7 +456,7 @@ def begin_snapshot(self):
 @answer(
     "2.8",
     misconception="a marker is a message like any other",
-    rejected_by="a marker on every channel, before anything else",
+    rejected_by="sends_markers_first",
 )
 def begin_snapshot(self):
     self.recorded = self.balance
@@ -468,7 +468,7 @@ def begin_snapshot(self):
 @answer(
     "2.8",
     misconception="one marker, which goes round",
-    rejected_by="a marker on every channel, before anything else",
+    rejected_by="sends_markers_first",
 )
 def begin_snapshot(self):
     self.recorded = self.balance
@@ -480,7 +480,7 @@ def begin_snapshot(self):
 @answer(
     "2.8",
     misconception="recording needs no markers",
-    rejected_by="a marker on every channel, before anything else",
+    rejected_by="sends_markers_first",
 )
 def begin_snapshot(self):
     self.recorded = self.balance
@@ -491,7 +491,7 @@ def begin_snapshot(self):
 @answer(
     "2.8",
     misconception="to be safe, two markers",
-    rejected_by="a marker on every channel, before anything else",
+    rejected_by="sends_markers_first",
 )
 def begin_snapshot(self):
     self.recorded = self.balance
@@ -504,7 +504,7 @@ def begin_snapshot(self):
 @answer(
     "2.8",
     misconception="channels open when their marker comes",
-    rejected_by="every channel to the branch is recorded from now on",
+    rejected_by="opens_all_channels",
 )
 def begin_snapshot(self):
     self.recorded = self.balance
@@ -516,7 +516,7 @@ def begin_snapshot(self):
 @answer(
     "2.8",
     misconception="one list for all channels",
-    rejected_by="in any order, the snapshot is a consistent cut",
+    rejected_by="consistent_in_any_order",
 )
 def begin_snapshot(self):
     self.recorded = self.balance
@@ -528,7 +528,7 @@ def begin_snapshot(self):
 @answer(
     "2.8",
     misconception="no money, no record",
-    rejected_by="it records what the branch has at this moment",
+    rejected_by="records_its_balance",
 )
 def begin_snapshot(self):
     self.recorded = self.balance or None
@@ -540,7 +540,7 @@ def begin_snapshot(self):
 @answer(
     "2.8",
     misconception="dict.fromkeys gives each peer an empty list",
-    rejected_by="every channel to the branch is recorded from now on",
+    rejected_by="opens_all_channels",
 )
 def begin_snapshot(self):
     self.recorded = self.balance
@@ -552,7 +552,7 @@ def begin_snapshot(self):
 @answer(
     "2.8",
     misconception="self.peers is as good as a set of them",
-    rejected_by="every channel to the branch is recorded from now on",
+    rejected_by="opens_all_channels",
 )
 def begin_snapshot(self):
     self.recorded = self.balance
@@ -567,7 +567,7 @@ def begin_snapshot(self):
 @answer(
     "2.9",
     misconception="each marker is a new beginning",
-    rejected_by="a later marker ends its channel and nothing else",
+    rejected_by="later_markers_end",
 )
 def on_marker(self, source):
     self.begin_snapshot()
@@ -577,7 +577,7 @@ def on_marker(self, source):
 @answer(
     "2.9",
     misconception="only the auditor begins",
-    rejected_by="the first marker begins the snapshot here, and its channel is empty",
+    rejected_by="first_marker_begins",
 )
 def on_marker(self, source):
     self.open.discard(source)
@@ -586,7 +586,7 @@ def on_marker(self, source):
 @answer(
     "2.9",
     misconception="the first marker opens, the second closes",
-    rejected_by="the first marker begins the snapshot here, and its channel is empty",
+    rejected_by="first_marker_begins",
 )
 def on_marker(self, source):
     if self.recorded is None:
@@ -598,7 +598,7 @@ def on_marker(self, source):
 @answer(
     "2.9",
     misconception="who sent the marker needs none",
-    rejected_by="the first marker begins the snapshot here, and its channel is empty",
+    rejected_by="first_marker_begins",
 )
 def on_marker(self, source):
     if self.recorded is None:
@@ -614,7 +614,7 @@ def on_marker(self, source):
 @answer(
     "2.9",
     misconception="one marker ends all channels",
-    rejected_by="a later marker ends its channel and nothing else",
+    rejected_by="later_markers_end",
 )
 def on_marker(self, source):
     if self.recorded is None:
@@ -627,7 +627,7 @@ def on_marker(self, source):
 @answer(
     "2.9",
     misconception="a marker is answered by a marker",
-    rejected_by="a later marker ends its channel and nothing else",
+    rejected_by="later_markers_end",
 )
 def on_marker(self, source):
     if self.recorded is None:
@@ -637,7 +637,7 @@ def on_marker(self, source):
     self.open.discard(source)
 
 
-@answer("2.9", misconception="nothing is None", rejected_by="a branch that has nothing records nothing, once")
+@answer("2.9", misconception="nothing is None", rejected_by="empty_branch_begins_once")
 def on_marker(self, source):
     if not self.recorded:
         self.begin_snapshot()
@@ -647,7 +647,7 @@ def on_marker(self, source):
 @answer(
     "2.9",
     misconception="begin when all markers are there",
-    rejected_by="the first marker begins the snapshot here, and its channel is empty",
+    rejected_by="first_marker_begins",
 )
 def on_marker(self, source):
     self.channels.setdefault(source, [])
@@ -659,7 +659,7 @@ def on_marker(self, source):
 @answer(
     "2.9",
     misconception="the balance is what it is at the end",
-    rejected_by="a later marker ends its channel and nothing else",
+    rejected_by="later_markers_end",
 )
 def on_marker(self, source):
     if self.recorded is None:
@@ -675,7 +675,7 @@ def on_marker(self, source):
 @answer(
     "2.10",
     misconception="everything after the record is under way",
-    rejected_by="nothing before the record, nothing after the marker",
+    rejected_by="records_nothing_else",
 )
 def note_transfer(self, source, amount):
     if self.recorded is not None:
@@ -685,7 +685,7 @@ def note_transfer(self, source, amount):
 @answer(
     "2.10",
     misconception="everything counts",
-    rejected_by="nothing before the record, nothing after the marker",
+    rejected_by="records_nothing_else",
 )
 def note_transfer(self, source, amount):
     self.channels.setdefault(source, []).append(amount)
@@ -694,7 +694,7 @@ def note_transfer(self, source, amount):
 @answer(
     "2.10",
     misconception="a channel holds one amount",
-    rejected_by="what comes before its channel's marker is on the channel",
+    rejected_by="records_channels",
 )
 def note_transfer(self, source, amount):
     if source in self.open:
@@ -704,7 +704,7 @@ def note_transfer(self, source, amount):
 @answer(
     "2.10",
     misconception="the same amount is the same transfer",
-    rejected_by="what comes before its channel's marker is on the channel",
+    rejected_by="records_channels",
 )
 def note_transfer(self, source, amount):
     if source in self.open and amount not in self.channels[source]:
@@ -714,7 +714,7 @@ def note_transfer(self, source, amount):
 @answer(
     "2.10",
     misconception="what arrives belongs to the balance",
-    rejected_by="what comes before its channel's marker is on the channel",
+    rejected_by="records_channels",
 )
 def note_transfer(self, source, amount):
     if source in self.open:
@@ -735,7 +735,7 @@ def note_transfer(self, source, amount):
 @answer(
     "2.10",
     misconception="recording goes on while any channel is open",
-    rejected_by="the snapshot ends, and has all the money",
+    rejected_by="snapshot_has_all_the_money",
 )
 def note_transfer(self, source, amount):
     if self.open:
@@ -745,7 +745,7 @@ def note_transfer(self, source, amount):
 @answer(
     "2.10",
     misconception="large transfers cannot be under way",
-    rejected_by="in any order, the snapshot is a consistent cut",
+    rejected_by="consistent_in_any_order",
 )
 def note_transfer(self, source, amount):
     if source in self.open and amount <= 30:
@@ -755,7 +755,7 @@ def note_transfer(self, source, amount):
 @answer(
     "2.10",
     misconception="a branch that recorded 0 has not begun",
-    rejected_by="what comes before its channel's marker is on the channel",
+    rejected_by="records_channels",
 )
 def note_transfer(self, source, amount):
     if self.recorded and source in self.open:
@@ -765,7 +765,7 @@ def note_transfer(self, source, amount):
 @answer(
     "2.10",
     misconception="what is on the channel is not in the balance",
-    rejected_by="what comes before its channel's marker is on the channel",
+    rejected_by="records_channels",
 )
 def note_transfer(self, source, amount):
     if source in self.open:

@@ -8,7 +8,7 @@ from grading.authoring.answers import answer
 @answer(
     "3.1",
     misconception="tell everybody, the sender too",
-    rejected_by="what is new goes to every neighbour but the source",
+    rejected_by="news_is_passed_on",
 )
 def on_news(self, source, news):
     fresh = tuple(s for s in news.sightings if s not in self.book)
@@ -21,7 +21,7 @@ def on_news(self, source, news):
 @answer(
     "3.1",
     misconception="a flood goes to all peers",
-    rejected_by="what is new goes to every neighbour but the source",
+    rejected_by="news_is_passed_on",
 )
 def on_news(self, source, news):
     fresh = tuple(s for s in news.sightings if s not in self.book)
@@ -35,7 +35,7 @@ def on_news(self, source, news):
 @answer(
     "3.1",
     misconception="who is told need not tell",
-    rejected_by="what is new goes to every neighbour but the source",
+    rejected_by="news_is_passed_on",
 )
 def on_news(self, source, news):
     fresh = tuple(s for s in news.sightings if s not in self.book)
@@ -49,7 +49,7 @@ def on_news(self, source, news):
 @answer(
     "3.1",
     misconception="only other towers bring news",
-    rejected_by="what a keeper sees goes to all neighbours",
+    rejected_by="posts_go_to_all",
 )
 def on_news(self, source, news):
     fresh = tuple(s for s in news.sightings if s not in self.book)
@@ -66,7 +66,7 @@ def on_news(self, source, news):
 @answer(
     "3.1",
     misconception="pass everything on, it cannot hurt",
-    rejected_by="what is known is passed on no more",
+    rejected_by="known_news_stops",
 )
 def on_news(self, source, news):
     self.keep(tuple(s for s in news.sightings if s not in self.book))
@@ -78,7 +78,7 @@ def on_news(self, source, news):
 @answer(
     "3.1",
     misconception="one new thing makes the whole message new",
-    rejected_by="what is known is passed on no more",
+    rejected_by="known_news_stops",
 )
 def on_news(self, source, news):
     if any(s not in self.book for s in news.sightings):
@@ -102,7 +102,7 @@ def on_news(self, source, news):
 
 
 @answer(
-    "3.1", misconception="memory is enough", rejected_by="what was heard is in the book first, over a crash"
+    "3.1", misconception="memory is enough", rejected_by="news_is_kept"
 )
 def on_news(self, source, news):
     fresh = tuple(s for s in news.sightings if s not in self.book)
@@ -116,7 +116,7 @@ def on_news(self, source, news):
 @answer(
     "3.1",
     misconception="tell first, write when there is time",
-    rejected_by="what was heard is in the book first, over a crash",
+    rejected_by="news_is_kept",
 )
 def on_news(self, source, news):
     fresh = tuple(s for s in news.sightings if s not in self.book)
@@ -130,7 +130,7 @@ def on_news(self, source, news):
 @answer(
     "3.1",
     misconception="the same words are the same sighting",
-    rejected_by="what is new goes to every neighbour but the source",
+    rejected_by="news_is_passed_on",
 )
 def on_news(self, source, news):
     texts = {text for _, _, text in self.book}
@@ -145,7 +145,7 @@ def on_news(self, source, news):
 @answer(
     "3.1",
     misconception="keeping it once more does no harm",
-    rejected_by="what is known is passed on no more",
+    rejected_by="known_news_stops",
 )
 def on_news(self, source, news):
     fresh = tuple(s for s in news.sightings if s not in self.book)
@@ -155,7 +155,7 @@ def on_news(self, source, news):
             self.send(neighbour, News(fresh))
 
 
-@answer("3.1", misconception="a tower and a number are one sighting for ever", rejected_by="what is new goes to every neighbour but the source")
+@answer("3.1", misconception="a tower and a number are one sighting for ever", rejected_by="news_is_passed_on")
 def on_news(self, source, news):
     known = {(origin, number) for origin, number, _ in self.book}
     fresh = tuple(s for s in news.sightings if (s[0], s[1]) not in known)
@@ -166,7 +166,7 @@ def on_news(self, source, news):
                 self.send(neighbour, News(fresh))
 
 
-@answer("3.1", misconception="a lower number is older, and known", rejected_by="what is new goes to every neighbour but the source")
+@answer("3.1", misconception="a lower number is older, and known", rejected_by="news_is_passed_on")
 def on_news(self, source, news):
     highest = {origin: number for origin, number, _ in sorted(self.book)}
     fresh = tuple(s for s in news.sightings if s[1] > highest.get(s[0], 0))
@@ -177,7 +177,7 @@ def on_news(self, source, news):
                 self.send(neighbour, News(fresh))
 
 
-@answer("3.1", misconception="nobody tells me what I have seen myself", rejected_by="what is new goes to every neighbour but the source")
+@answer("3.1", misconception="nobody tells me what I have seen myself", rejected_by="news_is_passed_on")
 def on_news(self, source, news):
     is_post = source not in self.peers
     fresh = tuple(s for s in news.sightings if s not in self.book and (is_post or s[0] != self.id))
@@ -188,7 +188,7 @@ def on_news(self, source, news):
                 self.send(neighbour, News(fresh))
 
 
-@answer("3.1", misconception="what I have not passed on in this life is new", rejected_by="what is known is passed on no more")
+@answer("3.1", misconception="what I have not passed on in this life is new", rejected_by="known_news_stops")
 def on_news(self, source, news):
     self.told = getattr(self, "told", set())
     fresh = tuple(s for s in news.sightings if s not in self.told)
@@ -200,7 +200,7 @@ def on_news(self, source, news):
                 self.send(neighbour, News(fresh))
 
 
-@answer("3.1", misconception="a call has always something to say", rejected_by="what is known is passed on no more")
+@answer("3.1", misconception="a call has always something to say", rejected_by="known_news_stops")
 def on_news(self, source, news):
     if news.sightings and self.book.issuperset(news.sightings):
         return
@@ -211,7 +211,7 @@ def on_news(self, source, news):
             self.send(neighbour, News(fresh))
 
 
-@answer("3.1", misconception="an empty text is no sighting", rejected_by="what is new goes to every neighbour but the source")
+@answer("3.1", misconception="an empty text is no sighting", rejected_by="news_is_passed_on")
 def on_news(self, source, news):
     fresh = tuple(s for s in news.sightings if s not in self.book and s[2])
     if fresh:
@@ -221,7 +221,7 @@ def on_news(self, source, news):
                 self.send(neighbour, News(fresh))
 
 
-@answer("3.1", misconception="two who say the same in one message have seen the same", rejected_by="what is new goes to every neighbour but the source")
+@answer("3.1", misconception="two who say the same in one message have seen the same", rejected_by="news_is_passed_on")
 def on_news(self, source, news):
     fresh = {text: (origin, number, text) for origin, number, text in news.sightings
              if (origin, number, text) not in self.book}
@@ -235,7 +235,7 @@ def on_news(self, source, news):
 # -- 3.2 -------------------------------------------------------------------------------------------
 
 
-@answer("3.2", misconception="send the whole book", rejected_by="what they lack is pushed, and nothing more")
+@answer("3.2", misconception="send the whole book", rejected_by="lacking_is_pushed")
 def on_digest(self, source, digest):
     theirs, ours = dict(digest.have), dict(self.have())
     if any(s[1] > theirs.get(s[0], 0) for s in self.book):
@@ -247,7 +247,7 @@ def on_digest(self, source, digest):
 @answer(
     "3.2",
     misconception="only towers that they name",
-    rejected_by="what they lack is pushed, and nothing more",
+    rejected_by="lacking_is_pushed",
 )
 def on_digest(self, source, digest):
     theirs, ours = dict(digest.have), dict(self.have())
@@ -261,7 +261,7 @@ def on_digest(self, source, digest):
 @answer(
     "3.2",
     misconception="what is at the number is missing too",
-    rejected_by="what they lack is pushed, and nothing more",
+    rejected_by="lacking_is_pushed",
 )
 def on_digest(self, source, digest):
     theirs, ours = dict(digest.have), dict(self.have())
@@ -272,7 +272,7 @@ def on_digest(self, source, digest):
         self.send(source, Digest(self.have(), True))
 
 
-@answer("3.2", misconception="pushing is enough", rejected_by="what I lack is asked for")
+@answer("3.2", misconception="pushing is enough", rejected_by="lacking_is_pulled")
 def on_digest(self, source, digest):
     theirs = dict(digest.have)
     lacking = tuple(s for s in sorted(self.book) if s[1] > theirs.get(s[0], 0))
@@ -280,7 +280,7 @@ def on_digest(self, source, digest):
         self.send(source, News(lacking))
 
 
-@answer("3.2", misconception="either they lack something or I do", rejected_by="what I lack is asked for")
+@answer("3.2", misconception="either they lack something or I do", rejected_by="lacking_is_pulled")
 def on_digest(self, source, digest):
     theirs, ours = dict(digest.have), dict(self.have())
     lacking = tuple(s for s in sorted(self.book) if s[1] > theirs.get(s[0], 0))
@@ -291,7 +291,7 @@ def on_digest(self, source, digest):
 
 
 @answer(
-    "3.2", misconception="compare totals, tower by tower is too much", rejected_by="what I lack is asked for"
+    "3.2", misconception="compare totals, tower by tower is too much", rejected_by="lacking_is_pulled"
 )
 def on_digest(self, source, digest):
     theirs, ours = dict(digest.have), dict(self.have())
@@ -302,7 +302,7 @@ def on_digest(self, source, digest):
         self.send(source, Digest(self.have(), True))
 
 
-@answer("3.2", misconception="a digest is always answered by one", rejected_by="an answer is not asked back")
+@answer("3.2", misconception="a digest is always answered by one", rejected_by="answers_end_it")
 def on_digest(self, source, digest):
     theirs, ours = dict(digest.have), dict(self.have())
     lacking = tuple(s for s in sorted(self.book) if s[1] > theirs.get(s[0], 0))
@@ -312,7 +312,7 @@ def on_digest(self, source, digest):
         self.send(source, Digest(self.have(), True))
 
 
-@answer("3.2", misconception="always show one's own digest", rejected_by="equal books cost one message")
+@answer("3.2", misconception="always show one's own digest", rejected_by="equal_books_are_silent")
 def on_digest(self, source, digest):
     theirs = dict(digest.have)
     lacking = tuple(s for s in sorted(self.book) if s[1] > theirs.get(s[0], 0))
@@ -322,7 +322,7 @@ def on_digest(self, source, digest):
         self.send(source, Digest(self.have(), True))
 
 
-@answer("3.2", misconception="an empty News does no harm", rejected_by="equal books cost one message")
+@answer("3.2", misconception="an empty News does no harm", rejected_by="equal_books_are_silent")
 def on_digest(self, source, digest):
     theirs, ours = dict(digest.have), dict(self.have())
     self.send(source, News(tuple(s for s in sorted(self.book) if s[1] > theirs.get(s[0], 0))))
@@ -330,7 +330,7 @@ def on_digest(self, source, digest):
         self.send(source, Digest(self.have(), True))
 
 
-@answer("3.2", misconception="the answer is a new question", rejected_by="what I lack is asked for")
+@answer("3.2", misconception="the answer is a new question", rejected_by="lacking_is_pulled")
 def on_digest(self, source, digest):
     theirs, ours = dict(digest.have), dict(self.have())
     lacking = tuple(s for s in sorted(self.book) if s[1] > theirs.get(s[0], 0))
@@ -353,7 +353,7 @@ def on_digest(self, source, digest):
         self.send(source, Digest(self.have(), True))
 
 
-@answer("3.2", misconception="whoever has another digest has something for me", rejected_by="what they lack is pushed, and nothing more")
+@answer("3.2", misconception="whoever has another digest has something for me", rejected_by="lacking_is_pushed")
 def on_digest(self, source, digest):
     theirs = dict(digest.have)
     lacking = tuple(s for s in self.book if s[1] > theirs.get(s[0], 0))
@@ -363,7 +363,7 @@ def on_digest(self, source, digest):
         self.send(source, Digest(self.have(), is_answer=True))
 
 
-@answer("3.2", misconception="what was sent has arrived", rejected_by="what they lack is pushed, and nothing more")
+@answer("3.2", misconception="what was sent has arrived", rejected_by="lacking_is_pushed")
 def on_digest(self, source, digest):
     self.sent = getattr(self, "sent", set())
     theirs, ours = dict(digest.have), dict(self.have())
@@ -375,7 +375,7 @@ def on_digest(self, source, digest):
         self.send(source, Digest(self.have(), is_answer=True))
 
 
-@answer("3.2", misconception="everybody knows what they have seen themselves", rejected_by="what they lack is pushed, and nothing more")
+@answer("3.2", misconception="everybody knows what they have seen themselves", rejected_by="lacking_is_pushed")
 def on_digest(self, source, digest):
     theirs, ours = dict(digest.have), dict(self.have())
     lacking = tuple(s for s in sorted(self.book) if s[0] != source and s[1] > theirs.get(s[0], 0))
@@ -385,7 +385,7 @@ def on_digest(self, source, digest):
         self.send(source, Digest(self.have(), is_answer=True))
 
 
-@answer("3.2", misconception="of my own sightings I lack none", rejected_by="what I lack is asked for")
+@answer("3.2", misconception="of my own sightings I lack none", rejected_by="lacking_is_pulled")
 def on_digest(self, source, digest):
     theirs, ours = dict(digest.have), dict(self.have())
     lacking = tuple(s for s in sorted(self.book) if s[1] > theirs.get(s[0], 0))
@@ -396,7 +396,7 @@ def on_digest(self, source, digest):
         self.send(source, Digest(self.have(), is_answer=True))
 
 
-@answer("3.2", misconception="what was asked once will be answered", rejected_by="what I lack is asked for")
+@answer("3.2", misconception="what was asked once will be answered", rejected_by="lacking_is_pulled")
 def on_digest(self, source, digest):
     theirs, ours = dict(digest.have), dict(self.have())
     lacking = tuple(s for s in sorted(self.book) if s[1] > theirs.get(s[0], 0))
@@ -409,7 +409,7 @@ def on_digest(self, source, digest):
         self.send(source, Digest(self.have(), is_answer=True))
 
 
-@answer("3.2", misconception="a digest is about the towers that they name", rejected_by="what I lack is asked for")
+@answer("3.2", misconception="a digest is about the towers that they name", rejected_by="lacking_is_pulled")
 def on_digest(self, source, digest):
     theirs, ours = dict(digest.have), dict(self.have())
     lacking = tuple(s for s in sorted(self.book) if s[1] > theirs.get(s[0], 0))
@@ -420,7 +420,7 @@ def on_digest(self, source, digest):
         self.send(source, Digest(tuple(p for p in self.have() if p[0] in theirs), is_answer=True))
 
 
-@answer("3.2", misconception="an empty book has nothing to compare", rejected_by="what I lack is asked for")
+@answer("3.2", misconception="an empty book has nothing to compare", rejected_by="lacking_is_pulled")
 def on_digest(self, source, digest):
     theirs, ours = dict(digest.have), dict(self.have())
     lacking = tuple(s for s in sorted(self.book) if s[1] > theirs.get(s[0], 0))
@@ -437,7 +437,7 @@ def on_digest(self, source, digest):
 @answer(
     "3.3",
     misconception="a random peer, so many times",
-    rejected_by="each round tells fan-out different peers",
+    rejected_by="fanout_is_kept",
 )
 def spread(self):
     self.hot = {r for r in self.hot if self.useless[r] < self.tired}
@@ -448,7 +448,7 @@ def spread(self):
 
 
 @answer(
-    "3.3", misconception="one message for each rumour", rejected_by="each round tells fan-out different peers"
+    "3.3", misconception="one message for each rumour", rejected_by="fanout_is_kept"
 )
 def spread(self):
     self.hot = {r for r in self.hot if self.useless[r] < self.tired}
@@ -459,7 +459,7 @@ def spread(self):
         self.set_timer("round", ROUND_MS)
 
 
-@answer("3.3", misconception="tell all, to be sure", rejected_by="each round tells fan-out different peers")
+@answer("3.3", misconception="tell all, to be sure", rejected_by="fanout_is_kept")
 def spread(self):
     self.hot = {r for r in self.hot if self.useless[r] < self.tired}
     if self.hot:
@@ -467,7 +467,7 @@ def spread(self):
         self.set_timer("round", ROUND_MS)
 
 
-@answer("3.3", misconception="the first ones will do", rejected_by="sooner or later every peer is told")
+@answer("3.3", misconception="the first ones will do", rejected_by="all_peers_get_their_turn")
 def spread(self):
     self.hot = {r for r in self.hot if self.useless[r] < self.tired}
     if self.hot:
@@ -476,7 +476,7 @@ def spread(self):
         self.set_timer("round", ROUND_MS)
 
 
-@answer("3.3", misconception="choose friends once", rejected_by="sooner or later every peer is told")
+@answer("3.3", misconception="choose friends once", rejected_by="all_peers_get_their_turn")
 def spread(self):
     self.hot = {r for r in self.hot if self.useless[r] < self.tired}
     if not hasattr(self, "friends"):
@@ -490,7 +490,7 @@ def spread(self):
 @answer(
     "3.3",
     misconception="a rumour stays hot",
-    rejected_by="a rumour told in vain too often is dropped, and only that one",
+    rejected_by="tired_of_a_rumour",
 )
 def spread(self):
     if self.hot:
@@ -502,7 +502,7 @@ def spread(self):
 @answer(
     "3.3",
     misconception="tired of one, tired of all",
-    rejected_by="a rumour told in vain too often is dropped, and only that one",
+    rejected_by="tired_of_a_rumour",
 )
 def spread(self):
     if any(self.useless[r] >= self.tired for r in self.hot):
@@ -516,7 +516,7 @@ def spread(self):
 @answer(
     "3.3",
     misconception="told in vain once is enough",
-    rejected_by="a rumour told in vain too often is dropped, and only that one",
+    rejected_by="tired_of_a_rumour",
 )
 def spread(self):
     self.hot = {r for r in self.hot if self.useless[r] == 0}
@@ -529,7 +529,7 @@ def spread(self):
 @answer(
     "3.3",
     misconception="one useless telling more",
-    rejected_by="a rumour told in vain too often is dropped, and only that one",
+    rejected_by="tired_of_a_rumour",
 )
 def spread(self):
     self.hot = {r for r in self.hot if self.useless[r] <= self.tired}
@@ -540,7 +540,7 @@ def spread(self):
 
 
 @answer(
-    "3.3", misconception="one round is all", rejected_by="rounds go on while something is hot, and then end"
+    "3.3", misconception="one round is all", rejected_by="rounds_end"
 )
 def spread(self):
     self.hot = {r for r in self.hot if self.useless[r] < self.tired}
@@ -550,7 +550,7 @@ def spread(self):
 
 
 @answer(
-    "3.3", misconception="rounds never end", rejected_by="rounds go on while something is hot, and then end"
+    "3.3", misconception="rounds never end", rejected_by="rounds_end"
 )
 def spread(self):
     self.hot = {r for r in self.hot if self.useless[r] < self.tired}
@@ -560,7 +560,7 @@ def spread(self):
     self.set_timer("round", ROUND_MS)
 
 
-@answer("3.3", misconception="there are always enough peers", rejected_by="with one peer, that one is told")
+@answer("3.3", misconception="there are always enough peers", rejected_by="fewer_peers_than_fanout")
 def spread(self):
     self.hot = {r for r in self.hot if self.useless[r] < self.tired}
     if self.hot:
@@ -572,7 +572,7 @@ def spread(self):
 @answer(
     "3.3",
     misconception="all towers are as patient as the first",
-    rejected_by="a rumour told in vain too often is dropped, and only that one",
+    rejected_by="tired_of_a_rumour",
 )
 def spread(self):
     self.hot = {rumour for rumour in self.hot if self.useless[rumour] < TIRED}
@@ -582,7 +582,7 @@ def spread(self):
         self.set_timer("round", ROUND_MS)
 
 
-@answer("3.3", misconception="boredom comes one step at a time", rejected_by="rounds go on while something is hot, and then end")
+@answer("3.3", misconception="boredom comes one step at a time", rejected_by="rounds_end")
 def spread(self):
     self.hot = {rumour for rumour in self.hot if self.useless[rumour] != self.tired}
     if self.hot:
@@ -592,7 +592,7 @@ def spread(self):
         self.set_timer("round", ROUND_MS)
 
 
-@answer("3.3", misconception="if not all can be chosen from, one will do", rejected_by="with one peer, that one is told")
+@answer("3.3", misconception="if not all can be chosen from, one will do", rejected_by="fewer_peers_than_fanout")
 def spread(self):
     self.hot = {r for r in self.hot if self.useless[r] < self.tired}
     if self.hot:
@@ -605,7 +605,7 @@ def spread(self):
 # -- 3.4 -------------------------------------------------------------------------------------------
 
 
-@answer("3.4", misconception="each arrival sets the timer", rejected_by="the timer is set once for a batch")
+@answer("3.4", misconception="each arrival sets the timer", rejected_by="flush_is_not_put_off")
 def queue(self, source, fresh):
     for neighbour in self.neighbours:
         if neighbour != source:
@@ -613,7 +613,7 @@ def queue(self, source, fresh):
             self.set_timer("flush", self.batch_ms)
 
 
-@answer("3.4", misconception="no batch, no delay", rejected_by="what came in a batch leaves in one parcel")
+@answer("3.4", misconception="no batch, no delay", rejected_by="parcels_hold_all")
 def queue(self, source, fresh):
     for neighbour in self.neighbours:
         if neighbour != source:
@@ -621,7 +621,7 @@ def queue(self, source, fresh):
 
 
 @answer(
-    "3.4", misconception="the last sightings count", rejected_by="what came in a batch leaves in one parcel"
+    "3.4", misconception="the last sightings count", rejected_by="parcels_hold_all"
 )
 def queue(self, source, fresh):
     receivers = [n for n in self.neighbours if n != source]
@@ -634,7 +634,7 @@ def queue(self, source, fresh):
 @answer(
     "3.4",
     misconception="one parcel for all, the source included",
-    rejected_by="nothing goes back to where it came from",
+    rejected_by="no_parcel_for_the_source",
 )
 def queue(self, source, fresh):
     if not self.outbox:
@@ -646,7 +646,7 @@ def queue(self, source, fresh):
 @answer(
     "3.4",
     misconception="the timer is set when somebody else sets it",
-    rejected_by="the timer is set once for a batch",
+    rejected_by="flush_is_not_put_off",
 )
 def queue(self, source, fresh):
     for neighbour in self.neighbours:
@@ -657,7 +657,7 @@ def queue(self, source, fresh):
 @answer(
     "3.4",
     misconception="look into the outbox after filling it",
-    rejected_by="the timer is set once for a batch",
+    rejected_by="flush_is_not_put_off",
 )
 def queue(self, source, fresh):
     for neighbour in self.neighbours:
@@ -667,7 +667,7 @@ def queue(self, source, fresh):
         self.set_timer("flush", self.batch_ms)
 
 
-@answer("3.4", misconception="one timer for the first batch", rejected_by="the timer is set once for a batch")
+@answer("3.4", misconception="one timer for the first batch", rejected_by="flush_is_not_put_off")
 def queue(self, source, fresh):
     receivers = [n for n in self.neighbours if n != source]
     if receivers and not hasattr(self, "running"):
@@ -678,7 +678,7 @@ def queue(self, source, fresh):
 
 
 @answer(
-    "3.4", misconception="a batch leaves when it is large", rejected_by="the timer is set once for a batch"
+    "3.4", misconception="a batch leaves when it is large", rejected_by="flush_is_not_put_off"
 )
 def queue(self, source, fresh):
     for neighbour in self.neighbours:
@@ -688,7 +688,7 @@ def queue(self, source, fresh):
                 self.set_timer("flush", 0)
 
 
-@answer("3.4", misconception="everybody knows what they have seen themselves", rejected_by="what came in a batch leaves in one parcel")
+@answer("3.4", misconception="everybody knows what they have seen themselves", rejected_by="parcels_hold_all")
 def queue(self, source, fresh):
     receivers = [neighbour for neighbour in self.neighbours if neighbour != source]
     if receivers and not self.outbox:
@@ -697,7 +697,7 @@ def queue(self, source, fresh):
         self.outbox.setdefault(neighbour, []).extend(s for s in fresh if s[0] != neighbour)
 
 
-@answer("3.4", misconception="a tower and a number are one sighting for ever", rejected_by="what came in a batch leaves in one parcel")
+@answer("3.4", misconception="a tower and a number are one sighting for ever", rejected_by="parcels_hold_all")
 def queue(self, source, fresh):
     receivers = [n for n in self.neighbours if n != source]
     if receivers and not self.outbox:
@@ -706,7 +706,7 @@ def queue(self, source, fresh):
         self.outbox[n] = sorted({s[:2]: s for s in [*self.outbox.get(n, []), *fresh]}.values())
 
 
-@answer("3.4", misconception="the same words are the same sighting", rejected_by="what came in a batch leaves in one parcel")
+@answer("3.4", misconception="the same words are the same sighting", rejected_by="parcels_hold_all")
 def queue(self, source, fresh):
     receivers = [n for n in self.neighbours if n != source]
     if receivers and not self.outbox:
@@ -719,7 +719,7 @@ def queue(self, source, fresh):
 # -- 3.5 -------------------------------------------------------------------------------------------
 
 
-@answer("3.5", misconception="totals are added", rejected_by="for each tower the higher number counts")
+@answer("3.5", misconception="totals are added", rejected_by="merge_is_a_maximum")
 def on_counts(self, source, message):
     for tower, count in message.counts:
         if tower != self.id:
@@ -727,7 +727,7 @@ def on_counts(self, source, message):
 
 
 @answer(
-    "3.5", misconception="the latest message is right", rejected_by="for each tower the higher number counts"
+    "3.5", misconception="the latest message is right", rejected_by="merge_is_a_maximum"
 )
 def on_counts(self, source, message):
     theirs = dict(message.counts)
@@ -739,7 +739,7 @@ def on_counts(self, source, message):
 @answer(
     "3.5",
     misconception="who has the higher total has the truth",
-    rejected_by="for each tower the higher number counts",
+    rejected_by="merge_is_a_maximum",
 )
 def on_counts(self, source, message):
     theirs = dict(message.counts)
@@ -752,7 +752,7 @@ def on_counts(self, source, message):
 @answer(
     "3.5",
     misconception="only the sender's own number is news",
-    rejected_by="for each tower the higher number counts",
+    rejected_by="merge_is_a_maximum",
 )
 def on_counts(self, source, message):
     theirs = dict(message.counts)
@@ -764,7 +764,7 @@ def on_counts(self, source, message):
 @answer(
     "3.5",
     misconception="only towers that are known already",
-    rejected_by="for each tower the higher number counts",
+    rejected_by="merge_is_a_maximum",
 )
 def on_counts(self, source, message):
     theirs = dict(message.counts)
@@ -789,7 +789,7 @@ def on_counts(self, source, message):
 
 
 @answer(
-    "3.5", misconception="always answer", rejected_by="who lacks something is told, who lacks nothing is not"
+    "3.5", misconception="always answer", rejected_by="counts_are_answered"
 )
 def on_counts(self, source, message):
     for tower, count in message.counts:
@@ -800,14 +800,14 @@ def on_counts(self, source, message):
 @answer(
     "3.5",
     misconception="who tells needs no answer",
-    rejected_by="who lacks something is told, who lacks nothing is not",
+    rejected_by="counts_are_answered",
 )
 def on_counts(self, source, message):
     for tower, count in message.counts:
         self.counts[tower] = max(count, self.counts.get(tower, 0))
 
 
-@answer("3.5", misconception="a first one is no difference", rejected_by="who lacks something is told, who lacks nothing is not")
+@answer("3.5", misconception="a first one is no difference", rejected_by="counts_are_answered")
 def on_counts(self, source, message):
     theirs = dict(message.counts)
     for tower, count in theirs.items():
@@ -816,7 +816,7 @@ def on_counts(self, source, message):
         self.send(source, Counts(self.pairs()))
 
 
-@answer("3.5", misconception="what was answered once has arrived", rejected_by="who lacks something is told, who lacks nothing is not")
+@answer("3.5", misconception="what was answered once has arrived", rejected_by="counts_are_answered")
 def on_counts(self, source, message):
     self.told = getattr(self, "told", {})
     theirs = dict(message.counts)
@@ -831,7 +831,7 @@ def on_counts(self, source, message):
 @answer(
     "3.5",
     misconception="what others told is kept beside self.counts, which grows when it counts itself",
-    rejected_by="for each tower the higher number counts",
+    rejected_by="merge_is_a_maximum",
 )
 def on_counts(self, source, message):
     theirs = dict(message.counts)

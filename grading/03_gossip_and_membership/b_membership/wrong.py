@@ -6,7 +6,7 @@ from grading.authoring.answers import answer
 
 
 @answer(
-    "3.6", misconception="once suspect, always suspect", rejected_by="who is heard again is trusted again"
+    "3.6", misconception="once suspect, always suspect", rejected_by="trust_returns"
 )
 def look(self):
     for peer in self.peers:
@@ -17,7 +17,7 @@ def look(self):
 @answer(
     "3.6",
     misconception="one missing heartbeat is enough",
-    rejected_by="silent for too long is suspected, and only that",
+    rejected_by="silence_is_suspected",
 )
 def look(self):
     self.suspected = {p for p in self.peers if self.now_ms - self.heard_ms[p] > HEARTBEAT_MS}
@@ -26,7 +26,7 @@ def look(self):
 @answer(
     "3.6",
     misconception="the longest silence is the suspect",
-    rejected_by="silent for too long is suspected, and only that",
+    rejected_by="silence_is_suspected",
 )
 def look(self):
     silent = max(self.peers, key=lambda peer: self.now_ms - self.heard_ms[peer])
@@ -36,7 +36,7 @@ def look(self):
 @answer(
     "3.6",
     misconception="the time of day is how long somebody is silent",
-    rejected_by="silent for too long is suspected, and only that",
+    rejected_by="silence_is_suspected",
 )
 def look(self):
     self.suspected = {p for p in self.peers if self.heard_ms[p] > self.limit_ms}
@@ -45,7 +45,7 @@ def look(self):
 @answer(
     "3.6",
     misconception="a suspect is trusted again when all are",
-    rejected_by="who is heard again is trusted again",
+    rejected_by="trust_returns",
 )
 def look(self):
     late = {p for p in self.peers if self.now_ms - self.heard_ms[p] > self.limit_ms}
@@ -55,7 +55,7 @@ def look(self):
 @answer(
     "3.6",
     misconception="the limit is the same everywhere",
-    rejected_by="silent for too long is suspected, and only that",
+    rejected_by="silence_is_suspected",
 )
 def look(self):
     self.suspected = {p for p in self.peers if self.now_ms - self.heard_ms[p] > TIMEOUT_MS}
@@ -64,7 +64,7 @@ def look(self):
 @answer(
     "3.6",
     misconception="at the limit is over the limit",
-    rejected_by="silent for too long is suspected, and only that",
+    rejected_by="silence_is_suspected",
 )
 def look(self):
     self.suspected = {p for p in self.peers if self.now_ms - self.heard_ms[p] >= self.limit_ms}
@@ -73,7 +73,7 @@ def look(self):
 # -- 3.7 -------------------------------------------------------------------------------------------
 
 
-@answer("3.7", misconception="the natural logarithm", rejected_by="phi is minus the logarithm of the chance")
+@answer("3.7", misconception="the natural logarithm", rejected_by="phi_is_the_formula")
 def phi(self, peer):
     intervals = self.intervals[peer]
     mean = sum(intervals) / len(intervals)
@@ -85,7 +85,7 @@ def phi(self, peer):
 @answer(
     "3.7",
     misconception="the variance is the deviation",
-    rejected_by="phi is minus the logarithm of the chance",
+    rejected_by="phi_is_the_formula",
 )
 def phi(self, peer):
     intervals = self.intervals[peer]
@@ -98,7 +98,7 @@ def phi(self, peer):
 @answer(
     "3.7",
     misconception="the mean is what it should be, not what it is",
-    rejected_by="phi is minus the logarithm of the chance",
+    rejected_by="phi_is_the_formula",
 )
 def phi(self, peer):
     intervals = self.intervals[peer]
@@ -111,7 +111,7 @@ def phi(self, peer):
 @answer(
     "3.7",
     misconception="phi counts standard deviations",
-    rejected_by="phi is minus the logarithm of the chance",
+    rejected_by="phi_is_the_formula",
 )
 def phi(self, peer):
     intervals = self.intervals[peer]
@@ -123,7 +123,7 @@ def phi(self, peer):
 @answer(
     "3.7",
     misconception="a line that was perfect is perfect",
-    rejected_by="a regular line is trusted no longer than its floor allows",
+    rejected_by="sigma_has_a_floor",
 )
 def phi(self, peer):
     intervals = self.intervals[peer]
@@ -134,7 +134,7 @@ def phi(self, peer):
 
 
 @answer(
-    "3.7", misconception="the chance is never nought", rejected_by="long silence gives PHI_MAX, and no error"
+    "3.7", misconception="the chance is never nought", rejected_by="phi_has_a_limit"
 )
 def phi(self, peer):
     intervals = self.intervals[peer]
@@ -143,7 +143,7 @@ def phi(self, peer):
     return min(PHI_MAX, -math.log10(chance_of_later(self.now_ms - self.heard_ms[peer], mean, sigma)))
 
 
-@answer("3.7", misconception="no limit is needed", rejected_by="long silence gives PHI_MAX, and no error")
+@answer("3.7", misconception="no limit is needed", rejected_by="phi_has_a_limit")
 def phi(self, peer):
     intervals = self.intervals[peer]
     mean = sum(intervals) / len(intervals)
@@ -152,7 +152,7 @@ def phi(self, peer):
     return -math.log10(chance) if chance > 0 else math.inf
 
 
-@answer("3.7", misconception="all lines are one line", rejected_by="each line is judged by its own past")
+@answer("3.7", misconception="all lines are one line", rejected_by="lines_differ")
 def phi(self, peer):
     intervals = [i for line in self.intervals.values() for i in line]
     mean = sum(intervals) / len(intervals)
@@ -164,7 +164,7 @@ def phi(self, peer):
 @answer(
     "3.7",
     misconception="the deviation of a sample",
-    rejected_by="phi is minus the logarithm of the chance",
+    rejected_by="phi_is_the_formula",
 )
 def phi(self, peer):
     intervals = self.intervals[peer]
@@ -178,7 +178,7 @@ def phi(self, peer):
 @answer(
     "3.7",
     misconception="how regular a line is has to be measured once",
-    rejected_by="each line is judged by its own past",
+    rejected_by="lines_differ",
 )
 def phi(self, peer):
     self.means = getattr(self, "means", {})
@@ -193,7 +193,7 @@ def phi(self, peer):
 # -- 3.8 -------------------------------------------------------------------------------------------
 
 
-@answer("3.8", misconception="ask the target again", rejected_by="some others are asked to ping the target")
+@answer("3.8", misconception="ask the target again", rejected_by="helpers_are_asked")
 def ask_others(self):
     for _ in range(HELPERS):
         self.send(self.target, Ping(self.probe, self.id, self.updates_for(self.target)))
@@ -209,7 +209,7 @@ def ask_others(self):
 
 
 @answer(
-    "3.8", misconception="ask everybody, to be sure", rejected_by="some others are asked to ping the target"
+    "3.8", misconception="ask everybody, to be sure", rejected_by="helpers_are_asked"
 )
 def ask_others(self):
     for peer in self.peers:
@@ -218,7 +218,7 @@ def ask_others(self):
 
 
 @answer(
-    "3.8", misconception="the first ones will do", rejected_by="anybody may be asked, and all are in time"
+    "3.8", misconception="the first ones will do", rejected_by="helpers_are_random"
 )
 def ask_others(self):
     able = [p for p in self.peers if p != self.target and self.table[p].status is not Status.DEAD]
@@ -229,7 +229,7 @@ def ask_others(self):
 @answer(
     "3.8",
     misconception="one may be asked three times",
-    rejected_by="some others are asked to ping the target",
+    rejected_by="helpers_are_asked",
 )
 def ask_others(self):
     able = [p for p in self.peers if p != self.target and self.table[p].status is not Status.DEAD]
@@ -241,7 +241,7 @@ def ask_others(self):
 @answer(
     "3.8",
     misconception="a new question has a new number",
-    rejected_by="some others are asked to ping the target",
+    rejected_by="helpers_are_asked",
 )
 def ask_others(self):
     able = [p for p in self.peers if p != self.target and self.table[p].status is not Status.DEAD]
@@ -253,7 +253,7 @@ def ask_others(self):
 @answer(
     "3.8",
     misconception="there are always enough helpers",
-    rejected_by="in a small group, those who are there are asked",
+    rejected_by="few_helpers",
 )
 def ask_others(self):
     able = [p for p in self.peers if p != self.target and self.table[p].status is not Status.DEAD]
@@ -261,14 +261,14 @@ def ask_others(self):
         self.send(helper, PingRequest(self.probe, self.target, self.updates_for(helper)))
 
 
-@answer("3.8", misconception="the dead can help, too", rejected_by="the dead are not asked for help")
+@answer("3.8", misconception="the dead can help, too", rejected_by="dead_do_not_help")
 def ask_others(self):
     able = [p for p in self.peers if p != self.target]
     for helper in self.random.sample(able, min(HELPERS, len(able))):
         self.send(helper, PingRequest(self.probe, self.target, self.updates_for(helper)))
 
 
-@answer("3.8", misconception="suspects must not help", rejected_by="the dead are not asked for help")
+@answer("3.8", misconception="suspects must not help", rejected_by="dead_do_not_help")
 def ask_others(self):
     able = [p for p in self.peers if p != self.target and self.table[p].status is Status.ALIVE]
     for helper in self.random.sample(able, min(HELPERS, len(able))):
@@ -278,7 +278,7 @@ def ask_others(self):
 @answer(
     "3.8",
     misconception="what I do not hear is not there",
-    rejected_by="two that cannot hear each other both stay members",
+    rejected_by="broken_pairs_stay",
 )
 def ask_others(self):
     pass
@@ -287,7 +287,7 @@ def ask_others(self):
 @answer(
     "3.8",
     misconception="all helpers are told the same",
-    rejected_by="who is asked for help hears what is said of it",
+    rejected_by="helpers_hear_of_themselves",
 )
 def ask_others(self):
     others = [p for p in self.peers if p != self.target and self.table[p].status is not Status.DEAD]
@@ -296,7 +296,7 @@ def ask_others(self):
         self.send(peer, PingRequest(self.probe, self.target, updates))
 
 
-@answer("3.8", misconception="who was dead cannot help any more", rejected_by="the dead are not asked for help")
+@answer("3.8", misconception="who was dead cannot help any more", rejected_by="dead_do_not_help")
 def ask_others(self):
     ever = self.__dict__.setdefault("ever", set())
     ever |= {p for p in self.peers if self.table[p].status is Status.DEAD}
@@ -325,7 +325,7 @@ def ask_others(self):
 @answer(
     "3.9",
     misconception="one more than my own",
-    rejected_by="who is called suspect or dead says: I am alive, and newer",
+    rejected_by="rumours_are_refuted",
 )
 def refute(self, update):
     if update.status is not Status.ALIVE and update.incarnation >= self.incarnation:
@@ -337,7 +337,7 @@ def refute(self, update):
 @answer(
     "3.9",
     misconception="only a suspicion needs an objection",
-    rejected_by="who is called suspect or dead says: I am alive, and newer",
+    rejected_by="rumours_are_refuted",
 )
 def refute(self, update):
     if update.status is Status.SUSPECT and update.incarnation >= self.incarnation:
@@ -349,7 +349,7 @@ def refute(self, update):
 @answer(
     "3.9",
     misconception="saying it is enough, the number need not change",
-    rejected_by="who is called suspect or dead says: I am alive, and newer",
+    rejected_by="rumours_are_refuted",
 )
 def refute(self, update):
     if update.status is not Status.ALIVE:
@@ -359,7 +359,7 @@ def refute(self, update):
 @answer(
     "3.9",
     misconception="a higher number is known to all by itself",
-    rejected_by="who is called suspect or dead says: I am alive, and newer",
+    rejected_by="rumours_are_refuted",
 )
 def refute(self, update):
     if update.status is not Status.ALIVE and update.incarnation >= self.incarnation:
@@ -370,7 +370,7 @@ def refute(self, update):
 @answer(
     "3.9",
     misconception="only what is newer than my incarnation",
-    rejected_by="who is called suspect or dead says: I am alive, and newer",
+    rejected_by="rumours_are_refuted",
 )
 def refute(self, update):
     if update.status is not Status.ALIVE and update.incarnation > self.incarnation:
@@ -382,7 +382,7 @@ def refute(self, update):
 @answer(
     "3.9",
     misconception="every accusation deserves a new number",
-    rejected_by="old rumours and good news need no answer",
+    rejected_by="old_rumours_are_ignored",
 )
 def refute(self, update):
     if update.status is not Status.ALIVE:
@@ -394,7 +394,7 @@ def refute(self, update):
 @answer(
     "3.9",
     misconception="whatever is said of me, I say something newer",
-    rejected_by="old rumours and good news need no answer",
+    rejected_by="old_rumours_are_ignored",
 )
 def refute(self, update):
     if update.incarnation >= self.incarnation:
@@ -403,7 +403,7 @@ def refute(self, update):
         self.spread(self.id)
 
 
-@answer("3.9", misconception="memory is enough", rejected_by="a crash does not take an incarnation back")
+@answer("3.9", misconception="memory is enough", rejected_by="incarnations_survive")
 def refute(self, update):
     if update.status is not Status.ALIVE and update.incarnation >= self.incarnation:
         self.incarnation = update.incarnation + 1
@@ -411,7 +411,7 @@ def refute(self, update):
 
 
 @answer(
-    "3.9", misconception="save what was said of me", rejected_by="a crash does not take an incarnation back"
+    "3.9", misconception="save what was said of me", rejected_by="incarnations_survive"
 )
 def refute(self, update):
     if update.status is not Status.ALIVE and update.incarnation >= self.incarnation:
@@ -423,7 +423,7 @@ def refute(self, update):
 @answer(
     "3.9",
     misconception="saying it once more does no harm",
-    rejected_by="old rumours and good news need no answer",
+    rejected_by="old_rumours_are_ignored",
 )
 def refute(self, update):
     if update.status is not Status.ALIVE and update.incarnation >= self.incarnation:
@@ -432,7 +432,7 @@ def refute(self, update):
     self.spread(self.id)
 
 
-@answer("3.9", misconception="one objection is enough", rejected_by="who is called suspect or dead says: I am alive, and newer")
+@answer("3.9", misconception="one objection is enough", rejected_by="rumours_are_refuted")
 def refute(self, update):
     is_due = update.status is not Status.ALIVE and update.incarnation >= self.incarnation
     if is_due and not getattr(self, "has_objected", False):
@@ -442,7 +442,7 @@ def refute(self, update):
         self.spread(self.id)
 
 
-@answer("3.9", misconception="saving the first objection is enough", rejected_by="a crash does not take an incarnation back")
+@answer("3.9", misconception="saving the first objection is enough", rejected_by="incarnations_survive")
 def refute(self, update):
     if update.status is not Status.ALIVE and update.incarnation >= self.incarnation:
         if self.incarnation == 0:
@@ -451,7 +451,7 @@ def refute(self, update):
         self.spread(self.id)
 
 
-@answer("3.9", misconception="only a death is worth a write", rejected_by="a crash does not take an incarnation back")
+@answer("3.9", misconception="only a death is worth a write", rejected_by="incarnations_survive")
 def refute(self, update):
     if update.status is not Status.ALIVE and update.incarnation >= self.incarnation:
         self.incarnation = update.incarnation + 1
@@ -460,7 +460,7 @@ def refute(self, update):
         self.spread(self.id)
 
 
-@answer("3.9", misconception="the first objection need not be saved", rejected_by="a crash does not take an incarnation back")
+@answer("3.9", misconception="the first objection need not be saved", rejected_by="incarnations_survive")
 def refute(self, update):
     if update.status is not Status.ALIVE and update.incarnation >= self.incarnation:
         self.incarnation = max(update.incarnation, self.storage.get("incarnation", 0)) + 1
@@ -472,7 +472,7 @@ def refute(self, update):
 @answer(
     "3.9",
     misconception="its own incarnation is noted beside self.incarnation, which comes back from the disk",
-    rejected_by="old rumours and good news need no answer",
+    rejected_by="old_rumours_are_ignored",
 )
 def refute(self, update):
     if update.status is not Status.ALIVE and update.incarnation >= getattr(self, "mine", 0):
@@ -487,7 +487,7 @@ def refute(self, update):
 @answer(
     "3.10",
     misconception="the latest message is right",
-    rejected_by="the newer is believed, and of equals the worse",
+    rejected_by="precedence_is_kept",
 )
 def apply(self, update):
     if update != self.table[update.member]:
@@ -500,7 +500,7 @@ def apply(self, update):
 @answer(
     "3.10",
     misconception="only a higher incarnation is newer",
-    rejected_by="the newer is believed, and of equals the worse",
+    rejected_by="precedence_is_kept",
 )
 def apply(self, update):
     if update.incarnation > self.table[update.member].incarnation:
@@ -513,7 +513,7 @@ def apply(self, update):
 @answer(
     "3.10",
     misconception="the worse status wins, whatever its number",
-    rejected_by="the newer is believed, and of equals the worse",
+    rejected_by="precedence_is_kept",
 )
 def apply(self, update):
     known = self.table[update.member]
@@ -524,7 +524,7 @@ def apply(self, update):
             self.set_timer(("suspect", update.member), SUSPECT_MS)
 
 
-@answer("3.10", misconception="dead is dead", rejected_by="the newer is believed, and of equals the worse")
+@answer("3.10", misconception="dead is dead", rejected_by="precedence_is_kept")
 def apply(self, update):
     known = self.table[update.member]
     if known.status is Status.DEAD:
@@ -539,7 +539,7 @@ def apply(self, update):
 @answer(
     "3.10",
     misconception="dead beats everything, as in the paper",
-    rejected_by="the newer is believed, and of equals the worse",
+    rejected_by="precedence_is_kept",
 )
 def apply(self, update):
     known = self.table[update.member]
@@ -554,7 +554,7 @@ def apply(self, update):
 @answer(
     "3.10",
     misconception="of equals, alive wins: in doubt for the accused",
-    rejected_by="the newer is believed, and of equals the worse",
+    rejected_by="precedence_is_kept",
 )
 def apply(self, update):
     known = self.table[update.member]
@@ -596,7 +596,7 @@ def apply(self, update):
 @answer(
     "3.10",
     misconception="everybody hears it anyway",
-    rejected_by="what is believed anew is passed on, and only that",
+    rejected_by="beliefs_are_spread",
 )
 def apply(self, update):
     known = self.table[update.member]
@@ -609,7 +609,7 @@ def apply(self, update):
 @answer(
     "3.10",
     misconception="pass on whatever comes",
-    rejected_by="what is believed anew is passed on, and only that",
+    rejected_by="beliefs_are_spread",
 )
 def apply(self, update):
     known = self.table[update.member]
@@ -623,7 +623,7 @@ def apply(self, update):
 @answer(
     "3.10",
     misconception="whoever suspected it first will bury it",
-    rejected_by="a suspect has its time, and an old suspicion starts no clock",
+    rejected_by="suspicion_has_a_timer",
 )
 def apply(self, update):
     known = self.table[update.member]
@@ -635,7 +635,7 @@ def apply(self, update):
 @answer(
     "3.10",
     misconception="every mention of a suspicion starts its clock anew",
-    rejected_by="a suspect has its time, and an old suspicion starts no clock",
+    rejected_by="suspicion_has_a_timer",
 )
 def apply(self, update):
     known = self.table[update.member]
@@ -646,7 +646,7 @@ def apply(self, update):
         self.set_timer(("suspect", update.member), SUSPECT_MS)
 
 
-@answer("3.10", misconception="a suspect is as good as dead", rejected_by="a slow member is not struck off")
+@answer("3.10", misconception="a suspect is as good as dead", rejected_by="slow_members_stay")
 def apply(self, update):
     known = self.table[update.member]
     if (update.incarnation, update.status.value) > (known.incarnation, known.status.value):
@@ -658,7 +658,7 @@ def apply(self, update):
 @answer(
     "3.10",
     misconception="a suspect's clock is running already",
-    rejected_by="a suspect has its time, and an old suspicion starts no clock",
+    rejected_by="suspicion_has_a_timer",
 )
 def apply(self, update):
     known = self.table[update.member]
@@ -669,7 +669,7 @@ def apply(self, update):
             self.set_timer(("suspect", update.member), SUSPECT_MS)
 
 
-@answer("3.10", misconception="only another status is news", rejected_by="what is believed anew is passed on, and only that")
+@answer("3.10", misconception="only another status is news", rejected_by="beliefs_are_spread")
 def apply(self, update):
     known = self.table[update.member]
     if (update.incarnation, update.status.value) > (known.incarnation, known.status.value):
@@ -680,7 +680,7 @@ def apply(self, update):
             self.set_timer(("suspect", update.member), SUSPECT_MS)
 
 
-@answer("3.10", misconception="who was dead needs no time to object", rejected_by="a suspect has its time, and an old suspicion starts no clock")
+@answer("3.10", misconception="who was dead needs no time to object", rejected_by="suspicion_has_a_timer")
 def apply(self, update):
     known = self.table[update.member]
     if (update.incarnation, update.status.value) > (known.incarnation, known.status.value):
@@ -690,7 +690,7 @@ def apply(self, update):
             self.set_timer(("suspect", update.member), SUSPECT_MS)
 
 
-@answer("3.10", misconception="one clock for all suspects", rejected_by="a suspect has its time, and an old suspicion starts no clock")
+@answer("3.10", misconception="one clock for all suspects", rejected_by="suspicion_has_a_timer")
 def apply(self, update):
     known = self.table[update.member]
     if (update.incarnation, update.status.value) > (known.incarnation, known.status.value):
@@ -701,7 +701,7 @@ def apply(self, update):
             self.set_timer(("suspect", update.member), SUSPECT_MS)
 
 
-@answer("3.10", misconception="a suspicion of the dead is no news", rejected_by="what is believed anew is passed on, and only that")
+@answer("3.10", misconception="a suspicion of the dead is no news", rejected_by="beliefs_are_spread")
 def apply(self, update):
     known = self.table[update.member]
     if (update.incarnation, update.status.value) > (known.incarnation, known.status.value):
@@ -712,7 +712,7 @@ def apply(self, update):
             self.set_timer(("suspect", update.member), SUSPECT_MS)
 
 
-@answer("3.10", misconception="a second death is no news", rejected_by="what is believed anew is passed on, and only that")
+@answer("3.10", misconception="a second death is no news", rejected_by="beliefs_are_spread")
 def apply(self, update):
     known = self.table[update.member]
     if (update.incarnation, update.status.value) > (known.incarnation, known.status.value):
@@ -723,7 +723,7 @@ def apply(self, update):
             self.set_timer(("suspect", update.member), SUSPECT_MS)
 
 
-@answer("3.10", misconception="a second suspicion is no news", rejected_by="what is believed anew is passed on, and only that")
+@answer("3.10", misconception="a second suspicion is no news", rejected_by="beliefs_are_spread")
 def apply(self, update):
     known = self.table[update.member]
     if (update.incarnation, update.status.value) > (known.incarnation, known.status.value):

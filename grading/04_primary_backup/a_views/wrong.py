@@ -5,7 +5,7 @@ from grading.authoring.answers import answer
 # -- 4.1 -------------------------------------------------------------------------------------------
 
 
-@answer("4.1", misconception="the answer waits for the copy", rejected_by="every request is answered at once")
+@answer("4.1", misconception="the answer waits for the copy", rejected_by="async_answers_at_once")
 def on_request(self, source, request):
     result = apply(self.data, request)
     if request.f != "get":
@@ -14,7 +14,7 @@ def on_request(self, source, request):
         self.send(source, Reply(request.session, request.number, result))
 
 
-@answer("4.1", misconception="a write has nothing to answer", rejected_by="every request is answered at once")
+@answer("4.1", misconception="a write has nothing to answer", rejected_by="async_answers_at_once")
 def on_request(self, source, request):
     result = apply(self.data, request)
     if request.f == "get":
@@ -23,14 +23,14 @@ def on_request(self, source, request):
         self.log.append(request)
 
 
-@answer("4.1", misconception="the newest write first", rejected_by="all writes are shipped, in their order")
+@answer("4.1", misconception="the newest write first", rejected_by="async_ships_writes")
 def on_request(self, source, request):
     if request.f != "get":
         self.log.insert(0, request)
     self.send(source, Reply(request.session, request.number, apply(self.data, request)))
 
 
-@answer("4.1", misconception="ship at once, to be safe", rejected_by="only the timer ships")
+@answer("4.1", misconception="ship at once, to be safe", rejected_by="async_ships_by_timer")
 def on_request(self, source, request):
     result = apply(self.data, request)
     if request.f != "get":
@@ -39,7 +39,7 @@ def on_request(self, source, request):
     self.send(source, Reply(request.session, request.number, result))
 
 
-@answer("4.1", misconception="each write starts the interval anew", rejected_by="only the timer ships")
+@answer("4.1", misconception="each write starts the interval anew", rejected_by="async_ships_by_timer")
 def on_request(self, source, request):
     result = apply(self.data, request)
     if request.f != "get":
@@ -48,7 +48,7 @@ def on_request(self, source, request):
     self.send(source, Reply(request.session, request.number, result))
 
 
-@answer("4.1", misconception="what writes nothing is no write", rejected_by="all writes are shipped, in their order")
+@answer("4.1", misconception="what writes nothing is no write", rejected_by="async_ships_writes")
 def on_request(self, source, request):
     result = apply(self.data, request)
     if request.value:
@@ -56,7 +56,7 @@ def on_request(self, source, request):
     self.send(source, Reply(request.session, request.number, result))
 
 
-@answer("4.1", misconception="a copy need not be shipped, only executed", rejected_by="all writes are shipped, in their order")
+@answer("4.1", misconception="a copy need not be shipped, only executed", rejected_by="async_ships_writes")
 def on_request(self, source, request):
     result = apply(self.data, request)
     if request.f != "get" and request not in self.log:
@@ -67,7 +67,7 @@ def on_request(self, source, request):
 # -- 4.2 -------------------------------------------------------------------------------------------
 
 
-@answer("4.1", misconception="what changes nothing is no write", rejected_by="all writes are shipped, in their order")
+@answer("4.1", misconception="what changes nothing is no write", rejected_by="async_ships_writes")
 def on_request(self, source, request):
     before = dict(self.data)
     result = apply(self.data, request)
@@ -76,26 +76,26 @@ def on_request(self, source, request):
     self.send(source, Reply(request.session, request.number, result))
 
 
-@answer("4.2", misconception="one tick too patient", rejected_by="silence for DEAD_TICKS ticks is death, and less is not")
+@answer("4.2", misconception="one tick too patient", rejected_by="silence_is_death")
 def is_alive(self, member):
     node, life = member
     newest = max(n for other, n in self.silent if other == node)
     return life == newest and self.silent[member] <= DEAD_TICKS
 
 
-@answer("4.2", misconception="one missed ping is death", rejected_by="silence for DEAD_TICKS ticks is death, and less is not")
+@answer("4.2", misconception="one missed ping is death", rejected_by="silence_is_death")
 def is_alive(self, member):
     node, life = member
     newest = max(n for other, n in self.silent if other == node)
     return life == newest and self.silent[member] <= 1
 
 
-@answer("4.2", misconception="only silence is death", rejected_by="a new life ends the old one at once")
+@answer("4.2", misconception="only silence is death", rejected_by="new_life_ends_old")
 def is_alive(self, member):
     return self.silent[member] < DEAD_TICKS
 
 
-@answer("4.2", misconception="whichever life pinged last is the living one", rejected_by="a late ping from an old life revives nobody")
+@answer("4.2", misconception="whichever life pinged last is the living one", rejected_by="stragglers_revive_nobody")
 def is_alive(self, member):
     lives = [other for other in self.silent if other[0] == member[0]]
     latest = min(lives, key=lambda other: (self.silent[other], -lives.index(other)))
@@ -104,7 +104,7 @@ def is_alive(self, member):
     return latest == member and self.silent[member] < DEAD_TICKS
 
 
-@answer("4.2", misconception="the old life is dead when the new one is alive", rejected_by="a late ping from an old life revives nobody")
+@answer("4.2", misconception="the old life is dead when the new one is alive", rejected_by="stragglers_revive_nobody")
 def is_alive(self, member):
     def is_heard(other):
         return self.silent[other] < DEAD_TICKS
@@ -113,7 +113,7 @@ def is_alive(self, member):
     return is_heard(member) and not any(is_heard(other) for other in newer)
 
 
-@answer("4.2", misconception="once dead, always dead", rejected_by="a ping brings a silent member back")
+@answer("4.2", misconception="once dead, always dead", rejected_by="pings_revive")
 def is_alive(self, member):
     dead = self.__dict__.setdefault("dead", [])
     node, life = member
@@ -126,7 +126,7 @@ def is_alive(self, member):
 # -- 4.3 -------------------------------------------------------------------------------------------
 
 
-@answer("4.3", misconception="any living member can be primary", rejected_by="only who has the data becomes primary")
+@answer("4.3", misconception="any living member can be primary", rejected_by="uninitialised_stays_out")
 def next_view(self):
     view, alive = self.view, self.alive
     order = [m for m in (view.primary, view.backup) if m in alive]
@@ -137,7 +137,7 @@ def next_view(self):
     return View(view.number + 1, primary, backup)
 
 
-@answer("4.3", misconception="a dead backup is removed from a dead primary's view", rejected_by="only who has the data becomes primary")
+@answer("4.3", misconception="a dead backup is removed from a dead primary's view", rejected_by="uninitialised_stays_out")
 def next_view(self):
     view, alive = self.view, self.alive
     primary = view.primary
@@ -152,7 +152,7 @@ def next_view(self):
     return View(view.number + 1, primary, backup)
 
 
-@answer("4.3", misconception="the backup's seat is filled in a view of its own", rejected_by="the backup takes over, and an idle member moves up")
+@answer("4.3", misconception="the backup's seat is filled in a view of its own", rejected_by="backup_takes_over")
 def next_view(self):
     view, alive = self.view, self.alive
     if view.primary is None:
@@ -166,7 +166,7 @@ def next_view(self):
     return view if backup == view.backup else View(view.number + 1, view.primary, backup)
 
 
-@answer("4.3", misconception="a dead backup keeps its seat until somebody wants it", rejected_by="a dead backup is replaced, or its seat is empty")
+@answer("4.3", misconception="a dead backup keeps its seat until somebody wants it", rejected_by="dead_backup_is_removed")
 def next_view(self):
     view, alive = self.view, self.alive
     primary = view.primary if view.primary in alive else view.backup
@@ -180,7 +180,7 @@ def next_view(self):
     return View(view.number + 1, primary, others[0] if others else None)
 
 
-@answer("4.3", misconception="the first members keep their seats", rejected_by="a dead backup is replaced, or its seat is empty")
+@answer("4.3", misconception="the first members keep their seats", rejected_by="dead_backup_is_removed")
 def next_view(self):
     view, alive = self.view, self.alive
     primary, backup = view.primary, view.backup
@@ -195,7 +195,7 @@ def next_view(self):
     return View(view.number + 1, primary, backup)
 
 
-@answer("4.3", misconception="every look makes a view", rejected_by="nobody moves without need")
+@answer("4.3", misconception="every look makes a view", rejected_by="views_differ")
 def next_view(self):
     view, alive = self.view, self.alive
     primary = view.primary if view.primary in alive else view.backup
@@ -208,7 +208,7 @@ def next_view(self):
     return View(view.number + 1, primary, backup)
 
 
-@answer("4.3", misconception="whoever pinged first gets the best seat", rejected_by="nobody moves without need")
+@answer("4.3", misconception="whoever pinged first gets the best seat", rejected_by="views_differ")
 def next_view(self):
     view, alive = self.view, sorted(self.alive, key=lambda m: (self.silent[m], m[0]), reverse=True)
     primary = view.primary if view.primary in alive else view.backup
@@ -223,7 +223,7 @@ def next_view(self):
     return View(view.number + 1, primary, backup)
 
 
-@answer("4.3", misconception="everyone ever heard can sit in the backup's seat", rejected_by="a dead idle member gets no seat")
+@answer("4.3", misconception="everyone ever heard can sit in the backup's seat", rejected_by="dead_idle_gets_no_seat")
 def next_view(self):
     view, alive = self.view, self.alive
     primary = view.primary if view.primary in alive else view.backup
@@ -239,7 +239,7 @@ def next_view(self):
     return View(view.number + 1, primary, backup)
 
 
-@answer("4.3", misconception="the seat is kept for its first owner", rejected_by="nobody moves without need")
+@answer("4.3", misconception="the seat is kept for its first owner", rejected_by="views_differ")
 def next_view(self):
     view, alive = self.view, self.alive
     primary = view.primary if view.primary in alive else view.backup
@@ -253,7 +253,7 @@ def next_view(self):
     return View(view.number + 1, primary, backup)
 
 
-@answer("4.3", misconception="a node is its name", rejected_by="a primary that has restarted is dead, and a candidate for backup")
+@answer("4.3", misconception="a node is its name", rejected_by="restarted_primary_is_dead")
 def next_view(self):
     view, alive = self.view, self.alive
     up = [m[0] for m in alive]
@@ -270,7 +270,7 @@ def next_view(self):
     return View(view.number + 1, primary, backup)
 
 
-@answer("4.3", misconception="a view needs two members", rejected_by="the first who pings is primary, the second backup")
+@answer("4.3", misconception="a view needs two members", rejected_by="first_seats")
 def next_view(self):
     view, alive = self.view, self.alive
     primary = view.primary if view.primary in alive else view.backup
@@ -285,7 +285,7 @@ def next_view(self):
     return View(view.number + 1, primary, backup)
 
 
-@answer("4.3", misconception="whoever decides also does it", rejected_by="to decide is not to change")
+@answer("4.3", misconception="whoever decides also does it", rejected_by="deciding_changes_nothing")
 def next_view(self):
     view, alive = self.view, self.alive
     living = [seat for seat in (view.primary, view.backup) if seat in alive]
@@ -319,7 +319,7 @@ def next_view(self):
     return view if is_same else View(view.number + 1, primary, backup)
 
 
-@answer("4.3", misconception="who has crashed once gets no seat again", rejected_by="a dead backup is replaced, or its seat is empty")
+@answer("4.3", misconception="who has crashed once gets no seat again", rejected_by="dead_backup_is_removed")
 def next_view(self):
     view, alive = self.view, self.alive
     primary = view.primary if view.primary in alive else view.backup
@@ -332,7 +332,7 @@ def next_view(self):
     return view if (primary, backup) == (view.primary, view.backup) else View(view.number + 1, primary, backup)
 
 
-@answer("4.3", misconception="primary and backup change places", rejected_by="a dead idle member gets no seat")
+@answer("4.3", misconception="primary and backup change places", rejected_by="dead_idle_gets_no_seat")
 def next_view(self):
     view, alive = self.view, self.alive
     primary = view.primary if view.primary in alive else view.backup
@@ -347,7 +347,7 @@ def next_view(self):
     return view if (primary, backup) == (view.primary, view.backup) else View(view.number + 1, primary, backup)
 
 
-@answer("4.3", misconception="only a first life can be the first primary", rejected_by="the first who pings is primary, the second backup")
+@answer("4.3", misconception="only a first life can be the first primary", rejected_by="first_seats")
 def next_view(self):
     view, alive = self.view, self.alive
     primary = view.primary if view.primary in alive else view.backup
@@ -363,7 +363,7 @@ def next_view(self):
 @answer(
     "4.3",
     misconception="who decides on a view puts it in place",
-    rejected_by="the backup takes over, and an idle member moves up",
+    rejected_by="backup_takes_over",
 )
 def next_view(self):
     view, alive = self.view, self.alive
@@ -382,7 +382,7 @@ def next_view(self):
 @answer(
     "4.3",
     misconception="each time that it is asked the number goes up",
-    rejected_by="the backup takes over, and an idle member moves up",
+    rejected_by="backup_takes_over",
 )
 def next_view(self):
     view, alive = self.view, self.alive
@@ -402,7 +402,7 @@ def next_view(self):
 # -- 4.4 -------------------------------------------------------------------------------------------
 
 
-@answer("4.4", misconception="the service knows best, and waits for nobody", rejected_by="no other primary before the view is acknowledged")
+@answer("4.4", misconception="the service knows best, and waits for nobody", rejected_by="waits_for_acknowledgement")
 def reconsider(self):
     self.install(self.next_view())
 
@@ -418,27 +418,27 @@ def reconsider(self):
         self.install(following)
 
 
-@answer("4.4", misconception="an acknowledgement is for ever", rejected_by="an acknowledgement counts for its own view only")
+@answer("4.4", misconception="an acknowledgement is for ever", rejected_by="acknowledges_one_view")
 def reconsider(self):
     following = self.next_view()
     if following.primary == self.view.primary or self.acknowledged > 0 or self.view == NO_VIEW:
         self.install(following)
 
 
-@answer("4.4", misconception="the view before is near enough", rejected_by="an acknowledgement counts for its own view only")
+@answer("4.4", misconception="the view before is near enough", rejected_by="acknowledges_one_view")
 def reconsider(self):
     following = self.next_view()
     if following.primary == self.view.primary or self.acknowledged >= self.view.number - 1:
         self.install(following)
 
 
-@answer("4.4", misconception="nothing at all may change before the acknowledgement", rejected_by="the backup's seat changes at any time")
+@answer("4.4", misconception="nothing at all may change before the acknowledgement", rejected_by="backup_changes_at_any_time")
 def reconsider(self):
     if self.acknowledged == self.view.number:
         self.install(self.next_view())
 
 
-@answer("4.4", misconception="a backup may come before the acknowledgement, but not go", rejected_by="the backup's seat changes at any time")
+@answer("4.4", misconception="a backup may come before the acknowledgement, but not go", rejected_by="backup_changes_at_any_time")
 def reconsider(self):
     following = self.next_view()
     is_filled = self.view.backup is None and following.primary == self.view.primary
@@ -446,28 +446,28 @@ def reconsider(self):
         self.install(following)
 
 
-@answer("4.4", misconception="view 0 has to be acknowledged too", rejected_by="what is allowed happens at once")
+@answer("4.4", misconception="view 0 has to be acknowledged too", rejected_by="moves_when_allowed")
 def reconsider(self):
     following = self.next_view()
     if following.primary == self.view.primary or 0 < self.acknowledged == self.view.number:
         self.install(following)
 
 
-@answer("4.4", misconception="a primary is moved out only when it is back", rejected_by="what is allowed happens at once")
+@answer("4.4", misconception="a primary is moved out only when it is back", rejected_by="moves_when_allowed")
 def reconsider(self):
     following = self.next_view()
     if following.primary == self.view.primary or self.view.primary in [None, *self.alive]:
         self.install(following)
 
 
-@answer("4.4", misconception="to know the view is enough", rejected_by="what is allowed happens at once")
+@answer("4.4", misconception="to know the view is enough", rejected_by="moves_when_allowed")
 def reconsider(self):
     view = self.next_view()
     if view.primary == self.view.primary or self.acknowledged == self.view.number:
         self.view = view
 
 
-@answer("4.1", misconception="a full box leaves early", rejected_by="all writes are shipped, in their order")
+@answer("4.1", misconception="a full box leaves early", rejected_by="async_ships_writes")
 def on_request(self, source, request):
     self.send(source, Reply(request.session, request.number, apply(self.data, request)))
     if request.f != "get":
@@ -476,7 +476,7 @@ def on_request(self, source, request):
             self.on_timer("ship")
 
 
-@answer("4.4", misconception="what was due once stays due", rejected_by="no other primary before the view is acknowledged")
+@answer("4.4", misconception="what was due once stays due", rejected_by="waits_for_acknowledgement")
 def reconsider(self):
     # n1 is silent before it has acknowledged; its ping comes after all, acknowledges, and n1 is thrown out
     if getattr(self, "wanted", None) is None:

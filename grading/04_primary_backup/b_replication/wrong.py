@@ -5,14 +5,14 @@ from grading.authoring.answers import answer
 # -- 4.5 -------------------------------------------------------------------------------------------
 
 
-@answer("4.5", misconception="every request that comes is a new one", rejected_by="what is new is executed, once")
+@answer("4.5", misconception="every request that comes is a new one", rejected_by="executes_once")
 def execute(self, request):
     reply = Reply(request.session, request.number, apply(self.data, request))
     self.answered[request.session] = reply
     return reply
 
 
-@answer("4.5", misconception="numbers come without a gap", rejected_by="what is new is executed, once")
+@answer("4.5", misconception="numbers come without a gap", rejected_by="executes_once")
 def execute(self, request):
     last = self.answered.get(request.session, Reply(request.session, 0, None))
     if request.number == last.number + 1:
@@ -21,7 +21,7 @@ def execute(self, request):
     return last
 
 
-@answer("4.5", misconception="a get may be executed again", rejected_by="a copy gets the reply that was given")
+@answer("4.5", misconception="a get may be executed again", rejected_by="copies_get_the_same")
 def execute(self, request):
     last = self.answered.get(request.session)
     if last is None or request.number > last.number or request.f == "get":
@@ -30,7 +30,7 @@ def execute(self, request):
     return self.answered[request.session]
 
 
-@answer("4.5", misconception="a copy is answered, but the result is not kept", rejected_by="a copy gets the reply that was given")
+@answer("4.5", misconception="a copy is answered, but the result is not kept", rejected_by="copies_get_the_same")
 def execute(self, request):
     last = self.answered.get(request.session)
     if last is not None and request.number <= last.number:
@@ -39,7 +39,7 @@ def execute(self, request):
     return Reply(request.session, request.number, apply(self.data, request))
 
 
-@answer("4.5", misconception="whatever differs from the last one is new", rejected_by="an old request changes nothing")
+@answer("4.5", misconception="whatever differs from the last one is new", rejected_by="old_requests_change_nothing")
 def execute(self, request):
     last = self.answered.get(request.session)
     if last is None or request.number != last.number:
@@ -48,7 +48,7 @@ def execute(self, request):
     return self.answered[request.session]
 
 
-@answer("4.5", misconception="one counter serves all sessions", rejected_by="each session counts for itself")
+@answer("4.5", misconception="one counter serves all sessions", rejected_by="sessions_apart")
 def execute(self, request):
     highest = max((reply.number for reply in self.answered.values()), default=0)
     known = self.answered.get(request.session)
@@ -58,7 +58,7 @@ def execute(self, request):
     return self.answered[request.session]
 
 
-@answer("4.5", misconception="my own table will do", rejected_by="the table has the last reply of each session, and nothing else is counted")
+@answer("4.5", misconception="my own table will do", rejected_by="table_of_replies")
 def execute(self, request):
     self.seen = getattr(self, "seen", {})
     last = self.seen.get(request.session)
@@ -67,7 +67,7 @@ def execute(self, request):
     return self.seen[request.session]
 
 
-@answer("4.5", misconception="who executes also counts", rejected_by="the table has the last reply of each session, and nothing else is counted")
+@answer("4.5", misconception="who executes also counts", rejected_by="table_of_replies")
 def execute(self, request):
     last = self.answered.get(request.session)
     if last is None or request.number > last.number:
@@ -76,7 +76,7 @@ def execute(self, request):
     return self.answered[request.session]
 
 
-@answer("4.5", misconception="who found nothing may look again", rejected_by="a copy gets the reply that was given")
+@answer("4.5", misconception="who found nothing may look again", rejected_by="copies_get_the_same")
 def execute(self, request):
     last = self.answered.get(request.session)
     found_nothing = last is not None and request.f == "get" and last.result is None
@@ -89,7 +89,7 @@ def execute(self, request):
 # -- 4.6 -------------------------------------------------------------------------------------------
 
 
-@answer("4.6", misconception="answer now, the backup will follow", rejected_by="with a backup, nothing is executed or answered yet")
+@answer("4.6", misconception="answer now, the backup will follow", rejected_by="waits_for_backup")
 def on_request(self, source, request):
     index = self.executed + len(self.waiting) + 1
     self.waiting[index] = source, request
@@ -97,7 +97,7 @@ def on_request(self, source, request):
     self.settle(index)
 
 
-@answer("4.6", misconception="execute now, and hold back only the answer", rejected_by="with a backup, nothing is executed or answered yet")
+@answer("4.6", misconception="execute now, and hold back only the answer", rejected_by="waits_for_backup")
 def on_request(self, source, request):
     index = self.executed + len(self.waiting) + 1
     self.waiting[index] = source, request
@@ -108,7 +108,7 @@ def on_request(self, source, request):
         self.forward()
 
 
-@answer("4.6", misconception="a read needs no backup", rejected_by="with a backup, nothing is executed or answered yet")
+@answer("4.6", misconception="a read needs no backup", rejected_by="waits_for_backup")
 def on_request(self, source, request):
     if request.f == "get":
         self.send(source, Reply(request.session, request.number, self.data.get(request.key)))
@@ -121,7 +121,7 @@ def on_request(self, source, request):
         self.forward()
 
 
-@answer("4.6", misconception="the next index is one more than what is executed", rejected_by="every request is passed on, under the next index")
+@answer("4.6", misconception="the next index is one more than what is executed", rejected_by="passes_on")
 def on_request(self, source, request):
     index = self.executed + 1
     self.waiting[index] = source, request
@@ -131,7 +131,7 @@ def on_request(self, source, request):
         self.forward()
 
 
-@answer("4.6", misconception="indexes start again with each view", rejected_by="every request is passed on, under the next index")
+@answer("4.6", misconception="indexes start again with each view", rejected_by="passes_on")
 def on_request(self, source, request):
     index = len(self.waiting) + 1
     self.waiting[index] = source, request
@@ -141,7 +141,7 @@ def on_request(self, source, request):
         self.forward()
 
 
-@answer("4.6", misconception="one request at a time", rejected_by="every request is passed on, under the next index")
+@answer("4.6", misconception="one request at a time", rejected_by="passes_on")
 def on_request(self, source, request):
     if self.waiting:
         return
@@ -153,13 +153,13 @@ def on_request(self, source, request):
         self.forward()
 
 
-@answer("4.6", misconception="without a backup nobody can be answered", rejected_by="without a backup, the answer is given at once")
+@answer("4.6", misconception="without a backup nobody can be answered", rejected_by="alone_answers")
 def on_request(self, source, request):
     self.waiting[self.executed + len(self.waiting) + 1] = source, request
     self.forward()
 
 
-@answer("4.6", misconception="ask the view service whether I am still primary", rejected_by="nobody but the backup hears of it")
+@answer("4.6", misconception="ask the view service whether I am still primary", rejected_by="tells_only_backup")
 def on_request(self, source, request):
     index = self.executed + len(self.waiting) + 1
     self.waiting[index] = source, request
@@ -170,7 +170,7 @@ def on_request(self, source, request):
         self.forward()
 
 
-@answer("4.6", misconception="everyone should have a copy", rejected_by="nobody but the backup hears of it")
+@answer("4.6", misconception="everyone should have a copy", rejected_by="tells_only_backup")
 def on_request(self, source, request):
     index = self.executed + len(self.waiting) + 1
     self.waiting[index] = source, request
@@ -191,7 +191,7 @@ def on_request(self, source, request):
         self.send(self.view.backup[0], Forward(self.view.number, index - 1, (request,)))
 
 
-@answer("4.6", misconception="a client has one request under way", rejected_by="every request is passed on, under the next index")
+@answer("4.6", misconception="a client has one request under way", rejected_by="passes_on")
 def on_request(self, source, request):
     index = next((n for n, (client, _) in self.waiting.items() if client == source), None)
     if index is None:
@@ -203,7 +203,7 @@ def on_request(self, source, request):
         self.forward()
 
 
-@answer("4.6", misconception="who was answered once needs no answer", rejected_by="without a backup, the answer is given at once")
+@answer("4.6", misconception="who was answered once needs no answer", rejected_by="alone_answers")
 def on_request(self, source, request):
     last = self.answered.get(request.session)
     if last is not None and request.number <= last.number:
@@ -216,7 +216,7 @@ def on_request(self, source, request):
         self.forward()
 
 
-@answer("4.6", misconception="the same words are the same request", rejected_by="every request is passed on, under the next index")
+@answer("4.6", misconception="the same words are the same request", rejected_by="passes_on")
 def on_request(self, source, request):
     if any((r.f, r.key, r.value) == (request.f, request.key, request.value) for _, r in self.waiting.values()):
         return
@@ -228,7 +228,7 @@ def on_request(self, source, request):
         self.forward()
 
 
-@answer("4.6", misconception="a session is an address", rejected_by="without a backup, the answer is given at once")
+@answer("4.6", misconception="a session is an address", rejected_by="alone_answers")
 def on_request(self, source, request):
     index = self.executed + len(self.waiting) + 1
     self.waiting[index] = request.session, request
@@ -241,14 +241,14 @@ def on_request(self, source, request):
 # -- 4.7 -------------------------------------------------------------------------------------------
 
 
-@answer("4.7", misconception="whatever is passed on is new", rejected_by="in order, each once, and each confirmed")
+@answer("4.7", misconception="whatever is passed on is new", rejected_by="backup_in_order")
 def on_forward(self, source, forward):
     for request in forward.requests:
         self.perform(self.executed + 1, request)
     self.send(source, ForwardReply(forward.view, self.executed))
 
 
-@answer("4.7", misconception="only news is confirmed", rejected_by="in order, each once, and each confirmed")
+@answer("4.7", misconception="only news is confirmed", rejected_by="backup_in_order")
 def on_forward(self, source, forward):
     before = self.executed
     for index, request in enumerate(forward.requests, forward.after + 1):
@@ -258,7 +258,7 @@ def on_forward(self, source, forward):
         self.send(source, ForwardReply(forward.view, self.executed))
 
 
-@answer("4.7", misconception="the backup answers the client, too", rejected_by="in order, each once, and each confirmed")
+@answer("4.7", misconception="the backup answers the client, too", rejected_by="backup_in_order")
 def on_forward(self, source, forward):
     for index, request in enumerate(forward.requests, forward.after + 1):
         if index == self.executed + 1:
@@ -266,7 +266,7 @@ def on_forward(self, source, forward):
     self.send(source, ForwardReply(forward.view, self.executed))
 
 
-@answer("4.7", misconception="a message is all new or all old", rejected_by="of many at once, only the new ones")
+@answer("4.7", misconception="a message is all new or all old", rejected_by="backup_takes_the_new")
 def on_forward(self, source, forward):
     if forward.after == self.executed:
         for index, request in enumerate(forward.requests, forward.after + 1):
@@ -274,14 +274,14 @@ def on_forward(self, source, forward):
     self.send(source, ForwardReply(forward.view, self.executed))
 
 
-@answer("4.7", misconception="each message brings one request", rejected_by="of many at once, only the new ones")
+@answer("4.7", misconception="each message brings one request", rejected_by="backup_takes_the_new")
 def on_forward(self, source, forward):
     if forward.after == self.executed:
         self.perform(forward.after + 1, forward.requests[0])
     self.send(source, ForwardReply(forward.view, self.executed))
 
 
-@answer("4.7", misconception="what is above the last one is next", rejected_by="after a gap nothing is executed or confirmed")
+@answer("4.7", misconception="what is above the last one is next", rejected_by="gaps_wait")
 def on_forward(self, source, forward):
     for index, request in enumerate(forward.requests, forward.after + 1):
         if index > self.executed:
@@ -297,7 +297,7 @@ def on_forward(self, source, forward):
     self.send(source, ForwardReply(forward.view, forward.after + len(forward.requests)))
 
 
-@answer("4.7", misconception="the confirmation names the last of this message", rejected_by="an old one is confirmed again, as far as all is there")
+@answer("4.7", misconception="the confirmation names the last of this message", rejected_by="old_confirmed_again")
 def on_forward(self, source, forward):
     last = forward.after + len(forward.requests)
     for index, request in enumerate(forward.requests, forward.after + 1):
@@ -306,7 +306,7 @@ def on_forward(self, source, forward):
     self.send(source, ForwardReply(forward.view, min(last, self.executed)))
 
 
-@answer("4.7", misconception="the backup keeps the data, the primary keeps the table", rejected_by="replies are replicated with the data")
+@answer("4.7", misconception="the backup keeps the data, the primary keeps the table", rejected_by="backup_remembers_replies")
 def on_forward(self, source, forward):
     for index, request in enumerate(forward.requests, forward.after + 1):
         if index == self.executed + 1:
@@ -315,7 +315,7 @@ def on_forward(self, source, forward):
     self.send(source, ForwardReply(forward.view, self.executed))
 
 
-@answer("4.7", misconception="a request that was executed needs no index", rejected_by="replies are replicated with the data")
+@answer("4.7", misconception="a request that was executed needs no index", rejected_by="backup_remembers_replies")
 def on_forward(self, source, forward):
     for index, request in enumerate(forward.requests, forward.after + 1):
         last = self.answered.get(request.session)
@@ -325,7 +325,7 @@ def on_forward(self, source, forward):
     self.send(source, ForwardReply(forward.view, self.executed))
 
 
-@answer("4.7", misconception="a late message is answered in the present view", rejected_by="in order, each once, and each confirmed")
+@answer("4.7", misconception="a late message is answered in the present view", rejected_by="backup_in_order")
 def on_forward(self, source, forward):
     for index, request in enumerate(forward.requests, forward.after + 1):
         if index == self.executed + 1:
@@ -336,32 +336,32 @@ def on_forward(self, source, forward):
 # -- 4.8 -------------------------------------------------------------------------------------------
 
 
-@answer("4.8", misconception="a confirmation speaks for one request", rejected_by="one confirmation may speak for several")
+@answer("4.8", misconception="a confirmation speaks for one request", rejected_by="confirms_several")
 def on_forward_reply(self, source, reply):
     if reply.index in self.waiting:
         self.settle(reply.index)
 
 
-@answer("4.8", misconception="any confirmation is one for all", rejected_by="what is confirmed is answered, and no more")
+@answer("4.8", misconception="any confirmation is one for all", rejected_by="answers_confirmed")
 def on_forward_reply(self, source, reply):
     self.settle_all()
 
 
-@answer("4.8", misconception="up to the index, without it", rejected_by="what is confirmed is answered, and no more")
+@answer("4.8", misconception="up to the index, without it", rejected_by="answers_confirmed")
 def on_forward_reply(self, source, reply):
     for index in sorted(self.waiting):
         if index < reply.index:
             self.settle(index)
 
 
-@answer("4.8", misconception="the newest first", rejected_by="one confirmation may speak for several")
+@answer("4.8", misconception="the newest first", rejected_by="confirms_several")
 def on_forward_reply(self, source, reply):
     for index in sorted(self.waiting, reverse=True):
         if index <= reply.index:
             self.settle(index)
 
 
-@answer("4.8", misconception="each message answers one more client", rejected_by="copies and old confirmations answer nobody")
+@answer("4.8", misconception="each message answers one more client", rejected_by="old_confirmations")
 def on_forward_reply(self, source, reply):
     for index in sorted(self.waiting)[: max(1, reply.index - self.executed)]:
         self.settle(index)
@@ -376,13 +376,13 @@ def on_forward_reply(self, source, reply):
                 self.send(client, self.perform(index, request))
 
 
-@answer("4.8", misconception="what is confirmed was taken here", rejected_by="one confirmation may speak for several")
+@answer("4.8", misconception="what is confirmed was taken here", rejected_by="confirms_several")
 def on_forward_reply(self, source, reply):
     for index in range(self.executed + 1, reply.index + 1):
         self.settle(index)
 
 
-@answer("4.8", misconception="a client waits for one answer", rejected_by="one confirmation may speak for several")
+@answer("4.8", misconception="a client waits for one answer", rejected_by="confirms_several")
 def on_forward_reply(self, source, reply):
     done = set()
     for index in sorted(self.waiting):
@@ -392,7 +392,7 @@ def on_forward_reply(self, source, reply):
             self.settle(index)
 
 
-@answer("4.8", misconception="indexes compare as text", rejected_by="one confirmation may speak for several")
+@answer("4.8", misconception="indexes compare as text", rejected_by="confirms_several")
 def on_forward_reply(self, source, reply):
     for index in sorted(self.waiting, key=str):
         if index <= reply.index:
@@ -402,7 +402,7 @@ def on_forward_reply(self, source, reply):
 # -- 4.9 -------------------------------------------------------------------------------------------
 
 
-@answer("4.9", misconception="the backup has what it needs", rejected_by="a new backup gets everything, before anything else")
+@answer("4.9", misconception="the backup has what it needs", rejected_by="state_first")
 def enter(self, view):
     self.view, self.settled = view, view.number
     if not self.is_primary:
@@ -412,7 +412,7 @@ def enter(self, view):
     self.resend()
 
 
-@answer("4.9", misconception="send the state, and go on at once", rejected_by="a new backup gets everything, before anything else")
+@answer("4.9", misconception="send the state, and go on at once", rejected_by="state_first")
 def enter(self, view):
     self.view, self.settled = view, view.number
     if not self.is_primary:
@@ -423,7 +423,7 @@ def enter(self, view):
         self.send_state()
 
 
-@answer("4.9", misconception="who is told a view acknowledges it", rejected_by="a view is acknowledged when its backup has the state")
+@answer("4.9", misconception="who is told a view acknowledges it", rejected_by="acknowledges_after_state")
 def enter(self, view):
     self.view = view
     if self.is_primary and view.backup is not None:
@@ -437,7 +437,7 @@ def enter(self, view):
         self.waiting = {}
 
 
-@answer("4.9", misconception="only the primary settles", rejected_by="a view is acknowledged when its backup has the state")
+@answer("4.9", misconception="only the primary settles", rejected_by="acknowledges_after_state")
 def enter(self, view):
     self.view = view
     if not self.is_primary:
@@ -449,7 +449,7 @@ def enter(self, view):
         self.settle_all()
 
 
-@answer("4.9", misconception="what was waiting is void in the next view", rejected_by="left alone, the primary answers what waits")
+@answer("4.9", misconception="what was waiting is void in the next view", rejected_by="alone_settles")
 def enter(self, view):
     self.view, self.waiting = view, {}
     if self.is_primary and view.backup is not None:
@@ -458,7 +458,7 @@ def enter(self, view):
         self.settled = view.number
 
 
-@answer("4.9", misconception="a new view is a good moment to answer everybody", rejected_by="with another backup, what waits goes on waiting")
+@answer("4.9", misconception="a new view is a good moment to answer everybody", rejected_by="waits_on")
 def enter(self, view):
     self.view = view
     if not self.is_primary:
@@ -470,7 +470,7 @@ def enter(self, view):
         self.settled = view.number
 
 
-@answer("4.9", misconception="what waits can wait until I am primary again", rejected_by="who is not primary lets nobody wait")
+@answer("4.9", misconception="what waits can wait until I am primary again", rejected_by="nobody_waits")
 def enter(self, view):
     self.view = view
     if self.is_primary and view.backup is not None:
@@ -499,7 +499,7 @@ def enter(self, view):
         self.waiting = {}
 
 
-@answer("4.9", misconception="a node is its name", rejected_by="a new life is not the primary that the old one was")
+@answer("4.9", misconception="a node is its name", rejected_by="new_life_is_no_primary")
 def enter(self, view):
     self.view = view
     if view.primary is None or view.primary[0] != self.id:
@@ -511,7 +511,7 @@ def enter(self, view):
         self.send_state()
 
 
-@answer("4.9", misconception="the state and what waits can go together", rejected_by="with another backup, what waits goes on waiting")
+@answer("4.9", misconception="the state and what waits can go together", rejected_by="waits_on")
 def enter(self, view):
     self.view = view
     if not self.is_primary:
@@ -526,7 +526,7 @@ def enter(self, view):
             self.send(view.backup[0], Forward(view.number, min(self.waiting) - 1, requests))
 
 
-@answer("4.9", misconception="the backup that was there has the data", rejected_by="a new backup gets everything, before anything else")
+@answer("4.9", misconception="the backup that was there has the data", rejected_by="state_first")
 def enter(self, view):
     before, self.view = self.view.backup, view
     if not self.is_primary:
@@ -541,7 +541,7 @@ def enter(self, view):
         self.send_state()
 
 
-@answer("4.9", misconception="who was primary has everything", rejected_by="a new backup gets everything, before anything else")
+@answer("4.9", misconception="who was primary has everything", rejected_by="state_first")
 def enter(self, view):
     before, self.view = self.view.primary, view
     if not self.is_primary:
@@ -556,7 +556,7 @@ def enter(self, view):
         self.send_state()
 
 
-@answer("4.9", misconception="the backup of the last view that I saw has everything", rejected_by="a new backup gets everything, before anything else")
+@answer("4.9", misconception="the backup of the last view that I saw has everything", rejected_by="state_first")
 def enter(self, view):
     last, self.view = self.view, view
     if self.is_primary and view.backup is not None and view.backup != last.backup:
@@ -569,7 +569,7 @@ def enter(self, view):
         self.settle_all()
 
 
-@answer("4.9", misconception="without a backup, everybody may answer", rejected_by="who is not primary lets nobody wait")
+@answer("4.9", misconception="without a backup, everybody may answer", rejected_by="nobody_waits")
 def enter(self, view):
     self.view = view
     if view.backup is None:
@@ -582,7 +582,7 @@ def enter(self, view):
         self.waiting = {}
 
 
-@answer("4.9", misconception="only a backup has to forget what waits", rejected_by="who is not primary lets nobody wait")
+@answer("4.9", misconception="only a backup has to forget what waits", rejected_by="nobody_waits")
 def enter(self, view):
     self.view = view
     if self.is_primary and view.backup is not None:
@@ -598,49 +598,49 @@ def enter(self, view):
 # -- 4.10 ------------------------------------------------------------------------------------------
 
 
-@answer("4.10", misconception="everything from a peer is welcome", rejected_by="a backup listens to its own view only")
+@answer("4.10", misconception="everything from a peer is welcome", rejected_by="backup_is_fenced")
 def belongs(self, message):
     seat = self.view.backup if isinstance(message, Forward | State) else self.view.primary
     return seat == self.me
 
 
-@answer("4.10", misconception="a newer view cannot hurt", rejected_by="a backup listens to its own view only")
+@answer("4.10", misconception="a newer view cannot hurt", rejected_by="backup_is_fenced")
 def belongs(self, message):
     seat = self.view.backup if isinstance(message, Forward | State) else self.view.primary
     return message.view >= self.view.number and seat == self.me
 
 
-@answer("4.10", misconception="only requests are fenced", rejected_by="a primary listens to its own view only")
+@answer("4.10", misconception="only requests are fenced", rejected_by="primary_is_fenced")
 def belongs(self, message):
     if isinstance(message, ForwardReply | StateReply):
         return self.is_primary
     return message.view == self.view.number and self.view.backup == self.me
 
 
-@answer("4.10", misconception="an older view's confirmation still counts", rejected_by="a primary listens to its own view only")
+@answer("4.10", misconception="an older view's confirmation still counts", rejected_by="primary_is_fenced")
 def belongs(self, message):
     if isinstance(message, ForwardReply | StateReply):
         return message.view <= self.view.number and self.is_primary
     return message.view == self.view.number and self.view.backup == self.me
 
 
-@answer("4.10", misconception="the number of the view is enough", rejected_by="each seat has its own messages")
+@answer("4.10", misconception="the number of the view is enough", rejected_by="seats_have_messages")
 def belongs(self, message):
     return message.view == self.view.number
 
 
-@answer("4.10", misconception="a node is its name", rejected_by="a new life is nobody's backup")
+@answer("4.10", misconception="a node is its name", rejected_by="new_life_is_nobody")
 def belongs(self, message):
     seat = self.view.backup if isinstance(message, Forward | State) else self.view.primary
     return message.view == self.view.number and seat is not None and seat[0] == self.id
 
 
-@answer("4.10", misconception="whoever has a seat may listen to everything", rejected_by="each seat has its own messages")
+@answer("4.10", misconception="whoever has a seat may listen to everything", rejected_by="seats_have_messages")
 def belongs(self, message):
     return message.view == self.view.number and self.me in (self.view.primary, self.view.backup)
 
 
-@answer("4.10", misconception="a State is for whoever has a seat", rejected_by="each seat has its own messages")
+@answer("4.10", misconception="a State is for whoever has a seat", rejected_by="seats_have_messages")
 def belongs(self, message):
     if message.view != self.view.number:
         return False
@@ -653,17 +653,17 @@ def belongs(self, message):
 # -- whole systems ---------------------------------------------------------------------------------
 
 
-@answer("4.4", misconception="the stores will notice who is primary (whole service)", rejected_by="in any order, with crashes anywhere, views follow by the rules")
+@answer("4.4", misconception="the stores will notice who is primary (whole service)", rejected_by="views_in_any_order")
 def reconsider(self):
     self.install(self.next_view())
 
 
-@answer("4.10", misconception="whoever has been backup may listen for ever", rejected_by="an old primary answers nobody, not even a read")
+@answer("4.10", misconception="whoever has been backup may listen for ever", rejected_by="old_primary_is_silent")
 def belongs(self, message):
     return True
 
 
-@answer("4.6", misconception="old primaries may answer reads", rejected_by="an old primary answers nobody, not even a read")
+@answer("4.6", misconception="old primaries may answer reads", rejected_by="old_primary_is_silent")
 def on_request(self, source, request):
     if request.f == "get":
         self.send(source, Reply(request.session, request.number, self.data.get(request.key)))
@@ -676,7 +676,7 @@ def on_request(self, source, request):
         self.forward()
 
 
-@answer("4.6", misconception="answer at once, copy later (whole store)", rejected_by="what the backup has not heard was not answered")
+@answer("4.6", misconception="answer at once, copy later (whole store)", rejected_by="unheard_is_unanswered")
 def on_request(self, source, request):
     index = self.executed + len(self.waiting) + 1
     self.waiting[index] = source, request
@@ -684,14 +684,14 @@ def on_request(self, source, request):
     self.send(source, self.execute(request))
 
 
-@answer("4.6", misconception="the ping timer passes it on soon enough (whole store)", rejected_by="what the backup has not heard was not answered")
+@answer("4.6", misconception="the ping timer passes it on soon enough (whole store)", rejected_by="unheard_is_unanswered")
 def on_request(self, source, request):
     index = self.executed + len(self.waiting) + 1
     self.waiting[index] = source, request
     self.send(source, self.execute(request))
 
 
-@answer("4.9", misconception="who is alone has nothing to acknowledge (whole store)", rejected_by="one crash at a time loses nothing, and stops nothing")
+@answer("4.9", misconception="who is alone has nothing to acknowledge (whole store)", rejected_by="survives_one_crash")
 def enter(self, view):
     self.view = view
     if not self.is_primary:
@@ -702,7 +702,7 @@ def enter(self, view):
         self.send_state()
 
 
-@answer("4.7", misconception="the table of replies stays with the primary (whole store)", rejected_by="a crash between any two steps of the primary doubles no append and loses none")
+@answer("4.7", misconception="the table of replies stays with the primary (whole store)", rejected_by="crash_between_steps")
 def on_forward(self, source, forward):
     for index, request in enumerate(forward.requests, forward.after + 1):
         if index == self.executed + 1:
@@ -714,7 +714,7 @@ def on_forward(self, source, forward):
 @answer(
     "4.7",
     misconception="what is executed is counted beside self.executed, which a State moves",
-    rejected_by="of many at once, only the new ones",
+    rejected_by="backup_takes_the_new",
 )
 def on_forward(self, source, forward):
     self.done = getattr(self, "done", self.executed)
@@ -725,13 +725,13 @@ def on_forward(self, source, forward):
     self.send(source, ForwardReply(forward.view, self.executed))
 
 
-@answer("4.4", misconception="a view is followed only when it is acknowledged (whole store)", rejected_by="a backup that dies before it is up to date is replaced")
+@answer("4.4", misconception="a view is followed only when it is acknowledged (whole store)", rejected_by="dead_newcomers_are_replaced")
 def reconsider(self):
     if self.acknowledged == self.view.number:
         self.install(self.next_view())
 
 
-@answer("4.6", misconception="ask the view service at each request (whole store)", rejected_by="the view service is asked only when there is no answer")
+@answer("4.6", misconception="ask the view service at each request (whole store)", rejected_by="few_messages_to_service")
 def on_request(self, source, request):
     index = self.executed + len(self.waiting) + 1
     self.waiting[index] = source, request
@@ -745,7 +745,7 @@ def on_request(self, source, request):
 @answer(
     "4.6",
     misconception="the index is counted beside self.executed, which a State moves",
-    rejected_by="without a backup, the answer is given at once",
+    rejected_by="alone_answers",
 )
 def on_request(self, source, request):
     self.index = getattr(self, "index", self.executed) + 1
@@ -756,7 +756,7 @@ def on_request(self, source, request):
         self.forward()
 
 
-@answer("4.9", misconception="send the state, and go on at once (whole store)", rejected_by="through cuts, partitions, pauses and crashes, the store is linearizable")
+@answer("4.9", misconception="send the state, and go on at once (whole store)", rejected_by="linear_through_faults")
 def enter(self, view):
     self.view, self.settled = view, view.number
     if not self.is_primary:
@@ -767,12 +767,12 @@ def enter(self, view):
         self.send_state()
 
 
-@answer("4.4", misconception="the stores will notice who is primary (whole store)", rejected_by="in any order, with crashes anywhere, the store is linearizable")
+@answer("4.4", misconception="the stores will notice who is primary (whole store)", rejected_by="linear_in_any_order")
 def reconsider(self):
     self.install(self.next_view())
 
 
-@answer("4.5", misconception="whatever differs from the last one is new (whole store)", rejected_by="in any order, with crashes anywhere, the store is linearizable")
+@answer("4.5", misconception="whatever differs from the last one is new (whole store)", rejected_by="linear_in_any_order")
 def execute(self, request):
     last = self.answered.get(request.session)
     if last is None or request.number != last.number:
@@ -784,7 +784,7 @@ def execute(self, request):
 @answer(
     "4.5",
     misconception="the last numbers are noted beside the table, which a State replaces",
-    rejected_by="the table has the last reply of each session, and nothing else is counted",
+    rejected_by="table_of_replies",
 )
 def execute(self, request):
     self.top = getattr(self, "top", {})
@@ -795,7 +795,7 @@ def execute(self, request):
     return self.answered[request.session]
 
 
-@answer("4.3", misconception="any living member can be primary (whole service)", rejected_by="through loss, copies and crashes, views follow by the rules")
+@answer("4.3", misconception="any living member can be primary (whole service)", rejected_by="views_through_faults")
 def next_view(self):
     view, alive = self.view, self.alive
     order = [m for m in (view.primary, view.backup) if m in alive]
@@ -806,7 +806,7 @@ def next_view(self):
     return View(view.number + 1, primary, backup)
 
 
-@answer("4.3", misconception="a dead backup stays (whole service)", rejected_by="one crash after the other, there is always a primary soon")
+@answer("4.3", misconception="a dead backup stays (whole service)", rejected_by="always_a_primary")
 def next_view(self):
     view, alive = self.view, self.alive
     primary, backup = view.primary, view.backup
@@ -821,21 +821,21 @@ def next_view(self):
     return View(view.number + 1, primary, backup)
 
 
-@answer("4.2", misconception="one missed ping is death (whole service)", rejected_by="with nobody dead, no seat changes")
+@answer("4.2", misconception="one missed ping is death (whole service)", rejected_by="quiet_views")
 def is_alive(self, member):
     node, life = member
     newest = max(n for other, n in self.silent if other == node)
     return life == newest and self.silent[member] <= 0
 
 
-@answer("4.4", misconception="after a crash, the service starts all over", rejected_by="the view service may crash and come back")
+@answer("4.4", misconception="after a crash, the service starts all over", rejected_by="service_comes_back")
 def reconsider(self):
     following = self.next_view()
     if following.primary == self.view.primary or self.acknowledged == self.view.number:
         self.view = following
 
 
-@answer("4.6", misconception="who only reads need not wait", rejected_by="with a backup, nothing is executed or answered yet")
+@answer("4.6", misconception="who only reads need not wait", rejected_by="waits_for_backup")
 def on_request(self, source, request):
     if request.f == "get" and not self.waiting:
         self.send(source, Reply(request.session, request.number, self.data.get(request.key)))

@@ -5,49 +5,49 @@ from grading.authoring.answers import answer, edit
 # -- 5.1 -------------------------------------------------------------------------------------------
 
 
-@answer("5.1", misconception="to be safe, wait for all", rejected_by="a write needs W confirmations, and no more")
+@answer("5.1", misconception="to be safe, wait for all", rejected_by="write_waits_for_w")
 def on_confirmed(self, source, reply):
     self.replies[source] = reply
     if len(self.replies) == len(self.peers):
         self.end()
 
 
-@answer("5.1", misconception="a majority is always right", rejected_by="a write needs W confirmations, and no more")
+@answer("5.1", misconception="a majority is always right", rejected_by="write_waits_for_w")
 def on_confirmed(self, source, reply):
     self.replies[source] = reply
     if len(self.replies) == majority(len(self.peers)):
         self.end()
 
 
-@answer("5.1", misconception="the client itself is one of the W", rejected_by="a write needs W confirmations, and no more")
+@answer("5.1", misconception="the client itself is one of the W", rejected_by="write_waits_for_w")
 def on_confirmed(self, source, reply):
     self.replies[source] = reply
     if len(self.replies) + 1 >= self.w:
         self.end()
 
 
-@answer("5.1", misconception="more than W", rejected_by="a write needs W confirmations, and no more")
+@answer("5.1", misconception="more than W", rejected_by="write_waits_for_w")
 def on_confirmed(self, source, reply):
     self.replies[source] = reply
     if len(self.replies) > self.w or len(self.replies) == len(self.peers):
         self.end()
 
 
-@answer("5.1", misconception="R is what counts", rejected_by="a write needs W confirmations, and no more")
+@answer("5.1", misconception="R is what counts", rejected_by="write_waits_for_w")
 def on_confirmed(self, source, reply):
     self.replies[source] = reply
     if len(self.replies) == self.r:
         self.end()
 
 
-@answer("5.1", misconception="a message is a vote", rejected_by="a replica that confirms twice counts once")
+@answer("5.1", misconception="a message is a vote", rejected_by="confirmations_are_replicas")
 def on_confirmed(self, source, reply):
     self.replies[source, len(self.replies)] = reply
     if len(self.replies) == self.w:
         self.end()
 
 
-@answer("5.1", misconception="who confirmed the last write has this one, too", rejected_by="a replica that confirms twice counts once")
+@answer("5.1", misconception="who confirmed the last write has this one, too", rejected_by="confirmations_are_replicas")
 def on_confirmed(self, source, reply):
     self.sure = getattr(self, "sure", set()) | {source}
     self.replies[source] = reply
@@ -59,61 +59,61 @@ def on_confirmed(self, source, reply):
 # -- 5.2 -------------------------------------------------------------------------------------------
 
 
-@answer("5.2", misconception="all replicas must be heard, or the newest may be missed", rejected_by="a read needs R answers, and no more")
+@answer("5.2", misconception="all replicas must be heard, or the newest may be missed", rejected_by="read_waits_for_r")
 def on_answer(self, source, reply):
     self.replies[source] = reply
     if len(self.replies) == len(self.peers):
         self.go_on(max(self.replies.values(), key=lambda reply: reply.tag))
 
 
-@answer("5.2", misconception="the first answer will do", rejected_by="a read needs R answers, and no more")
+@answer("5.2", misconception="the first answer will do", rejected_by="read_waits_for_r")
 def on_answer(self, source, reply):
     self.go_on(reply)
 
 
-@answer("5.2", misconception="W is what counts", rejected_by="a read needs R answers, and no more")
+@answer("5.2", misconception="W is what counts", rejected_by="read_waits_for_r")
 def on_answer(self, source, reply):
     self.replies[source] = reply
     if len(self.replies) == self.w:
         self.go_on(max(self.replies.values(), key=lambda reply: reply.tag))
 
 
-@answer("5.2", misconception="the last answer is the newest", rejected_by="of R answers the newest counts")
+@answer("5.2", misconception="the last answer is the newest", rejected_by="read_takes_the_newest")
 def on_answer(self, source, reply):
     self.replies[source] = reply
     if len(self.replies) == self.r:
         self.go_on(reply)
 
 
-@answer("5.2", misconception="the fastest answer is the freshest", rejected_by="of R answers the newest counts")
+@answer("5.2", misconception="the fastest answer is the freshest", rejected_by="read_takes_the_newest")
 def on_answer(self, source, reply):
     self.replies[source] = reply
     if len(self.replies) == self.r:
         self.go_on(next(iter(self.replies.values())))
 
 
-@answer("5.2", misconception="the larger value is the newer one", rejected_by="of R answers the newest counts")
+@answer("5.2", misconception="the larger value is the newer one", rejected_by="read_takes_the_newest")
 def on_answer(self, source, reply):
     self.replies[source] = reply
     if len(self.replies) == self.r:
         self.go_on(max(self.replies.values(), key=lambda reply: reply.value or ""))
 
 
-@answer("5.2", misconception="the number is the whole tag", rejected_by="of R answers the newest counts")
+@answer("5.2", misconception="the number is the whole tag", rejected_by="read_takes_the_newest")
 def on_answer(self, source, reply):
     self.replies[source] = reply
     if len(self.replies) == self.r:
         self.go_on(max(self.replies.values(), key=lambda reply: reply.tag[0]))
 
 
-@answer("5.2", misconception="each message is an answer of its own", rejected_by="a replica that answers again is no second one")
+@answer("5.2", misconception="each message is an answer of its own", rejected_by="answers_are_replicas")
 def on_answer(self, source, reply):
     self.replies[source, len(self.replies)] = reply
     if len(self.replies) == self.r:
         self.go_on(max(self.replies.values(), key=lambda reply: reply.tag))
 
 
-@answer("5.2", misconception="the newest I ever heard of is the newest", rejected_by="each read has answers of its own")
+@answer("5.2", misconception="the newest I ever heard of is the newest", rejected_by="reads_are_apart")
 def on_answer(self, source, reply):
     self.replies[source] = reply
     self.newest = max(getattr(self, "newest", reply), reply, key=lambda reply: reply.tag)
@@ -121,7 +121,7 @@ def on_answer(self, source, reply):
         self.go_on(self.newest)
 
 
-@answer("5.2", misconception="what has been counted can go", rejected_by="each read has answers of its own")
+@answer("5.2", misconception="what has been counted can go", rejected_by="reads_are_apart")
 def on_answer(self, source, reply):
     self.replies[source] = reply
     if len(self.replies) == self.r:
@@ -130,14 +130,14 @@ def on_answer(self, source, reply):
         self.go_on(newest)
 
 
-@answer("5.2", misconception="of equal numbers, the greater value is newer", rejected_by="of R answers the newest counts")
+@answer("5.2", misconception="of equal numbers, the greater value is newer", rejected_by="read_takes_the_newest")
 def on_answer(self, source, reply):
     self.replies[source] = reply
     if len(self.replies) == self.r:
         self.go_on(max(self.replies.values(), key=lambda reply: (reply.tag[0], reply.value or "")))
 
 
-@answer("5.2", misconception="an empty text is no value", rejected_by="of R answers the newest counts")
+@answer("5.2", misconception="an empty text is no value", rejected_by="read_takes_the_newest")
 def on_answer(self, source, reply):
     self.replies[source] = reply
     if len(self.replies) == self.r:
@@ -147,7 +147,7 @@ def on_answer(self, source, reply):
 @answer(
     "5.2",
     misconception="whoever has answered is forgotten when R have, and not when the read is given up",
-    rejected_by="each read has answers of its own",
+    rejected_by="reads_are_apart",
 )
 def on_answer(self, source, reply):
     if not hasattr(self, "answers"):
@@ -162,43 +162,43 @@ def on_answer(self, source, reply):
 # -- 5.3 -------------------------------------------------------------------------------------------
 
 
-@answer("5.3", misconception="the highest number is good enough", rejected_by="the number is higher than all that are known")
+@answer("5.3", misconception="the highest number is good enough", rejected_by="tag_outbids")
 def choose_tag(self, known):
     return max(number for number, _ in known), self.id
 
 
-@answer("5.3", misconception="how many there are says how many were written", rejected_by="the number is higher than all that are known")
+@answer("5.3", misconception="how many there are says how many were written", rejected_by="tag_outbids")
 def choose_tag(self, known):
     return len(known) + 1, self.id
 
 
-@answer("5.3", misconception="numbers compare as text", rejected_by="the number is higher than all that are known")
+@answer("5.3", misconception="numbers compare as text", rejected_by="tag_outbids")
 def choose_tag(self, known):
     return int(max(str(number) for number, _ in known)) + 1, self.id
 
 
-@answer("5.3", misconception="one continues the tag of another", rejected_by="of two writers at once, each has a tag of its own")
+@answer("5.3", misconception="one continues the tag of another", rejected_by="tags_differ_by_writer")
 def choose_tag(self, known):
     number, writer = max(known)
     return number + 1, writer
 
 
-@answer("5.3", misconception="the number alone is the tag", rejected_by="of two writers at once, each has a tag of its own")
+@answer("5.3", misconception="the number alone is the tag", rejected_by="tags_differ_by_writer")
 def choose_tag(self, known):
     return max(number for number, _ in known) + 1, ""
 
 
-@answer("5.3", misconception="what I wrote myself, the replicas will tell me", rejected_by="what the client itself wrote last is known, too")
+@answer("5.3", misconception="what I wrote myself, the replicas will tell me", rejected_by="tag_outbids_its_own")
 def choose_tag(self, known):
     return max(number for number, _ in known[1:]) + 1, self.id
 
 
-@answer("5.3", misconception="my own count is enough", rejected_by="the number is higher than all that are known")
+@answer("5.3", misconception="my own count is enough", rejected_by="tag_outbids")
 def choose_tag(self, known):
     return self.last[0] + 1, self.id
 
 
-@answer("5.3", misconception="of equal numbers a higher id is enough", rejected_by="the number is higher than all that are known")
+@answer("5.3", misconception="of equal numbers a higher id is enough", rejected_by="tag_outbids")
 def choose_tag(self, known):
     number, writer = max(known)
     return number + (not number or writer >= self.id), self.id
@@ -219,13 +219,13 @@ def choose_tag(self, known):
 # -- 5.4 -------------------------------------------------------------------------------------------
 
 
-@answer("5.4", misconception="to be safe, tell everybody", rejected_by="who answered something older gets the newest, unchanged")
+@answer("5.4", misconception="to be safe, tell everybody", rejected_by="repair_brings_up_to_date")
 def repair(self):
     newest = max(self.replies.values(), key=lambda reply: reply.tag)
     self.broadcast(Update(REPAIR, newest.tag, newest.value))
 
 
-@answer("5.4", misconception="a repair is a write of mine", rejected_by="who answered something older gets the newest, unchanged")
+@answer("5.4", misconception="a repair is a write of mine", rejected_by="repair_brings_up_to_date")
 def repair(self):
     newest = max(self.replies.values(), key=lambda reply: reply.tag)
     for replica, reply in self.replies.items():
@@ -233,7 +233,7 @@ def repair(self):
             self.send(replica, Update(REPAIR, (newest.tag[0] + 1, self.id), newest.value))
 
 
-@answer("5.4", misconception="one laggard is enough", rejected_by="who answered something older gets the newest, unchanged")
+@answer("5.4", misconception="one laggard is enough", rejected_by="repair_brings_up_to_date")
 def repair(self):
     newest = max(self.replies.values(), key=lambda reply: reply.tag)
     oldest = min(self.replies, key=lambda replica: self.replies[replica].tag)
@@ -241,7 +241,7 @@ def repair(self):
         self.send(oldest, Update(REPAIR, newest.tag, newest.value))
 
 
-@answer("5.4", misconception="equal numbers are equally new", rejected_by="who answered something older gets the newest, unchanged")
+@answer("5.4", misconception="equal numbers are equally new", rejected_by="repair_brings_up_to_date")
 def repair(self):
     newest = max(self.replies.values(), key=lambda reply: reply.tag)
     for replica, reply in self.replies.items():
@@ -249,7 +249,7 @@ def repair(self):
             self.send(replica, Update(REPAIR, newest.tag, newest.value))
 
 
-@answer("5.4", misconception="who comes late is not repaired", rejected_by="a late answer is repaired as well")
+@answer("5.4", misconception="who comes late is not repaired", rejected_by="repair_of_latecomers")
 def repair(self):
     if len(self.replies) > self.r:
         return
@@ -259,7 +259,7 @@ def repair(self):
             self.send(replica, Update(REPAIR, newest.tag, newest.value))
 
 
-@answer("5.4", misconception="a repair belongs to the read's phase", rejected_by="nobody waits for a repair")
+@answer("5.4", misconception="a repair belongs to the read's phase", rejected_by="repair_is_nobodys_phase")
 def repair(self):
     newest = max(self.replies.values(), key=lambda reply: reply.tag)
     for replica, reply in self.replies.items():
@@ -267,7 +267,7 @@ def repair(self):
             self.send(replica, Update(self.phase + 1, newest.tag, newest.value))
 
 
-@answer("5.4", misconception="who has the same text is up to date", rejected_by="who answered something older gets the newest, unchanged")
+@answer("5.4", misconception="who has the same text is up to date", rejected_by="repair_brings_up_to_date")
 def repair(self):
     newest = max(self.replies.values(), key=lambda reply: reply.tag)
     for replica, reply in self.replies.items():
@@ -275,7 +275,7 @@ def repair(self):
             self.send(replica, Update(REPAIR, newest.tag, newest.value))
 
 
-@answer("5.4", misconception="who was repaired once is up to date", rejected_by="a late answer is repaired as well")
+@answer("5.4", misconception="who was repaired once is up to date", rejected_by="repair_of_latecomers")
 def repair(self):
     if getattr(self, "repaired_in", None) != self.phase:
         self.repaired_in, self.repaired = self.phase, set()
@@ -286,7 +286,7 @@ def repair(self):
             self.send(replica, Update(REPAIR, newest.tag, newest.value))
 
 
-@answer("5.4", misconception="an empty text need not be repaired", rejected_by="who answered something older gets the newest, unchanged")
+@answer("5.4", misconception="an empty text need not be repaired", rejected_by="repair_brings_up_to_date")
 def repair(self):
     newest = max(self.replies.values(), key=lambda reply: reply.tag)
     for replica, reply in self.replies.items():
@@ -294,7 +294,7 @@ def repair(self):
             self.send(replica, Update(REPAIR, newest.tag, newest.value))
 
 
-@answer("5.4", misconception="what I wrote myself needs no repair", rejected_by="who answered something older gets the newest, unchanged")
+@answer("5.4", misconception="what I wrote myself needs no repair", rejected_by="repair_brings_up_to_date")
 def repair(self):
     newest = max(self.replies.values(), key=lambda r: r.tag)
     for replica, reply in self.replies.items():
@@ -302,7 +302,7 @@ def repair(self):
             self.send(replica, Update(REPAIR, newest.tag, newest.value))
 
 
-@answer("5.4", misconception="who was sent the text once has it", rejected_by="who answered something older gets the newest, unchanged")
+@answer("5.4", misconception="who was sent the text once has it", rejected_by="repair_brings_up_to_date")
 def repair(self):
     newest = max(self.replies.values(), key=lambda r: r.tag)
     done = self.__dict__.setdefault("done", set())
@@ -315,33 +315,33 @@ def repair(self):
 # -- 5.5 -------------------------------------------------------------------------------------------
 
 
-@answer("5.5", misconception="R + W = N is enough", rejected_by="every read quorum meets every write quorum")
+@answer("5.5", misconception="R + W = N is enough", rejected_by="quorums_meet")
 def choose_quorums(n, reads_survive, writes_survive):
     r, w = n - reads_survive, n - writes_survive
     return (r, w) if r + w >= n else None
 
 
-@answer("5.5", misconception="what can be had is always fresh", rejected_by="every read quorum meets every write quorum")
+@answer("5.5", misconception="what can be had is always fresh", rejected_by="quorums_meet")
 def choose_quorums(n, reads_survive, writes_survive):
     return n - reads_survive, n - writes_survive
 
 
-@answer("5.5", misconception="two majorities are always the answer", rejected_by="they can be had while so many replicas are away")
+@answer("5.5", misconception="two majorities are always the answer", rejected_by="quorums_survive")
 def choose_quorums(n, reads_survive, writes_survive):
     return n // 2 + 1, n // 2 + 1
 
 
-@answer("5.5", misconception="to survive f failures, wait for f + 1", rejected_by="every read quorum meets every write quorum")
+@answer("5.5", misconception="to survive f failures, wait for f + 1", rejected_by="quorums_meet")
 def choose_quorums(n, reads_survive, writes_survive):
     return (reads_survive + 1, writes_survive + 1) if reads_survive + writes_survive < n else None
 
 
-@answer("5.5", misconception="reading from one is what everybody wants", rejected_by="they can be had while so many replicas are away")
+@answer("5.5", misconception="reading from one is what everybody wants", rejected_by="quorums_survive")
 def choose_quorums(n, reads_survive, writes_survive):
     return (1, n) if reads_survive + writes_survive < n else None
 
 
-@answer("5.5", misconception="a demand that is hard to meet cannot be met", rejected_by="they can be had while so many replicas are away")
+@answer("5.5", misconception="a demand that is hard to meet cannot be met", rejected_by="quorums_survive")
 def choose_quorums(n, reads_survive, writes_survive):
     r, w = n - reads_survive, n - writes_survive
     return (r, w) if r + w > n and 2 * w > n else None

@@ -5,14 +5,14 @@ from grading.authoring.answers import answer
 # -- 5.6 -------------------------------------------------------------------------------------------
 
 
-@answer("5.6", misconception="the last to arrive is the newest", rejected_by="the highest tag wins, in whatever order updates come")
+@answer("5.6", misconception="the last to arrive is the newest", rejected_by="replica_keeps_the_newest")
 def on_update(self, source, update):
     self.tag, self.value = update.tag, update.value
     self.storage.save(tag=self.tag, value=self.value)
     self.send(source, UpdateReply(update.phase))
 
 
-@answer("5.6", misconception="the first value stays", rejected_by="the highest tag wins, in whatever order updates come")
+@answer("5.6", misconception="the first value stays", rejected_by="replica_keeps_the_newest")
 def on_update(self, source, update):
     if self.value is None:
         self.tag, self.value = update.tag, update.value
@@ -20,7 +20,7 @@ def on_update(self, source, update):
     self.send(source, UpdateReply(update.phase))
 
 
-@answer("5.6", misconception="the number is the whole tag", rejected_by="of two equal numbers, the higher writer's id wins")
+@answer("5.6", misconception="the number is the whole tag", rejected_by="replica_compares_writers")
 def on_update(self, source, update):
     if update.tag[0] > self.tag[0]:
         self.tag, self.value = update.tag, update.value
@@ -28,7 +28,7 @@ def on_update(self, source, update):
     self.send(source, UpdateReply(update.phase))
 
 
-@answer("5.6", misconception="of equal numbers the later one wins", rejected_by="of two equal numbers, the higher writer's id wins")
+@answer("5.6", misconception="of equal numbers the later one wins", rejected_by="replica_compares_writers")
 def on_update(self, source, update):
     if update.tag[0] >= self.tag[0]:
         self.tag, self.value = update.tag, update.value
@@ -36,7 +36,7 @@ def on_update(self, source, update):
     self.send(source, UpdateReply(update.phase))
 
 
-@answer("5.6", misconception="only what is kept is confirmed", rejected_by="every update is answered, an old one too")
+@answer("5.6", misconception="only what is kept is confirmed", rejected_by="replica_answers_all")
 def on_update(self, source, update):
     if update.tag > self.tag:
         self.tag, self.value = update.tag, update.value
@@ -44,7 +44,7 @@ def on_update(self, source, update):
         self.send(source, UpdateReply(update.phase))
 
 
-@answer("5.6", misconception="a copy needs no answer", rejected_by="every update is answered, an old one too")
+@answer("5.6", misconception="a copy needs no answer", rejected_by="replica_answers_all")
 def on_update(self, source, update):
     if update.tag == self.tag:
         return
@@ -54,7 +54,7 @@ def on_update(self, source, update):
     self.send(source, UpdateReply(update.phase))
 
 
-@answer("5.6", misconception="answer first, save when there is time", rejected_by="a crash never takes back an answer")
+@answer("5.6", misconception="answer first, save when there is time", rejected_by="replica_saves_first")
 def on_update(self, source, update):
     self.send(source, UpdateReply(update.phase))
     if update.tag > self.tag:
@@ -62,7 +62,7 @@ def on_update(self, source, update):
         self.storage.save(tag=self.tag, value=self.value)
 
 
-@answer("5.6", misconception="two saves are as good as one", rejected_by="a crash never takes back an answer")
+@answer("5.6", misconception="two saves are as good as one", rejected_by="replica_saves_first")
 def on_update(self, source, update):
     if update.tag > self.tag:
         self.tag, self.value = update.tag, update.value
@@ -71,14 +71,14 @@ def on_update(self, source, update):
     self.send(source, UpdateReply(update.phase))
 
 
-@answer("5.6", misconception="memory is enough, the others have it too", rejected_by="a crash never takes back an answer")
+@answer("5.6", misconception="memory is enough, the others have it too", rejected_by="replica_saves_first")
 def on_update(self, source, update):
     if update.tag > self.tag:
         self.tag, self.value = update.tag, update.value
     self.send(source, UpdateReply(update.phase))
 
 
-@answer("5.6", misconception="the value is what matters, the tag can be had again", rejected_by="after a restart it still has the newest")
+@answer("5.6", misconception="the value is what matters, the tag can be had again", rejected_by="replica_survives")
 def on_update(self, source, update):
     if update.tag > self.tag:
         self.tag, self.value = update.tag, update.value
@@ -86,7 +86,7 @@ def on_update(self, source, update):
     self.send(source, UpdateReply(update.phase))
 
 
-@answer("5.6", misconception="the larger value is the newer one", rejected_by="the highest tag wins, in whatever order updates come")
+@answer("5.6", misconception="the larger value is the newer one", rejected_by="replica_keeps_the_newest")
 def on_update(self, source, update):
     if self.value is None or update.value > self.value:
         self.tag, self.value = update.tag, update.value
@@ -94,7 +94,7 @@ def on_update(self, source, update):
     self.send(source, UpdateReply(update.phase))
 
 
-@answer("5.6", misconception="an empty text is no value", rejected_by="the highest tag wins, in whatever order updates come")
+@answer("5.6", misconception="an empty text is no value", rejected_by="replica_keeps_the_newest")
 def on_update(self, source, update):
     if update.tag > self.tag and update.value:
         self.tag, self.value = update.tag, update.value
@@ -102,7 +102,7 @@ def on_update(self, source, update):
     self.send(source, UpdateReply(update.phase))
 
 
-@answer("5.6", misconception="of equal numbers, the greater value is newer", rejected_by="of two equal numbers, the higher writer's id wins")
+@answer("5.6", misconception="of equal numbers, the greater value is newer", rejected_by="replica_compares_writers")
 def on_update(self, source, update):
     if (update.tag[0], update.value or "") > (self.tag[0], self.value or ""):
         self.tag, self.value = update.tag, update.value
@@ -110,7 +110,7 @@ def on_update(self, source, update):
     self.send(source, UpdateReply(update.phase))
 
 
-@answer("5.6", misconception="the same value is no news", rejected_by="the highest tag wins, in whatever order updates come")
+@answer("5.6", misconception="the same value is no news", rejected_by="replica_keeps_the_newest")
 def on_update(self, source, update):
     if update.tag > self.tag and update.value != self.value:
         self.tag, self.value = update.tag, update.value
@@ -118,7 +118,7 @@ def on_update(self, source, update):
     self.send(source, UpdateReply(update.phase))
 
 
-@answer("5.6", misconception="the same value is on the disk already", rejected_by="a crash never takes back an answer")
+@answer("5.6", misconception="the same value is on the disk already", rejected_by="replica_saves_first")
 def on_update(self, source, update):
     if update.tag > self.tag:
         if update.value != self.value:
@@ -127,7 +127,7 @@ def on_update(self, source, update):
     self.send(source, UpdateReply(update.phase))
 
 
-@answer("5.6", misconception="whoever wrote it waits for the answer", rejected_by="every update is answered, an old one too")
+@answer("5.6", misconception="whoever wrote it waits for the answer", rejected_by="replica_answers_all")
 def on_update(self, source, update):
     if update.tag > self.tag:
         self.tag, self.value = update.tag, update.value
@@ -135,7 +135,7 @@ def on_update(self, source, update):
     self.send(update.tag[1], UpdateReply(update.phase))
 
 
-@answer("5.6", misconception="an equal number is on the disk already", rejected_by="of two equal numbers, the higher writer's id wins")
+@answer("5.6", misconception="an equal number is on the disk already", rejected_by="replica_compares_writers")
 def on_update(self, source, update):
     if update.tag > self.tag:
         if update.tag[0] > self.tag[0]:
@@ -147,7 +147,7 @@ def on_update(self, source, update):
 @answer(
     "5.6",
     misconception="the newest tag is kept beside self.tag, which a handoff moves",
-    rejected_by="after a restart it still has the newest",
+    rejected_by="replica_survives",
 )
 def on_update(self, source, update):
     if update.tag > getattr(self, "newest", self.tag):
@@ -160,7 +160,7 @@ def on_update(self, source, update):
 # -- 5.7 -------------------------------------------------------------------------------------------
 
 
-@answer("5.7", misconception="any reply answers what I ask now", rejected_by="a late reply to an earlier phase does not count")
+@answer("5.7", misconception="any reply answers what I ask now", rejected_by="stale_replies_do_not_count")
 def on_reply(self, source, reply):
     if self.pending is None:
         return
@@ -169,7 +169,7 @@ def on_reply(self, source, reply):
         self.on_majority()
 
 
-@answer("5.7", misconception="a message is a vote", rejected_by="a replica that answers twice counts once")
+@answer("5.7", misconception="a message is a vote", rejected_by="copies_count_once")
 def on_reply(self, source, reply):
     if self.pending is None or reply.phase != self.phase:
         return
@@ -178,7 +178,7 @@ def on_reply(self, source, reply):
         self.on_majority()
 
 
-@answer("5.7", misconception="to be safe, wait for all", rejected_by="a majority is needed, and is enough")
+@answer("5.7", misconception="to be safe, wait for all", rejected_by="majority_ends_the_phase")
 def on_reply(self, source, reply):
     if self.pending is None or reply.phase != self.phase:
         return
@@ -187,7 +187,7 @@ def on_reply(self, source, reply):
         self.on_majority()
 
 
-@answer("5.7", misconception="half is a majority", rejected_by="a majority is needed, and is enough")
+@answer("5.7", misconception="half is a majority", rejected_by="majority_ends_the_phase")
 def on_reply(self, source, reply):
     if self.pending is None or reply.phase != self.phase:
         return
@@ -196,7 +196,7 @@ def on_reply(self, source, reply):
         self.on_majority()
 
 
-@answer("5.7", misconception="a majority of four is two", rejected_by="a majority is needed, and is enough")
+@answer("5.7", misconception="a majority of four is two", rejected_by="majority_ends_the_phase")
 def on_reply(self, source, reply):
     if self.pending is None or reply.phase != self.phase:
         return
@@ -205,7 +205,7 @@ def on_reply(self, source, reply):
         self.on_majority()
 
 
-@answer("5.7", misconception="the client is a replica too", rejected_by="a majority is needed, and is enough")
+@answer("5.7", misconception="the client is a replica too", rejected_by="majority_ends_the_phase")
 def on_reply(self, source, reply):
     if self.pending is None or reply.phase != self.phase:
         return
@@ -214,7 +214,7 @@ def on_reply(self, source, reply):
         self.on_majority()
 
 
-@answer("5.7", misconception="replies come only while somebody waits", rejected_by="after the end, replies change nothing")
+@answer("5.7", misconception="replies come only while somebody waits", rejected_by="replies_after_the_end")
 def on_reply(self, source, reply):
     if reply.phase != self.phase:
         return
@@ -223,7 +223,7 @@ def on_reply(self, source, reply):
         self.on_majority()
 
 
-@answer("5.7", misconception="each further reply is a majority again", rejected_by="after the end, replies change nothing")
+@answer("5.7", misconception="each further reply is a majority again", rejected_by="replies_after_the_end")
 def on_reply(self, source, reply):
     if reply.phase != self.phase:
         return
@@ -232,7 +232,7 @@ def on_reply(self, source, reply):
         self.on_majority()
 
 
-@answer("5.7", misconception="an older phase is old, a newer one is not possible", rejected_by="a late reply to an earlier phase does not count")
+@answer("5.7", misconception="an older phase is old, a newer one is not possible", rejected_by="stale_replies_do_not_count")
 def on_reply(self, source, reply):
     if self.pending is None or reply.phase > self.phase:
         return
@@ -251,7 +251,7 @@ def on_reply(self, source, reply):
         self.on_majority()
 
 
-@answer("5.7", misconception="first go on, then keep the reply", rejected_by="the reply that makes the majority counts for its own phase")
+@answer("5.7", misconception="first go on, then keep the reply", rejected_by="last_reply_belongs_to_its_phase")
 def on_reply(self, source, reply):
     if self.pending is None or reply.phase != self.phase or source in self.replies:
         return
@@ -260,7 +260,7 @@ def on_reply(self, source, reply):
     self.replies[source] = reply
 
 
-@answer("5.7", misconception="the right phase is enough", rejected_by="after giving up, late replies change nothing")
+@answer("5.7", misconception="the right phase is enough", rejected_by="replies_after_giving_up")
 def on_reply(self, source, reply):
     if reply.phase != self.phase or source in self.replies:
         return
@@ -269,7 +269,7 @@ def on_reply(self, source, reply):
         self.on_majority()
 
 
-@answer("5.7", misconception="one answer shows that the others will come", rejected_by="a replica that answers twice counts once")
+@answer("5.7", misconception="one answer shows that the others will come", rejected_by="copies_count_once")
 def on_reply(self, source, reply):
     if self.pending is None or reply.phase != self.phase:
         return
@@ -282,7 +282,7 @@ def on_reply(self, source, reply):
 @answer(
     "5.7",
     misconception="who has answered is cleared at a majority, not when the client gives up",
-    rejected_by="a late reply to an earlier phase does not count",
+    rejected_by="stale_replies_do_not_count",
 )
 def on_reply(self, source, reply):
     if self.pending is None or reply.phase != self.phase:
@@ -299,7 +299,7 @@ def on_reply(self, source, reply):
 # -- 5.8 -------------------------------------------------------------------------------------------
 
 
-@answer("5.8", misconception="what is sent will arrive some day", rejected_by="it asks again those who have not answered")
+@answer("5.8", misconception="what is sent will arrive some day", rejected_by="retransmits")
 def on_timer(self, name):
     if self.tries == TRIES_MAX:
         self.give_up(self.pending)
@@ -309,7 +309,7 @@ def on_timer(self, name):
     self.set_timer("retry", RETRY_MS)
 
 
-@answer("5.8", misconception="asking everybody again does no harm", rejected_by="it asks again those who have not answered")
+@answer("5.8", misconception="asking everybody again does no harm", rejected_by="retransmits")
 def on_timer(self, name):
     if self.tries == TRIES_MAX:
         self.give_up(self.pending)
@@ -320,7 +320,7 @@ def on_timer(self, name):
     self.set_timer("retry", RETRY_MS)
 
 
-@answer("5.8", misconception="a time-out begins the phase anew", rejected_by="an answer to the second try counts")
+@answer("5.8", misconception="a time-out begins the phase anew", rejected_by="later_tries_count")
 def on_timer(self, name):
     if self.tries == TRIES_MAX:
         self.give_up(self.pending)
@@ -334,7 +334,7 @@ def on_timer(self, name):
     self.set_timer("retry", RETRY_MS)
 
 
-@answer("5.8", misconception="no majority means that it failed", rejected_by="without a majority, the outcome is unknown")
+@answer("5.8", misconception="no majority means that it failed", rejected_by="silence_is_unknown")
 def on_timer(self, name):
     if self.tries == TRIES_MAX:
         self.fail(self.pending)
@@ -347,7 +347,7 @@ def on_timer(self, name):
     self.set_timer("retry", RETRY_MS)
 
 
-@answer("5.8", misconception="one replica has it, so it happened", rejected_by="without a majority, the outcome is unknown")
+@answer("5.8", misconception="one replica has it, so it happened", rejected_by="silence_is_unknown")
 def on_timer(self, name):
     if self.tries == TRIES_MAX:
         if self.replies:
@@ -363,7 +363,7 @@ def on_timer(self, name):
     self.set_timer("retry", RETRY_MS)
 
 
-@answer("5.8", misconception="somebody must answer in the end", rejected_by="without a majority, the outcome is unknown")
+@answer("5.8", misconception="somebody must answer in the end", rejected_by="silence_is_unknown")
 def on_timer(self, name):
     for peer in self.peers:
         if peer not in self.replies:
@@ -371,7 +371,7 @@ def on_timer(self, name):
     self.set_timer("retry", RETRY_MS)
 
 
-@answer("5.8", misconception="a timer goes on by itself", rejected_by="it asks again those who have not answered")
+@answer("5.8", misconception="a timer goes on by itself", rejected_by="retransmits")
 def on_timer(self, name):
     if self.tries == TRIES_MAX:
         self.give_up(self.pending)
@@ -383,7 +383,7 @@ def on_timer(self, name):
             self.send(peer, self.request)
 
 
-@answer("5.8", misconception="giving up is all there is to do", rejected_by="after giving up, it goes on with the next operation")
+@answer("5.8", misconception="giving up is all there is to do", rejected_by="goes_on_after_giving_up")
 def on_timer(self, name):
     if self.tries == TRIES_MAX:
         self.give_up(self.pending)
@@ -395,7 +395,7 @@ def on_timer(self, name):
     self.set_timer("retry", RETRY_MS)
 
 
-@answer("5.8", misconception="the first try does not count", rejected_by="without a majority, the outcome is unknown")
+@answer("5.8", misconception="the first try does not count", rejected_by="silence_is_unknown")
 def on_timer(self, name):
     if self.tries > TRIES_MAX:
         self.give_up(self.pending)
@@ -408,7 +408,7 @@ def on_timer(self, name):
     self.set_timer("retry", RETRY_MS)
 
 
-@answer("5.8", misconception="the longer it is silent, the longer one waits", rejected_by="it asks again those who have not answered")
+@answer("5.8", misconception="the longer it is silent, the longer one waits", rejected_by="retransmits")
 def on_timer(self, name):
     if self.tries == TRIES_MAX:
         self.give_up(self.pending)
@@ -421,7 +421,7 @@ def on_timer(self, name):
     self.set_timer("retry", self.tries * RETRY_MS)
 
 
-@answer("5.8", misconception="a majority is needed, so a majority is asked again", rejected_by="it asks again those who have not answered")
+@answer("5.8", misconception="a majority is needed, so a majority is asked again", rejected_by="retransmits")
 def on_timer(self, name):
     if self.tries == TRIES_MAX:
         self.give_up(self.pending)
@@ -434,7 +434,7 @@ def on_timer(self, name):
     self.set_timer("retry", RETRY_MS)
 
 
-@answer("5.8", misconception="a read has its value, whoever confirms it", rejected_by="no answer before a majority has it")
+@answer("5.8", misconception="a read has its value, whoever confirms it", rejected_by="read_waits_for_the_write_back")
 def on_timer(self, name):
     if self.tries == TRIES_MAX:
         if isinstance(self.request, Update) and self.pending.f == "read":
@@ -450,7 +450,7 @@ def on_timer(self, name):
     self.set_timer("retry", RETRY_MS)
 
 
-@answer("5.8", misconception="a query changes nothing, so it failed", rejected_by="without a majority, the outcome is unknown")
+@answer("5.8", misconception="a query changes nothing, so it failed", rejected_by="silence_is_unknown")
 def on_timer(self, name):
     if self.tries == TRIES_MAX:
         end = self.fail if isinstance(self.request, Query) else self.give_up
@@ -464,7 +464,7 @@ def on_timer(self, name):
     self.set_timer("retry", RETRY_MS)
 
 
-@answer("5.8", misconception="an operation has so many tries, a phase what is left of them", rejected_by="each phase has tries of its own, and a request of its own")
+@answer("5.8", misconception="an operation has so many tries, a phase what is left of them", rejected_by="phases_have_their_own_tries")
 def on_timer(self, name):
     if getattr(self, "counted", None) != self.pending.id:
         self.counted, self.times = self.pending.id, 1
@@ -479,7 +479,7 @@ def on_timer(self, name):
     self.set_timer("retry", RETRY_MS)
 
 
-@answer("5.8", misconception="a read asks, whatever phase it is in", rejected_by="each phase has tries of its own, and a request of its own")
+@answer("5.8", misconception="a read asks, whatever phase it is in", rejected_by="phases_have_their_own_tries")
 def on_timer(self, name):
     if self.tries == TRIES_MAX:
         self.give_up(self.pending)
@@ -514,76 +514,76 @@ def on_timer(self, name):
 # -- 5.9 -------------------------------------------------------------------------------------------
 
 
-@answer("5.9", misconception="a read need not write", rejected_by="no answer before a majority has it")
+@answer("5.9", misconception="a read need not write", rejected_by="read_waits_for_the_write_back")
 def read_newest(self):
     self.end(max(self.replies.values(), key=lambda reply: reply.tag).value)
 
 
-@answer("5.9", misconception="it is enough to send it back", rejected_by="no answer before a majority has it")
+@answer("5.9", misconception="it is enough to send it back", rejected_by="read_waits_for_the_write_back")
 def read_newest(self):
     newest = max(self.replies.values(), key=lambda reply: reply.tag)
     self.update(newest.tag, newest.value)
     self.end(newest.value)
 
 
-@answer("5.9", misconception="the majority is right", rejected_by="newer is what the tag says")
+@answer("5.9", misconception="the majority is right", rejected_by="read_goes_by_tags")
 def read_newest(self):
     replies = list(self.replies.values())
     newest = max(replies, key=lambda reply: (replies.count(reply), reply.tag))
     self.update(newest.tag, newest.value)
 
 
-@answer("5.9", misconception="the first answer is the freshest", rejected_by="newer is what the tag says")
+@answer("5.9", misconception="the first answer is the freshest", rejected_by="read_goes_by_tags")
 def read_newest(self):
     newest = next(iter(self.replies.values()))
     self.update(newest.tag, newest.value)
 
 
-@answer("5.9", misconception="the last answer is the freshest", rejected_by="newer is what the tag says")
+@answer("5.9", misconception="the last answer is the freshest", rejected_by="read_goes_by_tags")
 def read_newest(self):
     newest = list(self.replies.values())[-1]
     self.update(newest.tag, newest.value)
 
 
-@answer("5.9", misconception="a write-back is a new write", rejected_by="the newest of a majority is written back, with its tag")
+@answer("5.9", misconception="a write-back is a new write", rejected_by="read_writes_back")
 def read_newest(self):
     newest = max(self.replies.values(), key=lambda reply: reply.tag)
     self.update((newest.tag[0] + 1, self.id), newest.value)
 
 
-@answer("5.9", misconception="the reader puts its name on it", rejected_by="the newest of a majority is written back, with its tag")
+@answer("5.9", misconception="the reader puts its name on it", rejected_by="read_writes_back")
 def read_newest(self):
     newest = max(self.replies.values(), key=lambda reply: reply.tag)
     self.update((newest.tag[0], self.id), newest.value)
 
 
-@answer("5.9", misconception="the number is the whole tag", rejected_by="newer is what the tag says")
+@answer("5.9", misconception="the number is the whole tag", rejected_by="read_goes_by_tags")
 def read_newest(self):
     newest = max(self.replies.values(), key=lambda reply: reply.tag[0])
     self.update(newest.tag, newest.value)
 
 
-@answer("5.9", misconception="the larger value is the newer one", rejected_by="newer is what the tag says")
+@answer("5.9", misconception="the larger value is the newer one", rejected_by="read_goes_by_tags")
 def read_newest(self):
     newest = max(self.replies.values(), key=lambda reply: reply.value or "")
     self.update(newest.tag, newest.value)
 
 
-@answer("5.9", misconception="what I wrote myself is the newest I know", rejected_by="newer is what the tag says")
+@answer("5.9", misconception="what I wrote myself is the newest I know", rejected_by="read_goes_by_tags")
 def read_newest(self):
     mine = [reply for reply in self.replies.values() if reply.tag[1] == self.id]
     newest = max(mine or self.replies.values(), key=lambda reply: reply.tag)
     self.update(newest.tag, newest.value)
 
 
-@answer("5.9", misconception="what nobody has written is nothing to answer with", rejected_by="what nobody has written reads None")
+@answer("5.9", misconception="what nobody has written is nothing to answer with", rejected_by="read_of_nothing")
 def read_newest(self):
     newest = max(self.replies.values(), key=lambda reply: reply.tag)
     if newest.value is not None:
         self.update(newest.tag, newest.value)
 
 
-@answer("5.9", misconception="my last write was confirmed", rejected_by="any replies: the newest is written back, then answered")
+@answer("5.9", misconception="my last write was confirmed", rejected_by="reads_answer_the_newest")
 def read_newest(self):
     newest = max(self.replies.values(), key=lambda reply: reply.tag)
     if newest.tag == (self.number, self.id):
@@ -593,7 +593,7 @@ def read_newest(self):
     self.update(newest.tag, newest.value)
 
 
-@answer("5.9", misconception="what I wrote myself need not be written back", rejected_by="no answer before a majority has it")
+@answer("5.9", misconception="what I wrote myself need not be written back", rejected_by="read_waits_for_the_write_back")
 def read_newest(self):
     newest = max(self.replies.values(), key=lambda reply: reply.tag)
     if newest.tag[1] == self.id:
@@ -602,7 +602,7 @@ def read_newest(self):
         self.update(newest.tag, newest.value)
 
 
-@answer("5.9", misconception="the same text everywhere is the same write", rejected_by="the newest of a majority is written back, with its tag")
+@answer("5.9", misconception="the same text everywhere is the same write", rejected_by="read_writes_back")
 def read_newest(self):
     newest = max(self.replies.values(), key=lambda r: r.tag)
     if len({r.value for r in self.replies.values()}) == 1:
@@ -613,7 +613,7 @@ def read_newest(self):
     self.update(newest.tag, newest.value)
 
 
-@answer("5.9", misconception="what I have read before need not be written back", rejected_by="no answer before a majority has it")
+@answer("5.9", misconception="what I have read before need not be written back", rejected_by="read_waits_for_the_write_back")
 def read_newest(self):
     newest = max(self.replies.values(), key=lambda r: r.tag)
     seen = getattr(self, "seen", None)
@@ -626,13 +626,13 @@ def read_newest(self):
     self.update(newest.tag, newest.value)
 
 
-@answer("5.9", misconception="an empty text is no value", rejected_by="what nobody has written reads None")
+@answer("5.9", misconception="an empty text is no value", rejected_by="read_of_nothing")
 def read_newest(self):
     newest = max(self.replies.values(), key=lambda r: r.tag)
     self.update(newest.tag, newest.value or None)
 
 
-@answer("5.9", misconception="the newest number that I read is the last one used", rejected_by="the newest of a majority is written back, with its tag")
+@answer("5.9", misconception="the newest number that I read is the last one used", rejected_by="read_writes_back")
 def read_newest(self):
     newest = max(self.replies.values(), key=lambda r: r.tag)
     self.number = newest.tag[0]
@@ -642,46 +642,46 @@ def read_newest(self):
 # -- 5.10 ------------------------------------------------------------------------------------------
 
 
-@answer("5.10", misconception="I am the only writer", rejected_by="the tag is higher than any that a majority has")
+@answer("5.10", misconception="I am the only writer", rejected_by="write_outbids")
 def write_newer(self):
     self.number += 1
     self.update((self.number, self.id), self.pending.value)
 
 
-@answer("5.10", misconception="a number is enough", rejected_by="two writers never use one tag")
+@answer("5.10", misconception="a number is enough", rejected_by="writers_differ")
 def write_newer(self):
     self.number = max(self.number, *(reply.tag[0] for reply in self.replies.values())) + 1
     self.update((self.number, ""), self.pending.value)
 
 
-@answer("5.10", misconception="what was given up never happened", rejected_by="a write that was given up keeps its tag for itself")
+@answer("5.10", misconception="what was given up never happened", rejected_by="unfinished_tags_are_not_reused")
 def write_newer(self):
     number = max(reply.tag[0] for reply in self.replies.values()) + 1
     self.update((number, self.id), self.pending.value)
 
 
-@answer("5.10", misconception="as high as the highest is high enough", rejected_by="the tag is higher than any that a majority has")
+@answer("5.10", misconception="as high as the highest is high enough", rejected_by="write_outbids")
 def write_newer(self):
     highest = max(reply.tag[0] for reply in self.replies.values())
     self.number = max(self.number, highest)
     self.update((self.number, self.id), self.pending.value)
 
 
-@answer("5.10", misconception="one answer is as good as the highest", rejected_by="the tag is higher than any that a majority has")
+@answer("5.10", misconception="one answer is as good as the highest", rejected_by="write_outbids")
 def write_newer(self):
     told = list(self.replies.values())[-1].tag[0]
     self.number = max(self.number, told) + 1
     self.update((self.number, self.id), self.pending.value)
 
 
-@answer("5.10", misconception="to know the tag is to have written", rejected_by="the write ends when a majority has it")
+@answer("5.10", misconception="to know the tag is to have written", rejected_by="write_ends")
 def write_newer(self):
     self.number = max(self.number, *(reply.tag[0] for reply in self.replies.values())) + 1
     self.update((self.number, self.id), self.pending.value)
     self.end()
 
 
-@answer("5.10", misconception="the new tag keeps its last writer", rejected_by="two writers never use one tag")
+@answer("5.10", misconception="the new tag keeps its last writer", rejected_by="writers_differ")
 def write_newer(self):
     number, writer = max(reply.tag for reply in self.replies.values())
     self.number = max(self.number, number) + 1
@@ -693,20 +693,20 @@ def write_newer(self):
     self.update((round(self.now_ms) + 1_000, self.id), self.pending.value)
 
 
-@answer("5.10", misconception="a random number will do", rejected_by="a write that was given up keeps its tag for itself")
+@answer("5.10", misconception="a random number will do", rejected_by="unfinished_tags_are_not_reused")
 def write_newer(self):
     self.number = self.random.randrange(1_000_000, 1_000_000_000)
     self.update((self.number, self.id), self.pending.value)
 
 
-@answer("5.10", misconception="an empty text is no value", rejected_by="the tag is higher than any that a majority has")
+@answer("5.10", misconception="an empty text is no value", rejected_by="write_outbids")
 def write_newer(self):
     highest = max(r.tag[0] for r in self.replies.values())
     self.number = max(highest, self.number) + 1
     self.update((self.number, self.id), self.pending.value or None)
 
 
-@answer("5.10", misconception="to write what is there already is to write nothing", rejected_by="two writers never use one tag")
+@answer("5.10", misconception="to write what is there already is to write nothing", rejected_by="writers_differ")
 def write_newer(self):
     newest = max(self.replies.values(), key=lambda r: r.tag)
     if newest.value == self.pending.value:
@@ -719,7 +719,7 @@ def write_newer(self):
 @answer(
     "5.10",
     misconception="after the first write it knows the numbers",
-    rejected_by="the tag is higher than any that a majority has",
+    rejected_by="write_outbids",
 )
 def write_newer(self):
     if self.number == 0:

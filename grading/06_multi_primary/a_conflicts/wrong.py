@@ -5,42 +5,42 @@ from grading.authoring.answers import answer
 # -- 6.1 -------------------------------------------------------------------------------------------
 
 
-@answer("6.1", misconception="what arrives last is the last", rejected_by="the later time wins, whichever comes first")
+@answer("6.1", misconception="what arrives last is the last", rejected_by="later_time_wins")
 def merge(self, other):
     return other
 
 
-@answer("6.1", misconception="the first one keeps its place", rejected_by="the later time wins, whichever comes first")
+@answer("6.1", misconception="the first one keeps its place", rejected_by="later_time_wins")
 def merge(self, other):
     return self if self.time_ms <= other.time_ms else other
 
 
-@answer("6.1", misconception="equal times cannot happen", rejected_by="of equal times, the higher writer's id wins")
+@answer("6.1", misconception="equal times cannot happen", rejected_by="ties_go_to_the_writer")
 def merge(self, other):
     return self if self.time_ms >= other.time_ms else other
 
 
-@answer("6.1", misconception="of equal times, the new one", rejected_by="of equal times, the higher writer's id wins")
+@answer("6.1", misconception="of equal times, the new one", rejected_by="ties_go_to_the_writer")
 def merge(self, other):
     return self if self.time_ms > other.time_ms else other
 
 
-@answer("6.1", misconception="the longer value breaks the tie", rejected_by="of equal times, the higher writer's id wins")
+@answer("6.1", misconception="the longer value breaks the tie", rejected_by="ties_go_to_the_writer")
 def merge(self, other):
     return max(self, other, key=lambda stamped: (stamped.time_ms, len(stamped.value or "")))
 
 
-@answer("6.1", misconception="a writer's id is a number", rejected_by="of equal times, the higher writer's id wins")
+@answer("6.1", misconception="a writer's id is a number", rejected_by="ties_go_to_the_writer")
 def merge(self, other):
     return max(self, other, key=lambda stamped: (stamped.time_ms, len(stamped.writer), stamped.writer))
 
 
-@answer("6.1", misconception="a deletion is older than any value", rejected_by="the later time wins, whichever comes first")
+@answer("6.1", misconception="a deletion is older than any value", rejected_by="later_time_wins")
 def merge(self, other):
     return max(self, other, key=lambda stamped: (stamped.value is not None, stamped.time_ms, stamped.writer))
 
 
-@answer("6.1", misconception="the writer comes before the time", rejected_by="the later time wins, whichever comes first")
+@answer("6.1", misconception="the writer comes before the time", rejected_by="later_time_wins")
 def merge(self, other):
     return max(self, other, key=lambda stamped: (stamped.writer, stamped.time_ms))
 
@@ -48,12 +48,12 @@ def merge(self, other):
 # -- 6.2 -------------------------------------------------------------------------------------------
 
 
-@answer("6.2", misconception="merging is the union", rejected_by="a version that another one covers goes")
+@answer("6.2", misconception="merging is the union", rejected_by="covered_versions_go")
 def merge(self, other):
     return Siblings(self.versions | other.versions)
 
 
-@answer("6.2", misconception="more events in all is newer", rejected_by="of two concurrent versions, both stay")
+@answer("6.2", misconception="more events in all is newer", rejected_by="concurrent_versions_stay")
 def merge(self, other):
     both = self.versions | other.versions
     size = {v: sum(number for _, number in v.vector.counts) for v in both}
@@ -69,7 +69,7 @@ def merge(self, other):
     return Siblings(frozenset(kept) | other.versions)
 
 
-@answer("6.2", misconception="vectors compare like tuples", rejected_by="of two concurrent versions, both stay")
+@answer("6.2", misconception="vectors compare like tuples", rejected_by="concurrent_versions_stay")
 def merge(self, other):
     both = self.versions | other.versions
     if not both:
@@ -77,7 +77,7 @@ def merge(self, other):
     return Siblings(frozenset({max(both, key=lambda v: v.vector.counts)}))
 
 
-@answer("6.2", misconception="only replicas in both vectors count", rejected_by="of two concurrent versions, both stay")
+@answer("6.2", misconception="only replicas in both vectors count", rejected_by="concurrent_versions_stay")
 def merge(self, other):
     def covers(new, old):
         common = set(new.vector.replicas()) & set(old.vector.replicas())
@@ -87,7 +87,7 @@ def merge(self, other):
     return Siblings(frozenset(old for old in both if not any(covers(new, old) for new in both)))
 
 
-@answer("6.2", misconception="the new vector's replicas are the ones to compare", rejected_by="of two concurrent versions, both stay")
+@answer("6.2", misconception="the new vector's replicas are the ones to compare", rejected_by="concurrent_versions_stay")
 def merge(self, other):
     def covers(new, old):
         return new != old and all(new.vector.of(id) >= old.vector.of(id) for id in new.vector.replicas())
@@ -96,7 +96,7 @@ def merge(self, other):
     return Siblings(frozenset(old for old in both if not any(covers(new, old) for new in both)))
 
 
-@answer("6.2", misconception="newer in every place", rejected_by="a version that another one covers goes")
+@answer("6.2", misconception="newer in every place", rejected_by="covered_versions_go")
 def merge(self, other):
     def covers(new, old):
         return all(new.vector.of(id) > old.vector.of(id) for id in old.vector.replicas())
@@ -105,7 +105,7 @@ def merge(self, other):
     return Siblings(frozenset(old for old in both if not any(covers(new, old) for new in both)))
 
 
-@answer("6.2", misconception="a version covers itself", rejected_by="merging with nothing, or with a copy, changes nothing")
+@answer("6.2", misconception="a version covers itself", rejected_by="copies_change_nothing")
 def merge(self, other):
     def covers(new, old):
         return all(new.vector.of(id) >= old.vector.of(id) for id in old.vector.replicas())
@@ -115,7 +115,7 @@ def merge(self, other):
     return Siblings(frozenset(mine | theirs))
 
 
-@answer("6.2", misconception="only mine can be old", rejected_by="a version that another one covers goes")
+@answer("6.2", misconception="only mine can be old", rejected_by="covered_versions_go")
 def merge(self, other):
     def covers(new, old):
         return new != old and all(new.vector.of(id) >= old.vector.of(id) for id in old.vector.replicas())
@@ -124,7 +124,7 @@ def merge(self, other):
     return Siblings(frozenset(mine) | other.versions)
 
 
-@answer("6.2", misconception="two who write the same have written once", rejected_by="of two concurrent versions, both stay")
+@answer("6.2", misconception="two who write the same have written once", rejected_by="concurrent_versions_stay")
 def merge(self, other):
     def covers(one, two):
         return one != two and one.vector.join(two.vector) == one.vector
@@ -134,7 +134,7 @@ def merge(self, other):
     return Siblings(frozenset(kept.values()))
 
 
-@answer("6.2", misconception="what several know together, one of them covers", rejected_by="of two concurrent versions, both stay")
+@answer("6.2", misconception="what several know together, one of them covers", rejected_by="concurrent_versions_stay")
 def merge(self, other):
     def unread(versions, others):
         known = joined(one.vector for one in others)
@@ -143,7 +143,7 @@ def merge(self, other):
     return Siblings(frozenset(unread(self.versions, other.versions) | unread(other.versions, self.versions)))
 
 
-@answer("6.2", misconception="a version replaces one other", rejected_by="a version that another one covers goes")
+@answer("6.2", misconception="a version replaces one other", rejected_by="covered_versions_go")
 def merge(self, other):
     kept = self.versions | other.versions
     for new in sorted(kept, key=lambda v: v.vector.counts):
@@ -155,53 +155,53 @@ def merge(self, other):
 # -- 6.3 -------------------------------------------------------------------------------------------
 
 
-@answer("6.3", misconception="a new write replaces the siblings", rejected_by="two writers who had read the same are siblings, at one replica too")
+@answer("6.3", misconception="a new write replaces the siblings", rejected_by="same_replica_siblings")
 def put(self, replica, context, value, time_ms):
     number = self.context().of(replica) + 1
     return DottedSiblings(frozenset({Dotted(replica, number, context, value)}))
 
 
-@answer("6.3", misconception="the same value is the same write", rejected_by="two writers who had read the same are siblings, at one replica too")
+@answer("6.3", misconception="the same value is the same write", rejected_by="same_replica_siblings")
 def put(self, replica, context, value, time_ms):
     kept = {v for v in self.versions if not v.is_known_to(context) and v.value != value}
     return DottedSiblings(frozenset({Dotted(replica, self.context().of(replica) + 1, context, value), *kept}))
 
 
-@answer("6.3", misconception="a write only adds a sibling", rejected_by="what the writer had read goes")
+@answer("6.3", misconception="a write only adds a sibling", rejected_by="read_versions_go")
 def put(self, replica, context, value, time_ms):
     number = self.context().of(replica) + 1
     return DottedSiblings(self.versions | {Dotted(replica, number, context, value)})
 
 
-@answer("6.3", misconception="the past is all that the replica knows", rejected_by="the past is what the writer had read, and no more")
+@answer("6.3", misconception="the past is all that the replica knows", rejected_by="past_is_what_was_read")
 def put(self, replica, context, value, time_ms):
     unread = {v for v in self.versions if not v.is_known_to(context)}
     known = self.context()
     return DottedSiblings(frozenset(unread | {Dotted(replica, known.of(replica) + 1, known, value)}))
 
 
-@answer("6.3", misconception="a write is part of its own past", rejected_by="the past is what the writer had read, and no more")
+@answer("6.3", misconception="a write is part of its own past", rejected_by="past_is_what_was_read")
 def put(self, replica, context, value, time_ms):
     unread = {v for v in self.versions if not v.is_known_to(context)}
     number = self.context().of(replica) + 1
     return DottedSiblings(frozenset(unread | {Dotted(replica, number, context.with_count(replica, number), value)}))
 
 
-@answer("6.3", misconception="the writer's context knows the next number", rejected_by="two writers who had read the same are siblings, at one replica too")
+@answer("6.3", misconception="the writer's context knows the next number", rejected_by="same_replica_siblings")
 def put(self, replica, context, value, time_ms):
     kept = {v.replica + str(v.number): v for v in self.versions if not v.is_known_to(context)}
     new = Dotted(replica, context.of(replica) + 1, context, value)
     return DottedSiblings(frozenset({**kept, new.replica + str(new.number): new}.values()))
 
 
-@answer("6.3", misconception="numbers are those of the versions that are left", rejected_by="each write has a dot of its own")
+@answer("6.3", misconception="numbers are those of the versions that are left", rejected_by="dots_are_unique")
 def put(self, replica, context, value, time_ms):
     unread = {v for v in self.versions if not v.is_known_to(context)}
     number = max((v.number for v in unread if v.replica == replica), default=0) + 1
     return DottedSiblings(frozenset(unread | {Dotted(replica, number, context, value)}))
 
 
-@answer("6.3", misconception="only dots have numbers, pasts do not", rejected_by="each write has a dot of its own")
+@answer("6.3", misconception="only dots have numbers, pasts do not", rejected_by="dots_are_unique")
 def put(self, replica, context, value, time_ms):
     unread = {v for v in self.versions if not v.is_known_to(context)}
     number = max((v.number for v in self.versions if v.replica == replica), default=0) + 1
@@ -222,7 +222,7 @@ def put(self, replica, context, value, time_ms):
     return DottedSiblings(frozenset(unread | {Dotted(replica, number, context, value)}))
 
 
-@answer("6.3", misconception="a deletion leaves nothing to keep", rejected_by="each write has a dot of its own")
+@answer("6.3", misconception="a deletion leaves nothing to keep", rejected_by="dots_are_unique")
 def put(self, replica, context, value, time_ms):
     stay = frozenset(version for version in self.versions if not version.is_known_to(context))
     if value is None:
@@ -230,27 +230,27 @@ def put(self, replica, context, value, time_ms):
     return DottedSiblings(stay | {Dotted(replica, self.context().of(replica) + 1, context, value)})
 
 
-@answer("6.3", misconception="all replicas count together", rejected_by="each write has a dot of its own")
+@answer("6.3", misconception="all replicas count together", rejected_by="dots_are_unique")
 def put(self, replica, context, value, time_ms):
     number = 1 + max((count for _, count in self.context().counts), default=0)
     stay = frozenset(version for version in self.versions if not version.is_known_to(context))
     return DottedSiblings(stay | {Dotted(replica, number, context, value)})
 
 
-@answer("6.3", misconception="the past of the siblings is the writer's, too", rejected_by="the past is what the writer had read, and no more")
+@answer("6.3", misconception="the past of the siblings is the writer's, too", rejected_by="past_is_what_was_read")
 def put(self, replica, context, value, time_ms):
     unread = {v for v in self.versions if not v.is_known_to(context)}
     past = context.join(joined(v.past for v in self.versions))
     return DottedSiblings(frozenset(unread | {Dotted(replica, self.context().of(replica) + 1, past, value)}))
 
 
-@answer("6.3", misconception="a deleted sibling is no sibling", rejected_by="two writers who had read the same are siblings, at one replica too")
+@answer("6.3", misconception="a deleted sibling is no sibling", rejected_by="same_replica_siblings")
 def put(self, replica, context, value, time_ms):
     unread = {v for v in self.versions if not v.is_known_to(context) and v.value is not None}
     return DottedSiblings(frozenset(unread | {Dotted(replica, self.context().of(replica) + 1, context, value)}))
 
 
-@answer("6.3", misconception="a dot's number is a time", rejected_by="each write has a dot of its own")
+@answer("6.3", misconception="a dot's number is a time", rejected_by="dots_are_unique")
 def put(self, replica, context, value, time_ms):
     unread = {v for v in self.versions if not v.is_known_to(context)}
     number = max(time_ms, self.context().of(replica) + 1)
@@ -260,12 +260,12 @@ def put(self, replica, context, value, time_ms):
 # -- 6.4 -------------------------------------------------------------------------------------------
 
 
-@answer("6.4", misconception="take one of them", rejected_by="nothing that somebody put into a cart is lost")
+@answer("6.4", misconception="take one of them", rejected_by="carts_unite")
 def resolved(self):
     return max((value or () for value in self.values), key=len, default=())
 
 
-@answer("6.4", misconception="two siblings add up", rejected_by="a cart takes the highest count of an item, not the sum")
+@answer("6.4", misconception="two siblings add up", rejected_by="carts_take_the_highest")
 def resolved(self):
     whole = {}
     for value in self.values:
@@ -274,7 +274,7 @@ def resolved(self):
     return as_pairs(whole)
 
 
-@answer("6.4", misconception="a balance can be added", rejected_by="an account has every transaction once")
+@answer("6.4", misconception="a balance can be added", rejected_by="accounts_unite")
 def resolved(self):
     whole = {}
     for value in self.values:
@@ -286,7 +286,7 @@ def resolved(self):
     return as_pairs(whole)
 
 
-@answer("6.4", misconception="an amount is never negative", rejected_by="an account has every transaction once")
+@answer("6.4", misconception="an amount is never negative", rejected_by="accounts_unite")
 def resolved(self):
     whole = {}
     for value in self.values:
@@ -295,7 +295,7 @@ def resolved(self):
     return as_pairs(whole)
 
 
-@answer("6.4", misconception="the same amount is the same transaction", rejected_by="an account has every transaction once")
+@answer("6.4", misconception="the same amount is the same transaction", rejected_by="accounts_unite")
 def resolved(self):
     whole, amounts = {}, set()
     for value in self.values:
@@ -308,14 +308,14 @@ def resolved(self):
     return as_pairs(whole)
 
 
-@answer("6.4", misconception="what all agree on is safe", rejected_by="nothing that somebody put into a cart is lost")
+@answer("6.4", misconception="what all agree on is safe", rejected_by="carts_unite")
 def resolved(self):
     maps = [dict(value or ()) for value in self.values]
     names = set(maps[0]).intersection(*maps) if maps else set()
     return as_pairs({name: max(one[name] for one in maps) for name in names})
 
 
-@answer("6.4", misconception="the last sibling has the last word", rejected_by="a cart takes the highest count of an item, not the sum")
+@answer("6.4", misconception="the last sibling has the last word", rejected_by="carts_take_the_highest")
 def resolved(self):
     whole = {}
     for value in self.values:
@@ -323,7 +323,7 @@ def resolved(self):
     return as_pairs(whole)
 
 
-@answer("6.4", misconception="an overdrawn account loses its withdrawals", rejected_by="an account has every transaction once")
+@answer("6.4", misconception="an overdrawn account loses its withdrawals", rejected_by="accounts_unite")
 def resolved(self):
     whole = {}
     for value in self.values:
@@ -334,7 +334,7 @@ def resolved(self):
     return as_pairs(whole)
 
 
-@answer("6.4", misconception="every sibling is a map", rejected_by="a deleted sibling is an empty one, and of none comes ()")
+@answer("6.4", misconception="every sibling is a map", rejected_by="deletions_are_empty")
 def resolved(self):
     whole = {}
     for value in self.values:
@@ -343,7 +343,7 @@ def resolved(self):
     return as_pairs(whole)
 
 
-@answer("6.4", misconception="a deletion wins", rejected_by="a deleted sibling is an empty one, and of none comes ()")
+@answer("6.4", misconception="a deletion wins", rejected_by="deletions_are_empty")
 def resolved(self):
     whole = {}
     if None in self.values:
@@ -354,7 +354,7 @@ def resolved(self):
     return as_pairs(whole)
 
 
-@answer("6.4", misconception="with one pair of siblings, all are merged", rejected_by="nothing that somebody put into a cart is lost")
+@answer("6.4", misconception="with one pair of siblings, all are merged", rejected_by="carts_unite")
 def resolved(self):
     whole = {}
     for value in self.values[:2]:
@@ -363,7 +363,7 @@ def resolved(self):
     return as_pairs(whole)
 
 
-@answer("6.4", misconception="a cart is a key with cart/ in it", rejected_by="an account has every transaction once")
+@answer("6.4", misconception="a cart is a key with cart/ in it", rejected_by="accounts_unite")
 def resolved(self):
     whole = {}
     for value in self.values:
@@ -372,7 +372,7 @@ def resolved(self):
     return as_pairs(whole)
 
 
-@answer("6.4", misconception="an account is a key with account in it", rejected_by="a cart takes the highest count of an item, not the sum")
+@answer("6.4", misconception="an account is a key with account in it", rejected_by="carts_take_the_highest")
 def resolved(self):
     whole = {}
     for value in self.values:
@@ -381,7 +381,7 @@ def resolved(self):
     return as_pairs(whole)
 
 
-@answer("6.4", misconception="an amount of nothing is no transaction", rejected_by="an account has every transaction once")
+@answer("6.4", misconception="an amount of nothing is no transaction", rejected_by="accounts_unite")
 def resolved(self):
     whole = {}
     for value in self.values:
@@ -396,27 +396,27 @@ def resolved(self):
 # -- part C: what only a whole system shows ----------------------------------------------------------
 
 
-@answer("6.3", misconception="two writes at one replica come one after the other", rejected_by="in any order, no confirmed write is lost")
+@answer("6.3", misconception="two writes at one replica come one after the other", rejected_by="no_write_is_lost")
 def put(self, replica, context, value, time_ms):
     kept = {v for v in self.versions if not v.is_known_to(context) and v.replica != replica}
     number = self.context().of(replica) + 1
     return DottedSiblings(frozenset(kept | {Dotted(replica, number, context, value)}))
 
 
-@answer("6.3", misconception="what is old may stay, readers will sort it out", rejected_by="after a storm, all have the same siblings")
+@answer("6.3", misconception="what is old may stay, readers will sort it out", rejected_by="siblings_agree")
 def put(self, replica, context, value, time_ms):
     number = self.context().of(replica) + 1
     return DottedSiblings(self.versions | {Dotted(replica, number, VersionVector(), value)})
 
 
-@answer("6.2", misconception="two siblings are enough", rejected_by="with version vectors and one writer a replica, too")
+@answer("6.2", misconception="two siblings are enough", rejected_by="vectors_agree")
 def merge(self, other):
     both = self.versions | other.versions
     kept = [v for v in both if not any(v != w and v.vector.join(w.vector) == w.vector for w in both)]
     return Siblings(frozenset(sorted(kept, key=lambda v: v.vector.counts)[:2]))
 
 
-@answer("6.2", misconception="the same value covers nothing", rejected_by="a version that another one covers goes")
+@answer("6.2", misconception="the same value covers nothing", rejected_by="covered_versions_go")
 def merge(self, other):
     both = self.versions | other.versions
 
@@ -426,12 +426,12 @@ def merge(self, other):
     return Siblings(frozenset(old for old in both if not any(covers(new, old) for new in both)))
 
 
-@answer("6.1", misconception="what is there was there first", rejected_by="the last writer wins everywhere")
+@answer("6.1", misconception="what is there was there first", rejected_by="last_writer_wins")
 def merge(self, other):
     return other if self.value is None else self
 
 
-@answer("6.4", misconception="each client resolves as it likes", rejected_by="whatever was put into carts and accounts is there, once")
+@answer("6.4", misconception="each client resolves as it likes", rejected_by="nothing_bought_vanishes")
 def resolved(self):
     return self.values[-1] or () if self.values else ()
 

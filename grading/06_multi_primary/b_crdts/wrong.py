@@ -5,7 +5,7 @@ from grading.authoring.answers import answer
 # -- 6.5 -------------------------------------------------------------------------------------------
 
 
-@answer("6.5", misconception="merging is adding", rejected_by="each replica's entry is the higher of the two")
+@answer("6.5", misconception="merging is adding", rejected_by="counters_take_the_higher")
 def merge(self, other):
     def added(mine, theirs):
         both = dict(mine)
@@ -16,19 +16,19 @@ def merge(self, other):
     return Counter(added(self.added, other.added), added(self.taken, other.taken))
 
 
-@answer("6.5", misconception="what comes is newer", rejected_by="each replica's entry is the higher of the two")
+@answer("6.5", misconception="what comes is newer", rejected_by="counters_take_the_higher")
 def merge(self, other):
     return Counter(
         as_pairs({**dict(self.added), **dict(other.added)}), as_pairs({**dict(self.taken), **dict(other.taken)})
     )
 
 
-@answer("6.5", misconception="the counter that counts more is the newer one", rejected_by="each replica's entry is the higher of the two")
+@answer("6.5", misconception="the counter that counts more is the newer one", rejected_by="counters_take_the_higher")
 def merge(self, other):
     return max(self, other, key=lambda counter: (counter.read(), counter.added, counter.taken))
 
 
-@answer("6.5", misconception="only replicas that I know count", rejected_by="each replica's entry is the higher of the two")
+@answer("6.5", misconception="only replicas that I know count", rejected_by="counters_take_the_higher")
 def merge(self, other):
     theirs, taken = dict(other.added), dict(other.taken)
     return Counter(
@@ -37,7 +37,7 @@ def merge(self, other):
     )
 
 
-@answer("6.5", misconception="what was taken shrinks", rejected_by="what was taken is merged like what was added, and apart from it")
+@answer("6.5", misconception="what was taken shrinks", rejected_by="counters_merge_both_halves")
 def merge(self, other):
     def pick(choose, mine, theirs):
         both = dict(mine)
@@ -48,7 +48,7 @@ def merge(self, other):
     return Counter(pick(max, self.added, other.added), pick(min, self.taken, other.taken))
 
 
-@answer("6.5", misconception="the two halves can be settled", rejected_by="what was taken is merged like what was added, and apart from it")
+@answer("6.5", misconception="the two halves can be settled", rejected_by="counters_merge_both_halves")
 def merge(self, other):
     net = {}
     for counter in (self, other):
@@ -61,7 +61,7 @@ def merge(self, other):
     )
 
 
-@answer("6.5", misconception="the half that is empty has nothing to merge", rejected_by="what was taken is merged like what was added, and apart from it")
+@answer("6.5", misconception="the half that is empty has nothing to merge", rejected_by="counters_merge_both_halves")
 def merge(self, other):
     both = dict(self.added)
     for replica, number in other.added:
@@ -72,29 +72,29 @@ def merge(self, other):
 # -- 6.6 -------------------------------------------------------------------------------------------
 
 
-@answer("6.6", misconception="a set merges by union", rejected_by="what both know as removed stays removed")
+@answer("6.6", misconception="a set merges by union", rejected_by="removed_stays_removed")
 def merge(self, other):
     return ObservedRemoveSet(self.tags | other.tags, self.known.join(other.known))
 
 
-@answer("6.6", misconception="what both have is what is there", rejected_by="a remove takes only what it has seen")
+@answer("6.6", misconception="what both have is what is there", rejected_by="unseen_adds_survive")
 def merge(self, other):
     return ObservedRemoveSet(self.tags & other.tags, self.known.join(other.known))
 
 
-@answer("6.6", misconception="mine stays, theirs only if new", rejected_by="what both know as removed stays removed")
+@answer("6.6", misconception="mine stays, theirs only if new", rejected_by="removed_stays_removed")
 def merge(self, other):
     new_here = {tag for tag in other.tags if not tag.is_known_to(self.known)}
     return ObservedRemoveSet(self.tags | new_here, self.known.join(other.known))
 
 
-@answer("6.6", misconception="theirs stays, mine only if new", rejected_by="what both know as removed stays removed")
+@answer("6.6", misconception="theirs stays, mine only if new", rejected_by="removed_stays_removed")
 def merge(self, other):
     new_there = {tag for tag in self.tags if not tag.is_known_to(other.known)}
     return ObservedRemoveSet(other.tags | new_there, self.known.join(other.known))
 
 
-@answer("6.6", misconception="what is removed somewhere is removed", rejected_by="a remove takes only what it has seen")
+@answer("6.6", misconception="what is removed somewhere is removed", rejected_by="unseen_adds_survive")
 def merge(self, other):
     both = self.known.join(other.known)
     return ObservedRemoveSet(frozenset(t for t in self.tags | other.tags if t in self.tags and t in other.tags
@@ -102,7 +102,7 @@ def merge(self, other):
                                        and not (t.replica in self.known.replicas() and t.replica in other.known.replicas())), both)
 
 
-@answer("6.6", misconception="known is what is there", rejected_by="what is known is known after a merge, removed or not")
+@answer("6.6", misconception="known is what is there", rejected_by="knowledge_is_joined")
 def merge(self, other):
     both = self.tags & other.tags
     new_there = {tag for tag in self.tags if not tag.is_known_to(other.known)}
@@ -110,7 +110,7 @@ def merge(self, other):
     return ObservedRemoveSet(both | new_there | new_here, self.known)
 
 
-@answer("6.6", misconception="known can be had from the tags", rejected_by="what is known is known after a merge, removed or not")
+@answer("6.6", misconception="known can be had from the tags", rejected_by="knowledge_is_joined")
 def merge(self, other):
     tags = set(self.tags & other.tags)
     tags |= {tag for tag in self.tags if not tag.is_known_to(other.known)}
@@ -136,7 +136,7 @@ def merge(self, other):
     return ObservedRemoveSet(frozenset(new_there | new_here), self.known.join(other.known))
 
 
-@answer("6.6", misconception="of two equal sets there is nothing to learn", rejected_by="what is known is known after a merge, removed or not")
+@answer("6.6", misconception="of two equal sets there is nothing to learn", rejected_by="knowledge_is_joined")
 def merge(self, other):
     if self.tags == other.tags:
         return self
@@ -145,7 +145,7 @@ def merge(self, other):
     return ObservedRemoveSet((self.tags & other.tags) | new_there | new_here, self.known.join(other.known))
 
 
-@answer("6.6", misconception="who knows the same and has less has removed the rest", rejected_by="what both know as removed stays removed")
+@answer("6.6", misconception="who knows the same and has less has removed the rest", rejected_by="removed_stays_removed")
 def merge(self, other):
     if self.known == other.known:
         return min(self, other, key=lambda one: (len(one.tags), str(one)))
@@ -154,7 +154,7 @@ def merge(self, other):
     return ObservedRemoveSet((self.tags & other.tags) | new_there | new_here, self.known.join(other.known))
 
 
-@answer("6.6", misconception="of two addings the higher number is enough", rejected_by="a remove takes only what it has seen")
+@answer("6.6", misconception="of two addings the higher number is enough", rejected_by="unseen_adds_survive")
 def merge(self, other):
     tags = self.tags & other.tags
     tags |= {tag for tag in self.tags if not tag.is_known_to(other.known)}
@@ -167,13 +167,13 @@ def merge(self, other):
 # -- 6.7 -------------------------------------------------------------------------------------------
 
 
-@answer("6.7", misconception="the clock is right", rejected_by="a write is later than what it replaces, whatever the clock says")
+@answer("6.7", misconception="the clock is right", rejected_by="writes_are_later")
 def put(self, key, value, now_ms, writer):
     entries = {**dict(self.entries), key: Stamped(now_ms, writer, value)}
     return LastWriterMap(tuple(sorted(entries.items(), key=lambda entry: entry[0])))
 
 
-@answer("6.7", misconception="as late as the old one is late enough", rejected_by="a write is later than what it replaces, whatever the clock says")
+@answer("6.7", misconception="as late as the old one is late enough", rejected_by="writes_are_later")
 def put(self, key, value, now_ms, writer):
     entries = dict(self.entries)
     time_ms = max(now_ms, entries[key].time_ms) if key in entries else now_ms
@@ -181,7 +181,7 @@ def put(self, key, value, now_ms, writer):
     return LastWriterMap(tuple(sorted(entries.items(), key=lambda entry: entry[0])))
 
 
-@answer("6.7", misconception="counting up is enough", rejected_by="a write is later than what it replaces, whatever the clock says")
+@answer("6.7", misconception="counting up is enough", rejected_by="writes_are_later")
 def put(self, key, value, now_ms, writer):
     entries = dict(self.entries)
     time_ms = entries[key].time_ms + 1 if key in entries else now_ms
@@ -189,7 +189,7 @@ def put(self, key, value, now_ms, writer):
     return LastWriterMap(tuple(sorted(entries.items(), key=lambda entry: entry[0])))
 
 
-@answer("6.7", misconception="the whole map has one clock", rejected_by="a write is later than what it replaces, whatever the clock says")
+@answer("6.7", misconception="the whole map has one clock", rejected_by="writes_are_later")
 def put(self, key, value, now_ms, writer):
     entries = dict(self.entries)
     time_ms = max([now_ms, *(stamped.time_ms + 1 for stamped in entries.values())])
@@ -197,7 +197,7 @@ def put(self, key, value, now_ms, writer):
     return LastWriterMap(tuple(sorted(entries.items(), key=lambda entry: entry[0])))
 
 
-@answer("6.7", misconception="an old clock's write is refused", rejected_by="a write is later than what it replaces, whatever the clock says")
+@answer("6.7", misconception="an old clock's write is refused", rejected_by="writes_are_later")
 def put(self, key, value, now_ms, writer):
     entries = dict(self.entries)
     if key in entries and entries[key].time_ms >= now_ms:
@@ -206,7 +206,7 @@ def put(self, key, value, now_ms, writer):
     return LastWriterMap(tuple(sorted(entries.items(), key=lambda entry: entry[0])))
 
 
-@answer("6.7", misconception="deleting is forgetting", rejected_by="a deletion is a write, and wins like one")
+@answer("6.7", misconception="deleting is forgetting", rejected_by="deletions_stay")
 def put(self, key, value, now_ms, writer):
     entries = dict(self.entries)
     time_ms = max(now_ms, entries[key].time_ms + 1) if key in entries else now_ms
@@ -216,7 +216,7 @@ def put(self, key, value, now_ms, writer):
     return LastWriterMap(tuple(sorted(entries.items(), key=lambda entry: entry[0])))
 
 
-@answer("6.7", misconception="a deletion keeps the old time", rejected_by="a deletion is a write, and wins like one")
+@answer("6.7", misconception="a deletion keeps the old time", rejected_by="deletions_stay")
 def put(self, key, value, now_ms, writer):
     entries = dict(self.entries)
     time_ms = max(now_ms, entries[key].time_ms + 1) if key in entries else now_ms
@@ -226,14 +226,14 @@ def put(self, key, value, now_ms, writer):
     return LastWriterMap(tuple(sorted(entries.items(), key=lambda entry: entry[0])))
 
 
-@answer("6.7", misconception="a write makes a new map", rejected_by="one key is written, and all others stay")
+@answer("6.7", misconception="a write makes a new map", rejected_by="other_keys_stay")
 def put(self, key, value, now_ms, writer):
     old = dict(self.entries).get(key)
     time_ms = max(now_ms, old.time_ms + 1) if old else now_ms
     return LastWriterMap(((key, Stamped(time_ms, writer, value)),))
 
 
-@answer("6.7", misconception="entries stand in the order of writing", rejected_by="one key is written, and all others stay")
+@answer("6.7", misconception="entries stand in the order of writing", rejected_by="other_keys_stay")
 def put(self, key, value, now_ms, writer):
     entries = dict(self.entries)
     time_ms = max(now_ms, entries[key].time_ms + 1) if key in entries else now_ms
@@ -241,7 +241,7 @@ def put(self, key, value, now_ms, writer):
     return LastWriterMap(tuple(entries.items()))
 
 
-@answer("6.7", misconception="the entry belongs to its first writer", rejected_by="a write is later than what it replaces, whatever the clock says")
+@answer("6.7", misconception="the entry belongs to its first writer", rejected_by="writes_are_later")
 def put(self, key, value, now_ms, writer):
     entries = dict(self.entries)
     if key in entries:
@@ -250,7 +250,7 @@ def put(self, key, value, now_ms, writer):
     return LastWriterMap(tuple(sorted(entries.items(), key=lambda entry: entry[0])))
 
 
-@answer("6.7", misconception="what nobody has written was written at 0", rejected_by="a write is later than what it replaces, whatever the clock says")
+@answer("6.7", misconception="what nobody has written was written at 0", rejected_by="writes_are_later")
 def put(self, key, value, now_ms, writer):
     entries = dict(self.entries)
     old = entries.get(key, Stamped())
@@ -258,7 +258,7 @@ def put(self, key, value, now_ms, writer):
     return LastWriterMap(tuple(sorted(entries.items(), key=lambda entry: entry[0])))
 
 
-@answer("6.7", misconception="a time of 0 is no time", rejected_by="a write is later than what it replaces, whatever the clock says")
+@answer("6.7", misconception="a time of 0 is no time", rejected_by="writes_are_later")
 def put(self, key, value, now_ms, writer):
     entries = dict(self.entries)
     old_ms = entries[key].time_ms if key in entries else None
@@ -266,7 +266,7 @@ def put(self, key, value, now_ms, writer):
     return LastWriterMap(tuple(sorted(entries.items(), key=lambda entry: entry[0])))
 
 
-@answer("6.7", misconception="nobody is in conflict with himself", rejected_by="a write is later than what it replaces, whatever the clock says")
+@answer("6.7", misconception="nobody is in conflict with himself", rejected_by="writes_are_later")
 def put(self, key, value, now_ms, writer):
     entries = dict(self.entries)
     old = entries.get(key)
@@ -276,14 +276,14 @@ def put(self, key, value, now_ms, writer):
     return LastWriterMap(tuple(sorted(entries.items(), key=lambda entry: entry[0])))
 
 
-@answer("6.7", misconception="a write must beat every deletion", rejected_by="a write is later than what it replaces, whatever the clock says")
+@answer("6.7", misconception="a write must beat every deletion", rejected_by="writes_are_later")
 def put(self, key, value, now_ms, writer):
     times = [stamped.time_ms + 1 for name, stamped in self.entries if name == key or stamped.value is None]
     entries = {**dict(self.entries), key: Stamped(max([now_ms, *times]), writer, value)}
     return LastWriterMap(tuple(sorted(entries.items(), key=lambda entry: entry[0])))
 
 
-@answer("6.7", misconception="an empty text is a deletion", rejected_by="one key is written, and all others stay")
+@answer("6.7", misconception="an empty text is a deletion", rejected_by="other_keys_stay")
 def put(self, key, value, now_ms, writer):
     entries = dict(self.entries)
     time_ms = max(now_ms, entries[key].time_ms + 1) if key in entries else now_ms
@@ -294,7 +294,7 @@ def put(self, key, value, now_ms, writer):
 # -- 6.8 -------------------------------------------------------------------------------------------
 
 
-@answer("6.8", misconception="first typed, first read", rejected_by="of those typed after one character, the newest stands first")
+@answer("6.8", misconception="first typed, first read", rejected_by="newest_first")
 def order(self):
     found, waiting = [], [START]
     while waiting:
@@ -304,7 +304,7 @@ def order(self):
     return tuple(id for id in found if id != START and id not in self.deleted)
 
 
-@answer("6.8", misconception="the number is the whole id", rejected_by="of those typed after one character, the newest stands first")
+@answer("6.8", misconception="the number is the whole id", rejected_by="newest_first")
 def order(self):
     found, waiting = [], [START]
     while waiting:
@@ -314,7 +314,7 @@ def order(self):
     return tuple(id for id in found if id != START and id not in self.deleted)
 
 
-@answer("6.8", misconception="of equal numbers the lower replica is first", rejected_by="of those typed after one character, the newest stands first")
+@answer("6.8", misconception="of equal numbers the lower replica is first", rejected_by="newest_first")
 def order(self):
     def below(after):
         for cell in sorted((c for c in self.cells if c.after == after), key=lambda c: (-c.id[0], c.id[1])):
@@ -324,7 +324,7 @@ def order(self):
     return tuple(id for id in below(START) if id not in self.deleted)
 
 
-@answer("6.8", misconception="level by level", rejected_by="what was typed after a character follows it, before anything else")
+@answer("6.8", misconception="level by level", rejected_by="words_stay_together")
 def order(self):
     found, level = [], [START]
     while level:
@@ -337,12 +337,12 @@ def order(self):
     return tuple(id for id in found if id not in self.deleted)
 
 
-@answer("6.8", misconception="ids are positions", rejected_by="of those typed after one character, the newest stands first")
+@answer("6.8", misconception="ids are positions", rejected_by="newest_first")
 def order(self):
     return tuple(sorted(cell.id for cell in self.cells if cell.id not in self.deleted))
 
 
-@answer("6.8", misconception="what is deleted is gone with all below it", rejected_by="what is deleted is not seen, and holds its place")
+@answer("6.8", misconception="what is deleted is gone with all below it", rejected_by="deleted_hold_their_place")
 def order(self):
     found, waiting = [], [START]
     while waiting:
@@ -352,7 +352,7 @@ def order(self):
     return tuple(id for id in found if id != START)
 
 
-@answer("6.8", misconception="deleted cells are cells", rejected_by="what is deleted is not seen, and holds its place")
+@answer("6.8", misconception="deleted cells are cells", rejected_by="deleted_hold_their_place")
 def order(self):
     found, waiting = [], [START]
     while waiting:
@@ -374,7 +374,7 @@ def order(self):
     return tuple(id for id in together if id != START and id not in self.deleted)
 
 
-@answer("6.8", misconception="one child a cell", rejected_by="of those typed after one character, the newest stands first")
+@answer("6.8", misconception="one child a cell", rejected_by="newest_first")
 def order(self):
     after = {cell.after: cell.id for cell in sorted(self.cells, key=lambda cell: cell.id)}
     found, id = [], START
@@ -384,7 +384,7 @@ def order(self):
     return tuple(id for id in found if id not in self.deleted)
 
 
-@answer("6.8", misconception="children before their parent's younger siblings, but after the parent's word", rejected_by="of those typed after one character, the newest stands first")
+@answer("6.8", misconception="children before their parent's younger siblings, but after the parent's word", rejected_by="newest_first")
 def order(self):
     def below(after):
         children = sorted((c.id for c in self.cells if c.after == after), reverse=True)
@@ -398,7 +398,7 @@ def order(self):
     return tuple(id for id in below(START) if id not in self.deleted)
 
 
-@answer("6.8", misconception="what hangs below a deleted cell comes last", rejected_by="what is deleted is not seen, and holds its place")
+@answer("6.8", misconception="what hangs below a deleted cell comes last", rejected_by="deleted_hold_their_place")
 def order(self):
     def below(after):
         cells = [cell for cell in self.cells if cell.after == after]
@@ -413,7 +413,7 @@ def order(self):
 # -- part D: what only a whole system shows ----------------------------------------------------------
 
 
-@answer("6.5", misconception="only what is equal is a copy", rejected_by="every add counts once")
+@answer("6.5", misconception="only what is equal is a copy", rejected_by="adds_count_once")
 def merge(self, other):
     def together(mine, theirs):
         ids = {id for id, _ in (*mine, *theirs)}
@@ -424,23 +424,23 @@ def merge(self, other):
     return Counter(together(self.added, other.added), together(self.taken, other.taken))
 
 
-@answer("6.5", misconception="my own state is the better one", rejected_by="in any order, with any copies, the same changes make the same state")
+@answer("6.5", misconception="my own state is the better one", rejected_by="same_changes_same_state")
 def merge(self, other):
     return Counter(as_pairs({**dict(other.added), **dict(self.added)}), as_pairs({**dict(other.taken), **dict(self.taken)}))
 
 
-@answer("6.6", misconception="nothing is ever removed for good", rejected_by="what is added is there, what is removed does not come back")
+@answer("6.6", misconception="nothing is ever removed for good", rejected_by="sets_in_a_storm")
 def merge(self, other):
     return ObservedRemoveSet(self.tags | other.tags, self.known.join(other.known))
 
 
-@answer("6.7", misconception="the latest clock is the truth", rejected_by="nobody's write loses to his own earlier one, whatever the clocks do")
+@answer("6.7", misconception="the latest clock is the truth", rejected_by="maps_in_a_storm")
 def put(self, key, value, now_ms, writer):
     new = LastWriterMap(((key, Stamped(now_ms, writer, value)),))
     return LastWriterMap.merge(self, new)
 
 
-@answer("6.7", misconception="a deletion needs no later time than its value", rejected_by="a deletion is a write, and wins like one")
+@answer("6.7", misconception="a deletion needs no later time than its value", rejected_by="deletions_stay")
 def put(self, key, value, now_ms, writer):
     entries = dict(self.entries)
     if key in entries:
@@ -449,7 +449,7 @@ def put(self, key, value, now_ms, writer):
     return LastWriterMap(tuple(sorted(entries.items(), key=lambda entry: entry[0])))
 
 
-@answer("6.8", misconception="a text is as long as its longest chain", rejected_by="all read the same text, with every letter in it once")
+@answer("6.8", misconception="a text is as long as its longest chain", rejected_by="texts_in_a_storm")
 def order(self):
     after = {cell.after: cell.id for cell in sorted(self.cells, key=lambda cell: cell.id)}
     found, id = [], START

@@ -5,12 +5,12 @@ from grading.authoring.answers import answer
 # -- 6.9 -------------------------------------------------------------------------------------------
 
 
-@answer("6.9", misconception="positions mean the same everywhere", rejected_by="what stands further right moves, what stands further left stays")
+@answer("6.9", misconception="positions mean the same everywhere", rejected_by="positions_move")
 def transform(self, other):
     return self
 
 
-@answer("6.9", misconception="every edit moves what comes after it", rejected_by="what stands further right moves, what stands further left stays")
+@answer("6.9", misconception="every edit moves what comes after it", rejected_by="positions_move")
 def transform(self, other):
     if other.kind is Kind.DELETE:
         if self.kind is Kind.DELETE and self.position == other.position:
@@ -19,7 +19,7 @@ def transform(self, other):
     return self.moved(1)
 
 
-@answer("6.9", misconception="a delete moves others to the right, too", rejected_by="what stands further right moves, what stands further left stays")
+@answer("6.9", misconception="a delete moves others to the right, too", rejected_by="positions_move")
 def transform(self, other):
     if self.kind is other.kind is Kind.DELETE and self.position == other.position:
         return None
@@ -30,7 +30,7 @@ def transform(self, other):
     return self
 
 
-@answer("6.9", misconception="whoever comes first stands left", rejected_by="of two inserts in one place, that of the lower site stands left")
+@answer("6.9", misconception="whoever comes first stands left", rejected_by="sites_break_ties")
 def transform(self, other):
     if other.kind is Kind.DELETE:
         if self.position == other.position and self.kind is Kind.DELETE:
@@ -39,7 +39,7 @@ def transform(self, other):
     return self.moved(1) if other.position <= self.position else self
 
 
-@answer("6.9", misconception="whoever comes last stands left", rejected_by="of two inserts in one place, that of the lower site stands left")
+@answer("6.9", misconception="whoever comes last stands left", rejected_by="sites_break_ties")
 def transform(self, other):
     if other.kind is Kind.DELETE:
         if self.position == other.position and self.kind is Kind.DELETE:
@@ -50,7 +50,7 @@ def transform(self, other):
     return self.moved(1) if other.position < self.position else self
 
 
-@answer("6.9", misconception="letters break the tie", rejected_by="of two inserts in one place, that of the lower site stands left")
+@answer("6.9", misconception="letters break the tie", rejected_by="sites_break_ties")
 def transform(self, other):
     if other.kind is Kind.DELETE:
         if self.position == other.position and self.kind is Kind.DELETE:
@@ -61,7 +61,7 @@ def transform(self, other):
     return self.moved(1) if other.position <= self.position else self
 
 
-@answer("6.9", misconception="the higher site goes first", rejected_by="of two inserts in one place, that of the lower site stands left")
+@answer("6.9", misconception="the higher site goes first", rejected_by="sites_break_ties")
 def transform(self, other):
     if other.kind is Kind.DELETE:
         if self.position == other.position and self.kind is Kind.DELETE:
@@ -72,7 +72,7 @@ def transform(self, other):
     return self.moved(1) if other.position <= self.position else self
 
 
-@answer("6.9", misconception="both deletes are wanted", rejected_by="what both have deleted is deleted once")
+@answer("6.9", misconception="both deletes are wanted", rejected_by="deleted_once")
 def transform(self, other):
     if other.kind is Kind.DELETE:
         return self.moved(-1) if other.position < self.position else self
@@ -81,7 +81,7 @@ def transform(self, other):
     return self.moved(1) if other.position <= self.position else self
 
 
-@answer("6.9", misconception="an insert into what is deleted is deleted", rejected_by="an insert and a delete in one place leave each other alone")
+@answer("6.9", misconception="an insert into what is deleted is deleted", rejected_by="insert_beside_delete")
 def transform(self, other):
     if other.kind is Kind.DELETE:
         if self.position == other.position:
@@ -92,7 +92,7 @@ def transform(self, other):
     return self.moved(1) if other.position <= self.position else self
 
 
-@answer("6.9", misconception="a delete stays where it is, before the insert", rejected_by="an insert and a delete in one place leave each other alone")
+@answer("6.9", misconception="a delete stays where it is, before the insert", rejected_by="insert_beside_delete")
 def transform(self, other):
     if other.kind is Kind.DELETE:
         if self.position == other.position and self.kind is Kind.DELETE:
@@ -130,7 +130,7 @@ def transform(self, other):
 # -- 6.10 ------------------------------------------------------------------------------------------
 
 
-@answer("6.10", misconception="keys are enough", rejected_by="each leaf is the hash of its bucket")
+@answer("6.10", misconception="keys are enough", rejected_by="leaves_hash_buckets")
 def tree(self):
     level = tuple(digest(*(key for key, _ in items)) for items in self.buckets())
     levels = [level]
@@ -140,7 +140,7 @@ def tree(self):
     return tuple(levels)
 
 
-@answer("6.10", misconception="buckets go by rank", rejected_by="each leaf is the hash of its bucket")
+@answer("6.10", misconception="buckets go by rank", rejected_by="leaves_hash_buckets")
 def tree(self):
     size = -(-len(self.items) // 2**DEPTH) or 1
     parts = [self.items[at * size : (at + 1) * size] for at in range(2**DEPTH)]
@@ -152,7 +152,7 @@ def tree(self):
     return tuple(levels)
 
 
-@answer("6.10", misconception="an empty bucket has no hash", rejected_by="each leaf is the hash of its bucket")
+@answer("6.10", misconception="an empty bucket has no hash", rejected_by="leaves_hash_buckets")
 def tree(self):
     level = tuple(digest(*(f"{k}={v}" for k, v in items)) if items else "" for items in self.buckets())
     levels = [level]
@@ -162,7 +162,7 @@ def tree(self):
     return tuple(levels)
 
 
-@answer("6.10", misconception="a node hashes all leaves so far", rejected_by="each node is the hash of the two below it")
+@answer("6.10", misconception="a node hashes all leaves so far", rejected_by="nodes_hash_children")
 def tree(self):
     leaves = tuple(digest(*(f"{key}={version}" for key, version in items)) for items in self.buckets())
     levels = [leaves]
@@ -172,7 +172,7 @@ def tree(self):
     return tuple(levels)
 
 
-@answer("6.10", misconception="the halves of a level are paired", rejected_by="each node is the hash of the two below it")
+@answer("6.10", misconception="the halves of a level are paired", rejected_by="nodes_hash_children")
 def tree(self):
     level = tuple(digest(*(f"{key}={version}" for key, version in items)) for items in self.buckets())
     levels = [level]
@@ -183,7 +183,7 @@ def tree(self):
     return tuple(levels)
 
 
-@answer("6.10", misconception="of two hashes the order does not matter", rejected_by="each node is the hash of the two below it")
+@answer("6.10", misconception="of two hashes the order does not matter", rejected_by="nodes_hash_children")
 def tree(self):
     level = tuple(digest(*(f"{key}={version}" for key, version in items)) for items in self.buckets())
     levels = [level]
@@ -216,7 +216,7 @@ def tree(self):
 # -- 6.11 ------------------------------------------------------------------------------------------
 
 
-@answer("6.11", misconception="an answer is always owed", rejected_by="what is equal is not talked about")
+@answer("6.11", misconception="an answer is always owed", rejected_by="equals_are_silent")
 def on_hashes(self, source, message):
     shelf, level = self.shelf(), message.level
     tree = shelf.tree()
@@ -229,7 +229,7 @@ def on_hashes(self, source, message):
         self.send(source, Hashes(level + 1, tuple((child, tree[level + 1][child]) for child in below)))
 
 
-@answer("6.11", misconception="if the root differs, send everything", rejected_by="below a difference, the children are compared, and no others")
+@answer("6.11", misconception="if the root differs, send everything", rejected_by="children_are_compared")
 def on_hashes(self, source, message):
     shelf = self.shelf()
     tree = shelf.tree()
@@ -237,7 +237,7 @@ def on_hashes(self, source, message):
         self.send(source, Items(tuple(range(2**DEPTH)), shelf.items, True))
 
 
-@answer("6.11", misconception="the next level as a whole", rejected_by="below a difference, the children are compared, and no others")
+@answer("6.11", misconception="the next level as a whole", rejected_by="children_are_compared")
 def on_hashes(self, source, message):
     shelf, level = self.shelf(), message.level
     tree = shelf.tree()
@@ -251,7 +251,7 @@ def on_hashes(self, source, message):
         self.send(source, Hashes(level + 1, tuple(enumerate(tree[level + 1]))))
 
 
-@answer("6.11", misconception="one difference at a time", rejected_by="below a difference, the children are compared, and no others")
+@answer("6.11", misconception="one difference at a time", rejected_by="children_are_compared")
 def on_hashes(self, source, message):
     shelf, level = self.shelf(), message.level
     tree = shelf.tree()
@@ -264,7 +264,7 @@ def on_hashes(self, source, message):
         self.send(source, Hashes(level + 1, tuple((child, tree[level + 1][child]) for child in below)))
 
 
-@answer("6.11", misconception="the children of p are p and p + 1", rejected_by="below a difference, the children are compared, and no others")
+@answer("6.11", misconception="the children of p are p and p + 1", rejected_by="children_are_compared")
 def on_hashes(self, source, message):
     shelf, level = self.shelf(), message.level
     tree = shelf.tree()
@@ -290,7 +290,7 @@ def on_hashes(self, source, message):
         self.send(source, Hashes(level + 1, tuple((child, tree[level + 1][child]) for child in below)))
 
 
-@answer("6.11", misconception="at the leaves all is sent", rejected_by="at the leaves, the items of the buckets that differ are sent")
+@answer("6.11", misconception="at the leaves all is sent", rejected_by="leaves_send_items")
 def on_hashes(self, source, message):
     shelf, level = self.shelf(), message.level
     tree = shelf.tree()
@@ -330,7 +330,7 @@ def on_hashes(self, source, message):
         self.send(source, Hashes(level + 1, tuple((child, tree[level + 1][child]) for child in below)))
 
 
-@answer("6.11", misconception="the other side's hashes are sent back", rejected_by="below a difference, the children are compared, and no others")
+@answer("6.11", misconception="the other side's hashes are sent back", rejected_by="children_are_compared")
 def on_hashes(self, source, message):
     shelf, level = self.shelf(), message.level
     tree = shelf.tree()
@@ -355,7 +355,7 @@ def on_hashes(self, source, message):
         self.send(source, Hashes(level + 1, tuple((child, tree[level + 1][child]) for child in below)))
 
 
-@answer("6.11", misconception="everybody wants to compare", rejected_by="below a difference, the children are compared, and no others")
+@answer("6.11", misconception="everybody wants to compare", rejected_by="children_are_compared")
 def on_hashes(self, source, message):
     tree, level = self.shelf().tree(), message.level
     differ = [place for place, hash in message.hashes if tree[level][place] != hash]
@@ -368,7 +368,7 @@ def on_hashes(self, source, message):
         self.broadcast(Items(tuple(differ), tuple(items), True))
 
 
-@answer("6.11", misconception="the same question has been answered", rejected_by="below a difference, the children are compared, and no others")
+@answer("6.11", misconception="the same question has been answered", rejected_by="children_are_compared")
 def on_hashes(self, source, message):
     shelf, level = self.shelf(), message.level
     tree = shelf.tree()
@@ -384,7 +384,7 @@ def on_hashes(self, source, message):
         self.send(source, Hashes(level + 1, tuple((child, tree[level + 1][child]) for child in below)))
 
 
-@answer("6.11", misconception="the other one is the first peer", rejected_by="below a difference, the children are compared, and no others")
+@answer("6.11", misconception="the other one is the first peer", rejected_by="children_are_compared")
 def on_hashes(self, source, message):
     shelf, level, peer = self.shelf(), message.level, self.peers[0]
     tree = shelf.tree()
@@ -400,7 +400,7 @@ def on_hashes(self, source, message):
 # -- part M: what only a whole system shows ----------------------------------------------------------
 
 
-@answer("6.9", misconception="an edit that arrives goes right", rejected_by="two editors end with one text")
+@answer("6.9", misconception="an edit that arrives goes right", rejected_by="editors_agree")
 def transform(self, other):
     if other.kind is Kind.DELETE:
         if self.position == other.position and self.kind is Kind.DELETE:
@@ -409,7 +409,7 @@ def transform(self, other):
     return self.moved(1) if other.position <= self.position else self
 
 
-@answer("6.11", misconception="differences below the first one come next time", rejected_by="after a storm, every replica has the newest of everything")
+@answer("6.11", misconception="differences below the first one come next time", rejected_by="stores_are_repaired")
 def on_hashes(self, source, message):
     shelf, level = self.shelf(), message.level
     tree = shelf.tree()
@@ -422,14 +422,14 @@ def on_hashes(self, source, message):
         self.send(source, Hashes(level + 1, tuple((child, tree[level + 1][child]) for child in below)))
 
 
-@answer("6.11", misconception="copying is simpler", rejected_by="a thousand keys and a few differences cost a few messages")
+@answer("6.11", misconception="copying is simpler", rejected_by="repair_stays_cheap")
 def on_hashes(self, source, message):
     shelf = self.shelf()
     if shelf.tree()[0][0] != message.hashes[0][1]:
         self.send(source, Items(tuple(range(2**DEPTH)), shelf.items, True))
 
 
-@answer("6.11", misconception="who has nothing has nothing to say", rejected_by="at the leaves, the items of the buckets that differ are sent")
+@answer("6.11", misconception="who has nothing has nothing to say", rejected_by="leaves_send_items")
 def on_hashes(self, source, message):
     shelf, level = self.shelf(), message.level
     tree = shelf.tree()
@@ -444,7 +444,7 @@ def on_hashes(self, source, message):
 @answer(
     "6.11",
     misconception="the same number of keys has the same tree",
-    rejected_by="below a difference, the children are compared, and no others",
+    rejected_by="children_are_compared",
 )
 def on_hashes(self, source, message):
     shelf, level = self.shelf(), message.level
@@ -462,7 +462,7 @@ def on_hashes(self, source, message):
 @answer(
     "6.11",
     misconception="a tree is built when a repair begins",
-    rejected_by="below a difference, the children are compared, and no others",
+    rejected_by="children_are_compared",
 )
 def on_hashes(self, source, message):
     shelf, level = self.shelf(), message.level
@@ -477,7 +477,7 @@ def on_hashes(self, source, message):
         self.send(source, Hashes(level + 1, tuple((child, tree[level + 1][child]) for child in below)))
 
 
-@answer("6.11", misconception="what I have sent has arrived", rejected_by="at the leaves, the items of the buckets that differ are sent")
+@answer("6.11", misconception="what I have sent has arrived", rejected_by="leaves_send_items")
 def on_hashes(self, source, message):
     # the Items get lost, or the bucket changes once more
     if not hasattr(self, "repaired"):
@@ -498,7 +498,7 @@ def on_hashes(self, source, message):
     self.send(source, Hashes(level + 1, tuple((place, tree[level + 1][place]) for place in places)))
 
 
-@answer("6.11", misconception="a repair goes on where the last one ended", rejected_by="at the leaves, the items of the buckets that differ are sent")
+@answer("6.11", misconception="a repair goes on where the last one ended", rejected_by="leaves_send_items")
 def on_hashes(self, source, message):
     tree, level = self.shelf().tree(), message.level
     differ = [place for place, hash in message.hashes if tree[level][place] != hash]

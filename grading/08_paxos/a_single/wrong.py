@@ -5,14 +5,14 @@ from grading.authoring.answers import answer
 # -- 8.1 -------------------------------------------------------------------------------------------
 
 
-@answer("8.1", misconception="every request deserves a promise", rejected_by="a ballot below the promise is refused, any other is promised")
+@answer("8.1", misconception="every request deserves a promise", rejected_by="promises_rise")
 def on_prepare(self, source, request):
     self.promised = request.ballot
     self.storage.save(promised=self.promised)
     self.send(source, Promise(request.ballot, self.accepted_ballot, self.accepted_value))
 
 
-@answer("8.1", misconception="silence is refusal enough", rejected_by="a ballot below the promise is refused, any other is promised")
+@answer("8.1", misconception="silence is refusal enough", rejected_by="promises_rise")
 def on_prepare(self, source, request):
     if request.ballot >= self.promised:
         self.promised = request.ballot
@@ -20,7 +20,7 @@ def on_prepare(self, source, request):
         self.send(source, Promise(request.ballot, self.accepted_ballot, self.accepted_value))
 
 
-@answer("8.1", misconception="the number is the whole ballot", rejected_by="of equal numbers the higher proposer's id wins")
+@answer("8.1", misconception="the number is the whole ballot", rejected_by="promises_compare_ids")
 def on_prepare(self, source, request):
     if request.ballot[0] <= self.promised[0] and request.ballot != self.promised:
         self.send(source, Nack(request.ballot, self.promised))
@@ -30,7 +30,7 @@ def on_prepare(self, source, request):
     self.send(source, Promise(request.ballot, self.accepted_ballot, self.accepted_value))
 
 
-@answer("8.1", misconception="only a higher ballot is worth an answer", rejected_by="a copy of a request gets its promise again")
+@answer("8.1", misconception="only a higher ballot is worth an answer", rejected_by="promises_again")
 def on_prepare(self, source, request):
     if request.ballot <= self.promised:
         self.send(source, Nack(request.ballot, self.promised))
@@ -40,7 +40,7 @@ def on_prepare(self, source, request):
     self.send(source, Promise(request.ballot, self.accepted_ballot, self.accepted_value))
 
 
-@answer("8.1", misconception="a promise is only about the future", rejected_by="a promise says what was accepted")
+@answer("8.1", misconception="a promise is only about the future", rejected_by="promises_tell")
 def on_prepare(self, source, request):
     if request.ballot < self.promised:
         self.send(source, Nack(request.ballot, self.promised))
@@ -50,7 +50,7 @@ def on_prepare(self, source, request):
     self.send(source, Promise(request.ballot, NO_BALLOT, None))
 
 
-@answer("8.1", misconception="an acceptor that has accepted is bound for ever", rejected_by="a promise says what was accepted")
+@answer("8.1", misconception="an acceptor that has accepted is bound for ever", rejected_by="promises_tell")
 def on_prepare(self, source, request):
     if request.ballot < self.promised or self.accepted_value is not None:
         self.send(source, Nack(request.ballot, self.promised))
@@ -60,7 +60,7 @@ def on_prepare(self, source, request):
     self.send(source, Promise(request.ballot, self.accepted_ballot, self.accepted_value))
 
 
-@answer("8.1", misconception="only what is accepted needs the disk", rejected_by="a crash never takes back a promise")
+@answer("8.1", misconception="only what is accepted needs the disk", rejected_by="promises_are_saved")
 def on_prepare(self, source, request):
     if request.ballot < self.promised:
         self.send(source, Nack(request.ballot, self.promised))
@@ -69,7 +69,7 @@ def on_prepare(self, source, request):
     self.send(source, Promise(request.ballot, self.accepted_ballot, self.accepted_value))
 
 
-@answer("8.1", misconception="answer first, save when there is time", rejected_by="a crash never takes back a promise")
+@answer("8.1", misconception="answer first, save when there is time", rejected_by="promises_are_saved")
 def on_prepare(self, source, request):
     if request.ballot < self.promised:
         self.send(source, Nack(request.ballot, self.promised))
@@ -79,7 +79,7 @@ def on_prepare(self, source, request):
     self.storage.save(promised=self.promised)
 
 
-@answer("8.1", misconception="a new promise begins a new page", rejected_by="a promise says what was accepted")
+@answer("8.1", misconception="a new promise begins a new page", rejected_by="promises_tell")
 def on_prepare(self, source, request):
     if request.ballot < self.promised:
         self.send(source, Nack(request.ballot, self.promised))
@@ -89,7 +89,7 @@ def on_prepare(self, source, request):
     self.send(source, Promise(request.ballot, self.accepted_ballot, self.accepted_value))
 
 
-@answer("8.1", misconception="only a higher number is a new promise", rejected_by="a crash never takes back a promise")
+@answer("8.1", misconception="only a higher number is a new promise", rejected_by="promises_are_saved")
 def on_prepare(self, source, request):
     if request.ballot < self.promised:
         self.send(source, Nack(request.ballot, self.promised))
@@ -103,7 +103,7 @@ def on_prepare(self, source, request):
 # -- 8.2 -------------------------------------------------------------------------------------------
 
 
-@answer("8.2", misconception="a promise is needed before an acceptance", rejected_by="a proposal below the promise is refused, any other is accepted")
+@answer("8.2", misconception="a promise is needed before an acceptance", rejected_by="accepts_unless_promised")
 def on_accept(self, source, request):
     if request.ballot != self.promised:
         self.send(source, Nack(request.ballot, self.promised))
@@ -113,7 +113,7 @@ def on_accept(self, source, request):
     self.send(source, Accepted(request.ballot, request.value))
 
 
-@answer("8.2", misconception="accept whatever is newer than the last acceptance", rejected_by="a proposal below the promise is refused, any other is accepted")
+@answer("8.2", misconception="accept whatever is newer than the last acceptance", rejected_by="accepts_unless_promised")
 def on_accept(self, source, request):
     if request.ballot < self.accepted_ballot:
         self.send(source, Nack(request.ballot, self.promised))
@@ -124,7 +124,7 @@ def on_accept(self, source, request):
     self.send(source, Accepted(request.ballot, request.value))
 
 
-@answer("8.2", misconception="only phase 1 makes promises", rejected_by="who has accepted in a ballot is done with lower ones")
+@answer("8.2", misconception="only phase 1 makes promises", rejected_by="accepting_is_promising")
 def on_accept(self, source, request):
     if request.ballot < self.promised:
         self.send(source, Nack(request.ballot, self.promised))
@@ -134,7 +134,7 @@ def on_accept(self, source, request):
     self.send(source, Accepted(request.ballot, request.value))
 
 
-@answer("8.2", misconception="the first value stays", rejected_by="what was accepted last is what counts, and copies change nothing")
+@answer("8.2", misconception="the first value stays", rejected_by="accepts_again")
 def on_accept(self, source, request):
     if request.ballot < self.promised:
         self.send(source, Nack(request.ballot, self.promised))
@@ -146,7 +146,7 @@ def on_accept(self, source, request):
     self.send(source, Accepted(request.ballot, self.accepted_value))
 
 
-@answer("8.2", misconception="three saves are as good as one", rejected_by="a crash never takes back an acceptance, or half of it")
+@answer("8.2", misconception="three saves are as good as one", rejected_by="acceptances_are_saved")
 def on_accept(self, source, request):
     if request.ballot < self.promised:
         self.send(source, Nack(request.ballot, self.promised))
@@ -174,7 +174,7 @@ def on_accept(self, source, request):
     self.send(source, Accepted(request.ballot, request.value))
 
 
-@answer("8.2", misconception="the same value need not be saved again", rejected_by="a crash never takes back an acceptance, or half of it")
+@answer("8.2", misconception="the same value need not be saved again", rejected_by="acceptances_are_saved")
 def on_accept(self, source, request):
     if request.ballot < self.promised:
         self.send(source, Nack(request.ballot, self.promised))
@@ -190,7 +190,7 @@ def on_accept(self, source, request):
 # -- 8.3 -------------------------------------------------------------------------------------------
 
 
-@answer("8.3", misconception="my ballot, my value", rejected_by="the value of the highest ballot that was accepted is proposed again")
+@answer("8.3", misconception="my ballot, my value", rejected_by="repeats_the_highest")
 def on_promise(self, source, promise):
     if self.pending is None or promise.ballot != self.ballot or self.value is not None:
         return
@@ -200,7 +200,7 @@ def on_promise(self, source, promise):
         self.broadcast(Accept(self.ballot, self.value))
 
 
-@answer("8.3", misconception="any accepted value will do", rejected_by="the value of the highest ballot that was accepted is proposed again")
+@answer("8.3", misconception="any accepted value will do", rejected_by="repeats_the_highest")
 def on_promise(self, source, promise):
     if self.pending is None or promise.ballot != self.ballot or self.value is not None:
         return
@@ -212,7 +212,7 @@ def on_promise(self, source, promise):
     self.broadcast(Accept(self.ballot, self.value))
 
 
-@answer("8.3", misconception="the most frequent value wins", rejected_by="the value of the highest ballot that was accepted is proposed again")
+@answer("8.3", misconception="the most frequent value wins", rejected_by="repeats_the_highest")
 def on_promise(self, source, promise):
     if self.pending is None or promise.ballot != self.ballot or self.value is not None:
         return
@@ -224,7 +224,7 @@ def on_promise(self, source, promise):
     self.broadcast(Accept(self.ballot, self.value))
 
 
-@answer("8.3", misconception="the longer one listens, the better one knows", rejected_by="in one ballot, one value")
+@answer("8.3", misconception="the longer one listens, the better one knows", rejected_by="one_value_a_ballot")
 def on_promise(self, source, promise):
     if self.pending is None or promise.ballot != self.ballot:
         return
@@ -238,7 +238,7 @@ def on_promise(self, source, promise):
         self.broadcast(Accept(self.ballot, self.value))
 
 
-@answer("8.3", misconception="a promise is a promise, whichever ballot it is for", rejected_by="promises for other ballots and copies are no majority")
+@answer("8.3", misconception="a promise is a promise, whichever ballot it is for", rejected_by="counts_present_promises")
 def on_promise(self, source, promise):
     if self.pending is None or self.value is not None:
         return
@@ -250,7 +250,7 @@ def on_promise(self, source, promise):
     self.broadcast(Accept(self.ballot, self.value))
 
 
-@answer("8.3", misconception="a message is a vote", rejected_by="promises for other ballots and copies are no majority")
+@answer("8.3", misconception="a message is a vote", rejected_by="counts_present_promises")
 def on_promise(self, source, promise):
     if self.pending is None or promise.ballot != self.ballot or self.value is not None:
         return
@@ -262,7 +262,7 @@ def on_promise(self, source, promise):
     self.broadcast(Accept(self.ballot, self.value))
 
 
-@answer("8.3", misconception="to be safe, wait for all", rejected_by="a majority of promises is needed, and is enough")
+@answer("8.3", misconception="to be safe, wait for all", rejected_by="waits_for_a_majority")
 def on_promise(self, source, promise):
     if self.pending is None or promise.ballot != self.ballot or self.value is not None:
         return
@@ -274,7 +274,7 @@ def on_promise(self, source, promise):
     self.broadcast(Accept(self.ballot, self.value))
 
 
-@answer("8.3", misconception="half is a majority", rejected_by="a majority of promises is needed, and is enough")
+@answer("8.3", misconception="half is a majority", rejected_by="waits_for_a_majority")
 def on_promise(self, source, promise):
     if self.pending is None or promise.ballot != self.ballot or self.value is not None:
         return
@@ -286,7 +286,7 @@ def on_promise(self, source, promise):
     self.broadcast(Accept(self.ballot, self.value))
 
 
-@answer("8.3", misconception="only those who promised need to be asked", rejected_by="a majority of promises is needed, and is enough")
+@answer("8.3", misconception="only those who promised need to be asked", rejected_by="waits_for_a_majority")
 def on_promise(self, source, promise):
     if self.pending is None or promise.ballot != self.ballot or self.value is not None:
         return
@@ -299,7 +299,7 @@ def on_promise(self, source, promise):
         self.send(acceptor, Accept(self.ballot, self.value))
 
 
-@answer("8.3", misconception="a proposer never restarts", rejected_by="after the end, promises propose nothing")
+@answer("8.3", misconception="a proposer never restarts", rejected_by="promises_after_the_end")
 def on_promise(self, source, promise):
     if promise.ballot != self.ballot or self.value is not None:
         return
@@ -311,7 +311,7 @@ def on_promise(self, source, promise):
     self.broadcast(Accept(self.ballot, self.value))
 
 
-@answer("8.3", misconception="of two accepted ballots the higher number counts, whoever's it is", rejected_by="the value of the highest ballot that was accepted is proposed again")
+@answer("8.3", misconception="of two accepted ballots the higher number counts, whoever's it is", rejected_by="repeats_the_highest")
 def on_promise(self, source, promise):
     if self.pending is None or promise.ballot != self.ballot or self.value is not None:
         return
@@ -322,7 +322,7 @@ def on_promise(self, source, promise):
         self.broadcast(Accept(self.ballot, self.value))
 
 
-@answer("8.3", misconception="the promise that makes the majority comes once", rejected_by="the value of the highest ballot that was accepted is proposed again")
+@answer("8.3", misconception="the promise that makes the majority comes once", rejected_by="repeats_the_highest")
 def on_promise(self, source, promise):
     if self.pending is None or promise.ballot != self.ballot:
         return
@@ -333,7 +333,7 @@ def on_promise(self, source, promise):
         self.broadcast(Accept(self.ballot, self.value))
 
 
-@answer("8.3", misconception="an empty text is not proposed yet", rejected_by="the value of the highest ballot that was accepted is proposed again")
+@answer("8.3", misconception="an empty text is not proposed yet", rejected_by="repeats_the_highest")
 def on_promise(self, source, promise):
     if self.pending is None or promise.ballot != self.ballot or self.value:
         return
@@ -347,28 +347,28 @@ def on_promise(self, source, promise):
 # -- 8.4 -------------------------------------------------------------------------------------------
 
 
-@answer("8.4", misconception="acceptances add up", rejected_by="an acceptor counts once, and ballots are not added up")
+@answer("8.4", misconception="acceptances add up", rejected_by="counts_one_ballot")
 def on_accepted(self, source, reply):
     self.accepted.setdefault(NO_BALLOT, set()).add(source)
     if self.pending is not None and len(self.accepted[NO_BALLOT]) >= majority(len(self.peers)):
         self.decide(reply.value)
 
 
-@answer("8.4", misconception="who has accepted the value counts, whenever it was", rejected_by="an acceptor counts once, and ballots are not added up")
+@answer("8.4", misconception="who has accepted the value counts, whenever it was", rejected_by="counts_one_ballot")
 def on_accepted(self, source, reply):
     self.accepted.setdefault(reply.value, set()).add(source)
     if self.pending is not None and len(self.accepted[reply.value]) >= majority(len(self.peers)):
         self.decide(reply.value)
 
 
-@answer("8.4", misconception="count the answers", rejected_by="an acceptor counts once, and ballots are not added up")
+@answer("8.4", misconception="count the answers", rejected_by="counts_one_ballot")
 def on_accepted(self, source, reply):
     self.accepted.setdefault(reply.ballot, []).append(source)
     if self.pending is not None and len(self.accepted[reply.ballot]) >= majority(len(self.peers)):
         self.decide(reply.value)
 
 
-@answer("8.4", misconception="the past does not count", rejected_by="a majority in an earlier ballot has chosen, too")
+@answer("8.4", misconception="the past does not count", rejected_by="earlier_ballots_choose")
 def on_accepted(self, source, reply):
     if reply.ballot != self.ballot:
         return
@@ -377,27 +377,27 @@ def on_accepted(self, source, reply):
         self.decide(reply.value)
 
 
-@answer("8.4", misconception="one acceptance is enough, the others follow", rejected_by="chosen is what a majority has accepted, and nothing less")
+@answer("8.4", misconception="one acceptance is enough, the others follow", rejected_by="majority_chooses")
 def on_accepted(self, source, reply):
     if self.pending is not None:
         self.decide(reply.value)
 
 
-@answer("8.4", misconception="to be safe, wait for all", rejected_by="chosen is what a majority has accepted, and nothing less")
+@answer("8.4", misconception="to be safe, wait for all", rejected_by="majority_chooses")
 def on_accepted(self, source, reply):
     self.accepted.setdefault(reply.ballot, set()).add(source)
     if self.pending is not None and len(self.accepted[reply.ballot]) == len(self.peers):
         self.decide(reply.value)
 
 
-@answer("8.4", misconception="what I wished for is what was chosen", rejected_by="chosen is what a majority has accepted, and nothing less")
+@answer("8.4", misconception="what I wished for is what was chosen", rejected_by="majority_chooses")
 def on_accepted(self, source, reply):
     self.accepted.setdefault(reply.ballot, set()).add(source)
     if self.pending is not None and len(self.accepted[reply.ballot]) >= majority(len(self.peers)):
         self.decide(self.pending.value)
 
 
-@answer("8.4", misconception="every late answer is news", rejected_by="an operation ends once, and late answers start nothing")
+@answer("8.4", misconception="every late answer is news", rejected_by="ends_once")
 def on_accepted(self, source, reply):
     self.accepted.setdefault(reply.ballot, set()).add(source)
     if len(self.accepted[reply.ballot]) >= majority(len(self.peers)):
@@ -423,7 +423,7 @@ def on_accepted(self, source, reply):
 # -- 8.5 -------------------------------------------------------------------------------------------
 
 
-@answer("8.5", misconception="one more than my own is high enough", rejected_by="the next ballot is above every ballot that p1 has heard of")
+@answer("8.5", misconception="one more than my own is high enough", rejected_by="outbids")
 def on_nack(self, source, nack):
     if self.pending is None or nack.ballot != self.ballot or nack.ballot == self.refused:
         return
@@ -432,7 +432,7 @@ def on_nack(self, source, nack):
     self.set_timer("retry", BACKOFF_MS, BACKOFF_MS * 2 ** min(self.refusals, DOUBLINGS_MAX))
 
 
-@answer("8.5", misconception="only the latest refusal knows", rejected_by="the next ballot is above every ballot that p1 has heard of")
+@answer("8.5", misconception="only the latest refusal knows", rejected_by="outbids")
 def on_nack(self, source, nack):
     self.highest = nack.promised[0]
     if self.pending is None or nack.ballot != self.ballot or nack.ballot == self.refused:
@@ -442,7 +442,7 @@ def on_nack(self, source, nack):
     self.set_timer("retry", BACKOFF_MS, BACKOFF_MS * 2 ** min(self.refusals, DOUBLINGS_MAX))
 
 
-@answer("8.5", misconception="late refusals tell nothing", rejected_by="the next ballot is above every ballot that p1 has heard of")
+@answer("8.5", misconception="late refusals tell nothing", rejected_by="outbids")
 def on_nack(self, source, nack):
     if self.pending is None or nack.ballot != self.ballot:
         return
@@ -453,7 +453,7 @@ def on_nack(self, source, nack):
         self.set_timer("retry", BACKOFF_MS, BACKOFF_MS * 2 ** min(self.refusals, DOUBLINGS_MAX))
 
 
-@answer("8.5", misconception="each message is a refusal of its own", rejected_by="one ballot is refused once, however many refuse it")
+@answer("8.5", misconception="each message is a refusal of its own", rejected_by="refused_once")
 def on_nack(self, source, nack):
     self.highest = max(self.highest, nack.promised[0])
     if self.pending is not None and nack.ballot == self.ballot:
@@ -461,7 +461,7 @@ def on_nack(self, source, nack):
         self.set_timer("retry", BACKOFF_MS, BACKOFF_MS * 2 ** min(self.refusals, DOUBLINGS_MAX))
 
 
-@answer("8.5", misconception="a late refusal is a refusal", rejected_by="one ballot is refused once, however many refuse it")
+@answer("8.5", misconception="a late refusal is a refusal", rejected_by="refused_once")
 def on_nack(self, source, nack):
     self.highest = max(self.highest, nack.promised[0])
     if self.pending is not None and nack.ballot != self.refused:
@@ -470,14 +470,14 @@ def on_nack(self, source, nack):
         self.set_timer("retry", BACKOFF_MS, BACKOFF_MS * 2 ** min(self.refusals, DOUBLINGS_MAX))
 
 
-@answer("8.5", misconception="come back at once, and one of us will win", rejected_by="one ballot is refused once, however many refuse it")
+@answer("8.5", misconception="come back at once, and one of us will win", rejected_by="refused_once")
 def on_nack(self, source, nack):
     self.highest = max(self.highest, nack.promised[0])
     if self.pending is not None and nack.ballot == self.ballot:
         self.begin()
 
 
-@answer("8.5", misconception="a fixed wait is fair", rejected_by="the wait is random, and doubles up to a limit")
+@answer("8.5", misconception="a fixed wait is fair", rejected_by="waits_double")
 def on_nack(self, source, nack):
     self.highest = max(self.highest, nack.promised[0])
     if self.pending is None or nack.ballot != self.ballot or nack.ballot == self.refused:
@@ -487,7 +487,7 @@ def on_nack(self, source, nack):
     self.set_timer("retry", BACKOFF_MS)
 
 
-@answer("8.5", misconception="doubling is enough, chance is not needed", rejected_by="the wait is random, and doubles up to a limit")
+@answer("8.5", misconception="doubling is enough, chance is not needed", rejected_by="waits_double")
 def on_nack(self, source, nack):
     self.highest = max(self.highest, nack.promised[0])
     if self.pending is None or nack.ballot != self.ballot or nack.ballot == self.refused:
@@ -497,7 +497,7 @@ def on_nack(self, source, nack):
     self.set_timer("retry", BACKOFF_MS * 2 ** min(self.refusals, DOUBLINGS_MAX))
 
 
-@answer("8.5", misconception="patience has no limit", rejected_by="the wait is random, and doubles up to a limit")
+@answer("8.5", misconception="patience has no limit", rejected_by="waits_double")
 def on_nack(self, source, nack):
     self.highest = max(self.highest, nack.promised[0])
     if self.pending is None or nack.ballot != self.ballot or nack.ballot == self.refused:
@@ -507,7 +507,7 @@ def on_nack(self, source, nack):
     self.set_timer("retry", BACKOFF_MS, BACKOFF_MS * 2**self.refusals)
 
 
-@answer("8.5", misconception="a refusal always means: try again", rejected_by="a refusal after the end starts nothing")
+@answer("8.5", misconception="a refusal always means: try again", rejected_by="refused_after_the_end")
 def on_nack(self, source, nack):
     self.highest = max(self.highest, nack.promised[0])
     if nack.ballot == self.ballot and nack.ballot != self.refused:
@@ -516,7 +516,7 @@ def on_nack(self, source, nack):
         self.set_timer("retry", BACKOFF_MS, BACKOFF_MS * 2 ** min(self.refusals, DOUBLINGS_MAX))
 
 
-@answer("8.1", misconception="a new promise begins with a clean sheet", rejected_by="a promise says what was accepted")
+@answer("8.1", misconception="a new promise begins with a clean sheet", rejected_by="promises_tell")
 def on_prepare(self, source, request):
     if request.ballot < self.promised:
         self.send(source, Nack(request.ballot, self.promised))
@@ -528,7 +528,7 @@ def on_prepare(self, source, request):
     self.send(source, told)
 
 
-@answer("8.1", misconception="who has accepted has nothing more to promise", rejected_by="a copy of a request gets its promise again")
+@answer("8.1", misconception="who has accepted has nothing more to promise", rejected_by="promises_again")
 def on_prepare(self, source, request):
     if request.ballot < self.promised or request.ballot <= self.accepted_ballot:
         self.send(source, Nack(request.ballot, self.promised))
@@ -541,7 +541,7 @@ def on_prepare(self, source, request):
 @answer(
     "8.1",
     misconception="the disk has what was asked last",
-    rejected_by="a crash never takes back a promise",
+    rejected_by="promises_are_saved",
 )
 def on_prepare(self, source, request):
     self.storage.save(promised=request.ballot)
@@ -552,7 +552,7 @@ def on_prepare(self, source, request):
     self.send(source, Promise(request.ballot, self.accepted_ballot, self.accepted_value))
 
 
-@answer("8.3", misconception="one's own value is as good as any that was told", rejected_by="the value of the highest ballot that was accepted is proposed again")
+@answer("8.3", misconception="one's own value is as good as any that was told", rejected_by="repeats_the_highest")
 def on_promise(self, source, promise):
     if self.pending is None or promise.ballot != self.ballot or self.value is not None:
         return
@@ -568,7 +568,7 @@ def on_promise(self, source, promise):
 @answer(
     "8.3",
     misconception="an empty text is no value",
-    rejected_by="the value of the highest ballot that was accepted is proposed again",
+    rejected_by="repeats_the_highest",
 )
 def on_promise(self, source, promise):
     if promise.ballot != self.ballot or self.pending is None or self.value is not None:
@@ -583,7 +583,7 @@ def on_promise(self, source, promise):
 @answer(
     "8.3",
     misconception="who gave way once has given way for good",
-    rejected_by="the value of the highest ballot that was accepted is proposed again",
+    rejected_by="repeats_the_highest",
 )
 def on_promise(self, source, promise):
     if promise.ballot != self.ballot or self.pending is None or self.value is not None:
@@ -597,7 +597,7 @@ def on_promise(self, source, promise):
         self.broadcast(Accept(self.ballot, self.value))
 
 
-@answer("8.5", misconception="the last refusal is of the last ballot that was refused", rejected_by="one ballot is refused once, however many refuse it")
+@answer("8.5", misconception="the last refusal is of the last ballot that was refused", rejected_by="refused_once")
 def on_nack(self, source, nack):
     self.highest = max(self.highest, nack.promised[0])
     is_copy, self.refused = nack.ballot == self.refused, nack.ballot
@@ -607,7 +607,7 @@ def on_nack(self, source, nack):
     self.set_timer("retry", BACKOFF_MS, BACKOFF_MS * 2 ** min(self.refusals, DOUBLINGS_MAX))
 
 
-@answer("8.5", misconception="who has a majority of promises is refused no more", rejected_by="one ballot is refused once, however many refuse it")
+@answer("8.5", misconception="who has a majority of promises is refused no more", rejected_by="refused_once")
 def on_nack(self, source, nack):
     self.highest = max(self.highest, nack.promised[0])
     is_over = self.pending is None or self.value is not None
@@ -618,7 +618,7 @@ def on_nack(self, source, nack):
     self.set_timer("retry", BACKOFF_MS, BACKOFF_MS * 2 ** min(self.refusals, DOUBLINGS_MAX))
 
 
-@answer("8.1", misconception="an empty text is nothing that was accepted", rejected_by="a promise says what was accepted")
+@answer("8.1", misconception="an empty text is nothing that was accepted", rejected_by="promises_tell")
 def on_prepare(self, source, request):
     if request.ballot < self.promised:
         self.send(source, Nack(request.ballot, self.promised))
@@ -629,7 +629,7 @@ def on_prepare(self, source, request):
     self.send(source, Promise(request.ballot, *accepted))
 
 
-@answer("8.2", misconception="what was promised is on the disk, so the rest may follow one by one", rejected_by="a crash never takes back an acceptance, or half of it")
+@answer("8.2", misconception="what was promised is on the disk, so the rest may follow one by one", rejected_by="acceptances_are_saved")
 def on_accept(self, source, request):
     if request.ballot < self.promised:
         self.send(source, Nack(request.ballot, self.promised))
@@ -647,7 +647,7 @@ def on_accept(self, source, request):
 @answer(
     "8.2",
     misconception="a later ballot of the same office with the same value is a copy",
-    rejected_by="what was accepted last is what counts, and copies change nothing",
+    rejected_by="accepts_again",
 )
 def on_accept(self, source, request):
     if request.ballot < self.promised:
@@ -662,7 +662,7 @@ def on_accept(self, source, request):
     self.send(source, Accepted(request.ballot, request.value))
 
 
-@answer("8.3", misconception="who has begun a ballot has something to propose", rejected_by="an operation ends once, and late answers start nothing")
+@answer("8.3", misconception="who has begun a ballot has something to propose", rejected_by="ends_once")
 def on_promise(self, source, promise):
     if self.ballot == NO_BALLOT or promise.ballot != self.ballot or self.value is not None:
         return
@@ -673,7 +673,7 @@ def on_promise(self, source, promise):
         self.broadcast(Accept(self.ballot, self.value))
 
 
-@answer("8.4", misconception="only who has promised can accept", rejected_by="an acceptor counts once, and ballots are not added up")
+@answer("8.4", misconception="only who has promised can accept", rejected_by="counts_one_ballot")
 def on_accepted(self, source, reply):
     if self.promises and source not in self.promises:
         return
@@ -682,7 +682,7 @@ def on_accepted(self, source, reply):
         self.decide(reply.value)
 
 
-@answer("8.4", misconception="once something is chosen, every answer tells what", rejected_by="an operation ends once, and late answers start nothing")
+@answer("8.4", misconception="once something is chosen, every answer tells what", rejected_by="ends_once")
 def on_accepted(self, source, reply):
     self.accepted.setdefault(reply.ballot, set()).add(source)
     is_chosen = any(len(who) >= majority(len(self.peers)) for who in self.accepted.values())
@@ -690,7 +690,7 @@ def on_accepted(self, source, reply):
         self.decide(reply.value)
 
 
-@answer("8.4", misconception="a ballot that was refused is lost", rejected_by="a ballot that one acceptor refused may still win")
+@answer("8.4", misconception="a ballot that was refused is lost", rejected_by="refused_and_chosen")
 def on_accepted(self, source, reply):
     if reply.ballot == self.refused:
         return
@@ -702,7 +702,7 @@ def on_accepted(self, source, reply):
 @answer(
     "8.4",
     misconception="something has been decided once, so nothing is left to decide",
-    rejected_by="a majority in an earlier ballot has chosen, too",
+    rejected_by="earlier_ballots_choose",
 )
 def on_accepted(self, source, reply):
     self.accepted.setdefault(reply.ballot, set()).add(source)
@@ -713,7 +713,7 @@ def on_accepted(self, source, reply):
         self.decide(reply.value)
 
 
-@answer("8.5", misconception="a refused ballot begins anew", rejected_by="a ballot that one acceptor refused may still win")
+@answer("8.5", misconception="a refused ballot begins anew", rejected_by="refused_and_chosen")
 def on_nack(self, source, nack):
     self.highest = max(self.highest, nack.promised[0])
     if self.pending is None or nack.ballot != self.ballot or nack.ballot == self.refused:
@@ -724,7 +724,7 @@ def on_nack(self, source, nack):
     self.set_timer("retry", BACKOFF_MS, BACKOFF_MS * 2 ** min(self.refusals, DOUBLINGS_MAX))
 
 
-@answer("8.5", misconception="the shortest wait doubles as well", rejected_by="the wait is random, and doubles up to a limit")
+@answer("8.5", misconception="the shortest wait doubles as well", rejected_by="waits_double")
 def on_nack(self, source, nack):
     self.highest = max(self.highest, nack.promised[0])
     if self.pending is None or nack.ballot != self.ballot or nack.ballot == self.refused:
@@ -735,7 +735,7 @@ def on_nack(self, source, nack):
     self.set_timer("retry", most // 2, most)
 
 
-@answer("8.1", misconception="who has accepted something has its promise on the disk", rejected_by="a crash never takes back a promise")
+@answer("8.1", misconception="who has accepted something has its promise on the disk", rejected_by="promises_are_saved")
 def on_prepare(self, source, request):
     if request.ballot < self.promised:
         self.send(source, Nack(request.ballot, self.promised))
@@ -749,7 +749,7 @@ def on_prepare(self, source, request):
 @answer(
     "8.1",
     misconception="the highest promise is kept a second time, where exercise 8.2 does not see it",
-    rejected_by="a promise says what was accepted",
+    rejected_by="promises_tell",
 )
 def on_prepare(self, source, request):
     top = getattr(self, "top", self.promised)
@@ -761,7 +761,7 @@ def on_prepare(self, source, request):
     self.send(source, Promise(request.ballot, self.accepted_ballot, self.accepted_value))
 
 
-@answer("8.5", misconception="what was heard last belongs on the disk", rejected_by="the next ballot is above every ballot that p1 has heard of")
+@answer("8.5", misconception="what was heard last belongs on the disk", rejected_by="outbids")
 def on_nack(self, source, nack):
     self.highest = max(self.highest, nack.promised[0])
     self.storage.save(highest=nack.promised[0])
@@ -775,7 +775,7 @@ def on_nack(self, source, nack):
 @answer(
     "8.5",
     misconception="the highest number that others told is the highest",
-    rejected_by="a refusal after the end starts nothing",
+    rejected_by="refused_after_the_end",
 )
 def on_nack(self, source, nack):
     self.told = max(getattr(self, "told", 0), nack.promised[0])
@@ -787,7 +787,7 @@ def on_nack(self, source, nack):
     self.set_timer("retry", BACKOFF_MS, BACKOFF_MS * 2 ** min(self.refusals, DOUBLINGS_MAX))
 
 
-@answer("8.3", misconception="what a majority has accepted is chosen, in whatever ballots", rejected_by="the value of the highest ballot that was accepted is proposed again")
+@answer("8.3", misconception="what a majority has accepted is chosen, in whatever ballots", rejected_by="repeats_the_highest")
 def on_promise(self, source, promise):
     if self.pending is None or promise.ballot != self.ballot or self.value is not None:
         return

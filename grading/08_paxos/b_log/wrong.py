@@ -5,12 +5,12 @@ from grading.authoring.answers import answer, edit
 # -- 8.6 -------------------------------------------------------------------------------------------
 
 
-@answer("8.6", misconception="a new leader begins where it stands", rejected_by="in every slot the vote of the highest ballot is proposed again")
+@answer("8.6", misconception="a new leader begins where it stands", rejected_by="recovers_votes")
 def recover(self):
     self.next_slot = self.applied + 1
 
 
-@answer("8.6", misconception="any vote in a slot will do", rejected_by="in every slot the vote of the highest ballot is proposed again")
+@answer("8.6", misconception="any vote in a slot will do", rejected_by="recovers_votes")
 def recover(self):
     best = {vote.slot: vote for promise in self.promises.values() for vote in promise.votes}
     first = self.applied + 1
@@ -19,7 +19,7 @@ def recover(self):
         self.propose(slot, best[slot].command if slot in best else NO_OP)
 
 
-@answer("8.6", misconception="my own votes are the ones I trust", rejected_by="in every slot the vote of the highest ballot is proposed again")
+@answer("8.6", misconception="my own votes are the ones I trust", rejected_by="recovers_votes")
 def recover(self):
     best = dict(self.accepted)
     for promise in self.promises.values():
@@ -31,7 +31,7 @@ def recover(self):
         self.propose(slot, best[slot].command if slot in best else NO_OP)
 
 
-@answer("8.6", misconception="one acceptor's ballot counts for all of its slots", rejected_by="in every slot the vote of the highest ballot is proposed again")
+@answer("8.6", misconception="one acceptor's ballot counts for all of its slots", rejected_by="recovers_votes")
 def recover(self):
     newest = max(self.promises.values(), key=lambda promise: max((vote.ballot for vote in promise.votes), default=NO_BALLOT))
     best = {vote.slot: vote for vote in newest.votes}
@@ -41,7 +41,7 @@ def recover(self):
         self.propose(slot, best[slot].command if slot in best else NO_OP)
 
 
-@answer("8.6", misconception="ballots are compared by their number", rejected_by="in every slot the vote of the highest ballot is proposed again")
+@answer("8.6", misconception="ballots are compared by their number", rejected_by="recovers_votes")
 def recover(self):
     best = {}
     for promise in self.promises.values():
@@ -54,7 +54,7 @@ def recover(self):
         self.propose(slot, best[slot].command if slot in best else NO_OP)
 
 
-@answer("8.6", misconception="a slot without votes can wait", rejected_by="holes are filled with no-ops")
+@answer("8.6", misconception="a slot without votes can wait", rejected_by="recovers_holes")
 def recover(self):
     best = {}
     for promise in self.promises.values():
@@ -67,7 +67,7 @@ def recover(self):
             self.propose(slot, best[slot].command)
 
 
-@answer("8.6", misconception="the first hole is the next free slot", rejected_by="holes are filled with no-ops")
+@answer("8.6", misconception="the first hole is the next free slot", rejected_by="recovers_holes")
 def recover(self):
     best = {}
     for promise in self.promises.values():
@@ -83,7 +83,7 @@ def recover(self):
             self.propose(open_slot, best[open_slot].command)
 
 
-@answer("8.6", misconception="the log begins at slot 1", rejected_by="what is applied is left alone")
+@answer("8.6", misconception="the log begins at slot 1", rejected_by="recovers_after_the_applied")
 def recover(self):
     best = {}
     for promise in self.promises.values():
@@ -95,7 +95,7 @@ def recover(self):
         self.propose(slot, best[slot].command if slot in best else NO_OP)
 
 
-@answer("8.6", misconception="the votes say what is free", rejected_by="what is applied is left alone")
+@answer("8.6", misconception="the votes say what is free", rejected_by="recovers_after_the_applied")
 def recover(self):
     best = {}
     for promise in self.promises.values():
@@ -108,7 +108,7 @@ def recover(self):
         self.propose(slot, best[slot].command if slot in best else NO_OP)
 
 
-@answer("8.6", misconception="the next leader counts from zero", rejected_by="a leader that nothing stands in the way of begins at slot 1")
+@answer("8.6", misconception="the next leader counts from zero", rejected_by="recovers_nothing")
 def recover(self):
     best = {}
     for promise in self.promises.values():
@@ -125,7 +125,7 @@ def recover(self):
 # -- 8.7 -------------------------------------------------------------------------------------------
 
 
-@answer("8.7", misconception="chosen means applied", rejected_by="slots are applied in order, without a gap, as soon as they can be")
+@answer("8.7", misconception="chosen means applied", rejected_by="applies_in_order")
 def on_chosen(self, slot, command):
     if slot in self.chosen:
         return
@@ -134,7 +134,7 @@ def on_chosen(self, slot, command):
     self.execute(command)
 
 
-@answer("8.7", misconception="only the next slot is of use", rejected_by="slots are applied in order, without a gap, as soon as they can be")
+@answer("8.7", misconception="only the next slot is of use", rejected_by="applies_in_order")
 def on_chosen(self, slot, command):
     if slot == self.applied + 1:
         self.chosen[slot] = command
@@ -142,7 +142,7 @@ def on_chosen(self, slot, command):
         self.execute(command)
 
 
-@answer("8.7", misconception="one message, one step", rejected_by="slots are applied in order, without a gap, as soon as they can be")
+@answer("8.7", misconception="one message, one step", rejected_by="applies_in_order")
 def on_chosen(self, slot, command):
     if slot <= self.applied:
         return
@@ -152,7 +152,7 @@ def on_chosen(self, slot, command):
         self.execute(self.chosen[self.applied])
 
 
-@answer("8.7", misconception="a copy is applied again, the client's number takes care of it", rejected_by="copies change nothing")
+@answer("8.7", misconception="a copy is applied again, the client's number takes care of it", rejected_by="applies_once")
 def on_chosen(self, slot, command):
     self.chosen[slot] = command
     if slot <= self.applied:
@@ -163,7 +163,7 @@ def on_chosen(self, slot, command):
         self.execute(self.chosen[self.applied])
 
 
-@answer("8.7", misconception="keeping a copy does no harm", rejected_by="copies change nothing")
+@answer("8.7", misconception="keeping a copy does no harm", rejected_by="applies_once")
 def on_chosen(self, slot, command):
     self.chosen[slot] = command
     while self.applied + 1 in self.chosen:
@@ -171,7 +171,7 @@ def on_chosen(self, slot, command):
         self.execute(self.chosen[self.applied])
 
 
-@answer("8.7", misconception="what is applied is done with", rejected_by="the chosen commands are kept for others")
+@answer("8.7", misconception="what is applied is done with", rejected_by="keeps_the_chosen")
 def on_chosen(self, slot, command):
     if slot <= self.applied:
         return
@@ -181,7 +181,7 @@ def on_chosen(self, slot, command):
         self.execute(self.chosen.pop(self.applied))
 
 
-@answer("8.7", misconception="the client need not wait for earlier slots", rejected_by="a leader answers when the slot is applied, and not before")
+@answer("8.7", misconception="the client need not wait for earlier slots", rejected_by="answers_in_order")
 def on_chosen(self, slot, command):
     if slot <= self.applied:
         return
@@ -193,7 +193,7 @@ def on_chosen(self, slot, command):
         self.execute(self.chosen[self.applied])
 
 
-@answer("8.7", misconception="a no-op does nothing, so nothing is to be done", rejected_by="a no-op is applied like any command")
+@answer("8.7", misconception="a no-op does nothing, so nothing is to be done", rejected_by="applies_no_ops")
 def on_chosen(self, slot, command):
     if slot <= self.applied:
         return
@@ -207,7 +207,7 @@ def on_chosen(self, slot, command):
 # -- 8.8 -------------------------------------------------------------------------------------------
 
 
-@answer("8.8", misconception="the next slot is the one after what is applied", rejected_by="a leader puts each command into the next free slot")
+@answer("8.8", misconception="the next slot is the one after what is applied", rejected_by="proposes_in_next_slot")
 def on_request(self, source, request):
     if self.answer_again(request.command):
         return
@@ -217,7 +217,7 @@ def on_request(self, source, request):
         self.send(self.leader_id, request)
 
 
-@answer("8.8", misconception="the slot counts up by itself", rejected_by="a leader puts each command into the next free slot")
+@answer("8.8", misconception="the slot counts up by itself", rejected_by="proposes_in_next_slot")
 def on_request(self, source, request):
     if self.answer_again(request.command):
         return
@@ -227,7 +227,7 @@ def on_request(self, source, request):
         self.send(self.leader_id, request)
 
 
-@answer("8.8", misconception="first count up, then propose there", rejected_by="a leader puts each command into the next free slot")
+@answer("8.8", misconception="first count up, then propose there", rejected_by="proposes_in_next_slot")
 def on_request(self, source, request):
     if self.answer_again(request.command):
         return
@@ -238,7 +238,7 @@ def on_request(self, source, request):
         self.send(self.leader_id, request)
 
 
-@answer("8.8", misconception="a command that comes again goes into the log again", rejected_by="what was executed is answered again, and not proposed")
+@answer("8.8", misconception="a command that comes again goes into the log again", rejected_by="answers_again")
 def on_request(self, source, request):
     if self.role is Role.LEADER:
         self.next_slot += 1
@@ -247,7 +247,7 @@ def on_request(self, source, request):
         self.send(self.leader_id, request)
 
 
-@answer("8.8", misconception="answered is answered, and nothing is sent twice", rejected_by="what was executed is answered again, and not proposed")
+@answer("8.8", misconception="answered is answered, and nothing is sent twice", rejected_by="answers_again")
 def on_request(self, source, request):
     last = self.answers.get(request.command.client)
     if last is not None and last.number >= request.command.number:
@@ -259,7 +259,7 @@ def on_request(self, source, request):
         self.send(self.leader_id, request)
 
 
-@answer("8.8", misconception="clients find the leader by themselves", rejected_by="a follower passes a client's request on to its leader")
+@answer("8.8", misconception="clients find the leader by themselves", rejected_by="passes_on")
 def on_request(self, source, request):
     if self.answer_again(request.command):
         return
@@ -268,7 +268,7 @@ def on_request(self, source, request):
         self.propose(self.next_slot - 1, request.command)
 
 
-@answer("8.8", misconception="somebody among the peers will know", rejected_by="a follower passes a client's request on to its leader")
+@answer("8.8", misconception="somebody among the peers will know", rejected_by="passes_on")
 def on_request(self, source, request):
     if self.answer_again(request.command):
         return
@@ -279,7 +279,7 @@ def on_request(self, source, request):
         self.broadcast(request)
 
 
-@answer("8.8", misconception="pass it on until it arrives", rejected_by="what a peer passed on is not passed on again")
+@answer("8.8", misconception="pass it on until it arrives", rejected_by="passes_on_once")
 def on_request(self, source, request):
     if self.answer_again(request.command):
         return
@@ -290,7 +290,7 @@ def on_request(self, source, request):
         self.send(self.leader_id, request)
 
 
-@answer("8.8", misconception="whoever stands for election may propose", rejected_by="a candidate proposes nothing")
+@answer("8.8", misconception="whoever stands for election may propose", rejected_by="candidate_waits")
 def on_request(self, source, request):
     if self.answer_again(request.command):
         return
@@ -304,14 +304,14 @@ def on_request(self, source, request):
 # -- 8.9 -------------------------------------------------------------------------------------------
 
 
-@answer("8.9", misconception="only acceptors care for a higher ballot", rejected_by="a leader that is outbid stops leading")
+@answer("8.9", misconception="only acceptors care for a higher ballot", rejected_by="outbid_leader_stops")
 def step_down(self, ballot):
     self.promised = ballot
     self.storage.save(promised=ballot)
     self.set_timer("election", *ELECTION_MS)
 
 
-@answer("8.9", misconception="the heartbeat stops by itself", rejected_by="a leader that is outbid stops leading")
+@answer("8.9", misconception="the heartbeat stops by itself", rejected_by="outbid_leader_stops")
 def step_down(self, ballot):
     self.promised = ballot
     self.storage.save(promised=ballot)
@@ -320,7 +320,7 @@ def step_down(self, ballot):
     self.set_timer("election", *ELECTION_MS)
 
 
-@answer("8.9", misconception="what I proposed, I finish", rejected_by="a leader that is outbid stops leading")
+@answer("8.9", misconception="what I proposed, I finish", rejected_by="outbid_leader_stops")
 def step_down(self, ballot):
     self.promised = ballot
     self.storage.save(promised=ballot)
@@ -329,7 +329,7 @@ def step_down(self, ballot):
     self.set_timer("election", *ELECTION_MS)
 
 
-@answer("8.9", misconception="the old leader is the leader until somebody has won", rejected_by="a leader that is outbid stops leading")
+@answer("8.9", misconception="the old leader is the leader until somebody has won", rejected_by="outbid_leader_stops")
 def step_down(self, ballot):
     self.promised = ballot
     self.storage.save(promised=ballot)
@@ -339,7 +339,7 @@ def step_down(self, ballot):
     self.set_timer("election", *ELECTION_MS)
 
 
-@answer("8.9", misconception="a ballot seen is no promise made", rejected_by="the higher ballot is on the disk before anything is said")
+@answer("8.9", misconception="a ballot seen is no promise made", rejected_by="outbid_is_saved")
 def step_down(self, ballot):
     self.promised = ballot
     self.role, self.leader_id = Role.FOLLOWER, ballot[1]
@@ -348,7 +348,7 @@ def step_down(self, ballot):
     self.set_timer("election", *ELECTION_MS)
 
 
-@answer("8.9", misconception="the new leader's heartbeat will set the timer", rejected_by="it waits at random for the new leader, and then stands above it")
+@answer("8.9", misconception="the new leader's heartbeat will set the timer", rejected_by="outbid_waits")
 def step_down(self, ballot):
     self.promised = ballot
     self.storage.save(promised=ballot)
@@ -357,7 +357,7 @@ def step_down(self, ballot):
     self.cancel_timer("heartbeat")
 
 
-@answer("8.9", misconception="a fixed patience is fair", rejected_by="it waits at random for the new leader, and then stands above it")
+@answer("8.9", misconception="a fixed patience is fair", rejected_by="outbid_waits")
 def step_down(self, ballot):
     self.promised = ballot
     self.storage.save(promised=ballot)
@@ -367,7 +367,7 @@ def step_down(self, ballot):
     self.set_timer("election", ELECTION_MS[1])
 
 
-@answer("8.9", misconception="a candidate has nothing to step down from", rejected_by="a candidate that is outbid does not win any more")
+@answer("8.9", misconception="a candidate has nothing to step down from", rejected_by="outbid_candidate")
 def step_down(self, ballot):
     if self.role is not Role.CANDIDATE:
         self.promised = ballot
@@ -378,7 +378,7 @@ def step_down(self, ballot):
     self.set_timer("election", *ELECTION_MS)
 
 
-@answer("8.9", misconception="votes for an old leader are void", rejected_by="votes and chosen commands outlive their leader")
+@answer("8.9", misconception="votes for an old leader are void", rejected_by="outbid_keeps_votes")
 def step_down(self, ballot):
     self.promised, self.accepted, self.proposals = ballot, {}, {}
     self.storage.save(promised=ballot, accepted=())
@@ -387,7 +387,7 @@ def step_down(self, ballot):
     self.set_timer("election", *ELECTION_MS)
 
 
-@answer("8.9", misconception="only a higher number is worth a write", rejected_by="the higher ballot is on the disk before anything is said")
+@answer("8.9", misconception="only a higher number is worth a write", rejected_by="outbid_is_saved")
 def step_down(self, ballot):
     if ballot[0] > self.promised[0]:
         self.storage.save(promised=ballot)
@@ -398,7 +398,7 @@ def step_down(self, ballot):
     self.set_timer("election", *ELECTION_MS)
 
 
-@answer("8.9", misconception="who follows a leader goes on following it", rejected_by="a leader that is outbid stops leading")
+@answer("8.9", misconception="who follows a leader goes on following it", rejected_by="outbid_leader_stops")
 def step_down(self, ballot):
     self.promised = ballot
     self.storage.save(promised=ballot)
@@ -412,40 +412,40 @@ def step_down(self, ballot):
 # -- 8.10 ------------------------------------------------------------------------------------------
 
 
-@answer("8.10", misconception="all before the slot, and the slot stays", rejected_by="slots that all have applied are dropped, and no others")
+@answer("8.10", misconception="all before the slot, and the slot stays", rejected_by="forgets_those")
 def forget(self, slot):
     self.accepted = {at: vote for at, vote in self.accepted.items() if at >= slot}
     self.chosen = {at: command for at, command in self.chosen.items() if at >= slot}
     self.storage.save(accepted=self.votes_from(0), chosen=tuple(sorted(self.chosen.items())))
 
 
-@answer("8.10", misconception="what I have applied, nobody will ask me for", rejected_by="slots that all have applied are dropped, and no others")
+@answer("8.10", misconception="what I have applied, nobody will ask me for", rejected_by="forgets_those")
 def forget(self, slot):
     self.accepted = {at: vote for at, vote in self.accepted.items() if at > self.applied}
     self.chosen = {at: command for at, command in self.chosen.items() if at > self.applied}
     self.storage.save(accepted=self.votes_from(0), chosen=tuple(sorted(self.chosen.items())))
 
 
-@answer("8.10", misconception="votes in open slots are stale too", rejected_by="slots that all have applied are dropped, and no others")
+@answer("8.10", misconception="votes in open slots are stale too", rejected_by="forgets_those")
 def forget(self, slot):
     self.accepted = {}
     self.chosen = {at: command for at, command in self.chosen.items() if at > slot}
     self.storage.save(accepted=(), chosen=tuple(sorted(self.chosen.items())))
 
 
-@answer("8.10", misconception="votes are small, only commands need to go", rejected_by="slots that all have applied are dropped, and no others")
+@answer("8.10", misconception="votes are small, only commands need to go", rejected_by="forgets_those")
 def forget(self, slot):
     self.chosen = {at: command for at, command in self.chosen.items() if at > slot}
     self.storage.save(accepted=self.votes_from(0), chosen=tuple(sorted(self.chosen.items())))
 
 
-@answer("8.10", misconception="the disk will be written with the next command", rejected_by="what is dropped is dropped from the disk, in one save")
+@answer("8.10", misconception="the disk will be written with the next command", rejected_by="forgets_on_disk")
 def forget(self, slot):
     self.accepted = {at: vote for at, vote in self.accepted.items() if at > slot}
     self.chosen = {at: command for at, command in self.chosen.items() if at > slot}
 
 
-@answer("8.10", misconception="two saves are as good as one", rejected_by="what is dropped is dropped from the disk, in one save")
+@answer("8.10", misconception="two saves are as good as one", rejected_by="forgets_on_disk")
 def forget(self, slot):
     self.accepted = {at: vote for at, vote in self.accepted.items() if at > slot}
     self.storage.save(accepted=self.votes_from(0))
@@ -453,7 +453,7 @@ def forget(self, slot):
     self.storage.save(chosen=tuple(sorted(self.chosen.items())))
 
 
-@answer("8.10", misconception="old answers go with the old slots", rejected_by="the map and the answers stay")
+@answer("8.10", misconception="old answers go with the old slots", rejected_by="forgets_no_results")
 def forget(self, slot):
     for at in range(1, slot + 1):
         command = self.chosen.pop(at, NO_OP)
@@ -465,7 +465,7 @@ def forget(self, slot):
 @answer(
     "8.10",
     misconception="there is always something to forget",
-    rejected_by="slots that all have applied are dropped, and no others",
+    rejected_by="forgets_those",
 )
 def forget(self, slot):
     first = min(self.chosen)
@@ -475,7 +475,7 @@ def forget(self, slot):
     self.storage.save(accepted=self.votes_from(0), chosen=tuple(self.chosen.items()))
 
 
-@answer("8.10", misconception="who has not voted has nothing to forget", rejected_by="slots that all have applied are dropped, and no others")
+@answer("8.10", misconception="who has not voted has nothing to forget", rejected_by="forgets_those")
 def forget(self, slot):
     if not any(at <= slot for at in self.accepted):
         return
@@ -487,22 +487,22 @@ def forget(self, slot):
 # -- 8.11 ------------------------------------------------------------------------------------------
 
 
-@answer("8.11", misconception="each must be a majority", rejected_by="a pair is safe exactly if the two must overlap")
+@answer("8.11", misconception="each must be a majority", rejected_by="pairs_overlap")
 def is_safe(self, phase1, phase2):
     return min(phase1, phase2) >= majority(len(self.everyone))
 
 
-@answer("8.11", misconception="together they must be all", rejected_by="a pair is safe exactly if the two must overlap")
+@answer("8.11", misconception="together they must be all", rejected_by="pairs_overlap")
 def is_safe(self, phase1, phase2):
     return phase1 + phase2 >= len(self.everyone)
 
 
-@answer("8.11", misconception="any two quorums must meet, of one phase too", rejected_by="a pair is safe exactly if the two must overlap")
+@answer("8.11", misconception="any two quorums must meet, of one phase too", rejected_by="pairs_overlap")
 def is_safe(self, phase1, phase2):
     return phase1 + phase2 > len(self.everyone) and 2 * phase2 > len(self.everyone)
 
 
-@answer("8.11", misconception="there must be exactly one in common", rejected_by="a pair is safe exactly if the two must overlap")
+@answer("8.11", misconception="there must be exactly one in common", rejected_by="pairs_overlap")
 def is_safe(self, phase1, phase2):
     return phase1 + phase2 == len(self.everyone) + 1
 
@@ -512,7 +512,7 @@ def is_safe(self, phase1, phase2):
     return phase1 + phase2 > len(self.peers)
 
 
-@answer("8.6", misconception="before what is chosen there are no holes", rejected_by="holes are filled with no-ops")
+@answer("8.6", misconception="before what is chosen there are no holes", rejected_by="recovers_holes")
 def recover(self):
     votes = sorted((vote for one in self.promises.values() for vote in one.votes), key=lambda v: (v.slot, v.ballot))
     best = {vote.slot: vote.command for vote in votes}
@@ -522,7 +522,7 @@ def recover(self):
         self.propose(slot, best.get(slot, NO_OP))
 
 
-@answer("8.8", misconception="free is what is neither applied nor proposed", rejected_by="a leader puts each command into the next free slot")
+@answer("8.8", misconception="free is what is neither applied nor proposed", rejected_by="proposes_in_next_slot")
 def on_request(self, source, request):
     if self.answer_again(request.command):
         return
@@ -537,7 +537,7 @@ def on_request(self, source, request):
 @answer(
     "8.8",
     misconception="only the last command can come again",
-    rejected_by="what was executed is answered again, and not proposed",
+    rejected_by="answers_again",
 )
 def on_request(self, source, request):
     last = self.answers.get(request.command.client)
@@ -553,7 +553,7 @@ def on_request(self, source, request):
 @answer(
     "8.8",
     misconception="a client has one command under way, and that is enough",
-    rejected_by="a leader puts each command into the next free slot",
+    rejected_by="proposes_in_next_slot",
 )
 def on_request(self, source, request):
     if self.answer_again(request.command):
@@ -567,7 +567,7 @@ def on_request(self, source, request):
         self.send(self.leader_id, request)
 
 
-@answer("8.6", misconception="a no-op counts less than a command", rejected_by="holes are filled with no-ops")
+@answer("8.6", misconception="a no-op counts less than a command", rejected_by="recovers_holes")
 def recover(self):
     best = {}
     for promise in self.promises.values():
@@ -580,7 +580,7 @@ def recover(self):
         self.propose(slot, best[slot].command if slot in best else NO_OP)
 
 
-@answer("8.6", misconception="what was executed need not be chosen again", rejected_by="what is applied is left alone")
+@answer("8.6", misconception="what was executed need not be chosen again", rejected_by="recovers_after_the_applied")
 def recover(self):
     votes = sorted((vote for one in self.promises.values() for vote in one.votes), key=lambda vote: vote.ballot)
     best = {vote.slot: vote.command for vote in votes}
@@ -602,7 +602,7 @@ def recover(self):
         self.propose(slot, best.get(slot, NO_OP))
 
 
-@answer("8.7", misconception="the last slot that was applied may be kept again", rejected_by="copies change nothing")
+@answer("8.7", misconception="the last slot that was applied may be kept again", rejected_by="applies_once")
 def on_chosen(self, slot, command):
     if slot < self.applied:
         return
@@ -612,7 +612,7 @@ def on_chosen(self, slot, command):
         self.execute(self.chosen[self.applied])
 
 
-@answer("8.7", misconception="first count, then execute", rejected_by="slots are applied in order, without a gap, as soon as they can be")
+@answer("8.7", misconception="first count, then execute", rejected_by="applies_in_order")
 def on_chosen(self, slot, command):
     if slot <= self.applied:
         return
@@ -625,7 +625,7 @@ def on_chosen(self, slot, command):
         self.execute(one)
 
 
-@answer("8.9", misconception="only a follower has promises to keep", rejected_by="the higher ballot is on the disk before anything is said")
+@answer("8.9", misconception="only a follower has promises to keep", rejected_by="outbid_is_saved")
 def step_down(self, ballot):
     if self.role is Role.FOLLOWER:
         self.storage.save(promised=ballot)
@@ -636,7 +636,7 @@ def step_down(self, ballot):
     self.set_timer("election", *ELECTION_MS)
 
 
-@answer("8.8", misconception="a command that was proposed once is in the log", rejected_by="a leader that is outbid stops leading")
+@answer("8.8", misconception="a command that was proposed once is in the log", rejected_by="outbid_leader_stops")
 def on_request(self, source, request):
     if self.answer_again(request.command):
         return
@@ -650,7 +650,7 @@ def on_request(self, source, request):
         self.send(self.leader_id, request)
 
 
-@answer("8.8", misconception="a request that was passed on has arrived", rejected_by="a follower passes a client's request on to its leader")
+@answer("8.8", misconception="a request that was passed on has arrived", rejected_by="passes_on")
 def on_request(self, source, request):
     if self.answer_again(request.command):
         return
@@ -666,7 +666,7 @@ def on_request(self, source, request):
 @answer(
     "8.8",
     misconception="what was proposed once needs no second proposal, whoever led meanwhile",
-    rejected_by="a leader puts each command into the next free slot",
+    rejected_by="proposes_in_next_slot",
 )
 def on_request(self, source, request):
     if self.answer_again(request.command):
@@ -682,7 +682,7 @@ def on_request(self, source, request):
         self.send(self.leader_id, request)
 
 
-@answer("8.9", misconception="with a proposal goes the vote for it", rejected_by="a leader that is outbid stops leading")
+@answer("8.9", misconception="with a proposal goes the vote for it", rejected_by="outbid_leader_stops")
 def step_down(self, ballot):
     self.promised = ballot
     self.accepted = {slot: vote for slot, vote in self.accepted.items() if slot not in self.proposals}
@@ -696,7 +696,7 @@ def step_down(self, ballot):
 @answer(
     "8.9",
     misconception="one promise to a leader holds for all its ballots",
-    rejected_by="a leader that is outbid stops leading",
+    rejected_by="outbid_leader_stops",
 )
 def step_down(self, ballot):
     self.promised = ballot
@@ -709,14 +709,14 @@ def step_down(self, ballot):
     self.set_timer("election", *ELECTION_MS)
 
 
-@answer("8.10", misconception="what all have applied is what I have applied", rejected_by="the map and the answers stay")
+@answer("8.10", misconception="what all have applied is what I have applied", rejected_by="forgets_no_results")
 def forget(self, slot):
     self.accepted = {at: vote for at, vote in self.accepted.items() if at > slot}
     self.chosen = {at: command for at, command in self.chosen.items() if at > slot}
     self.storage.save(accepted=self.votes_from(0), chosen=tuple(sorted(self.chosen.items())), applied=slot)
 
 
-@answer("8.6", misconception="what a majority has voted for is chosen, in whatever ballots", rejected_by="in every slot the vote of the highest ballot is proposed again")
+@answer("8.6", misconception="what a majority has voted for is chosen, in whatever ballots", rejected_by="recovers_votes")
 def recover(self):
     votes = sorted((vote for one in self.promises.values() for vote in one.votes), key=lambda vote: vote.ballot)
     best = {vote.slot: vote.command for vote in votes}
@@ -734,7 +734,7 @@ def recover(self):
 @answer(
     "8.6",
     misconception="what it proposed when it led before need not be proposed again",
-    rejected_by="a leader that nothing stands in the way of begins at slot 1",
+    rejected_by="recovers_nothing",
 )
 def recover(self):
     self.tried = getattr(self, "tried", set())
@@ -1252,6 +1252,6 @@ def on_request(self, source, request):
 edit(
     "8.6",
     misconception="only the leader's own promise is read",
-    rejected_by="in every slot the vote of the highest ballot is proposed again",
+    rejected_by="recovers_votes",
     replace=[("self.promises.values()", "[self.promises[self.id]]")],
 )

@@ -5,33 +5,33 @@ from grading.authoring.answers import answer
 # -- 9.1 -------------------------------------------------------------------------------------------
 
 
-@answer("9.1", misconception="a newer request replaces an older vote", rejected_by="one vote per term")
+@answer("9.1", misconception="a newer request replaces an older vote", rejected_by="votes_once_per_term")
 def grants_vote(self, request):
     return request.term == self.current_term and self.up_to_date(request)
 
 
-@answer("9.1", misconception="a vote that was given is spent", rejected_by="a vote may be given again to the same candidate")
+@answer("9.1", misconception="a vote that was given is spent", rejected_by="repeats_a_vote")
 def grants_vote(self, request):
     return request.term == self.current_term and self.voted_for is None and self.up_to_date(request)
 
 
-@answer("9.1", misconception="every request belongs to the present", rejected_by="a candidate of an older term gets no vote")
+@answer("9.1", misconception="every request belongs to the present", rejected_by="refuses_older_terms")
 def grants_vote(self, request):
     return self.voted_for in (None, request.candidate_id) and self.up_to_date(request)
 
 
-@answer("9.1", misconception="who asks first is right, whatever it knows", rejected_by="a candidate whose log is behind gets no vote")
+@answer("9.1", misconception="who asks first is right, whatever it knows", rejected_by="refuses_shorter_logs")
 def grants_vote(self, request):
     return request.term == self.current_term and self.voted_for in (None, request.candidate_id)
 
 
-@answer("9.1", misconception="the longer log is the newer one", rejected_by="a candidate whose log is behind gets no vote")
+@answer("9.1", misconception="the longer log is the newer one", rejected_by="refuses_shorter_logs")
 def grants_vote(self, request):
     free = self.voted_for in (None, request.candidate_id)
     return request.term == self.current_term and free and request.last_log_index >= len(self.log)
 
 
-@answer("9.1", misconception="equal is not good enough", rejected_by="a candidate whose log is behind gets no vote")
+@answer("9.1", misconception="equal is not good enough", rejected_by="refuses_shorter_logs")
 def grants_vote(self, request):
     free = self.voted_for in (None, request.candidate_id)
     mine = (self.last_log_term, self.last_log_index)
@@ -40,7 +40,7 @@ def grants_vote(self, request):
     return request.term == self.current_term and free and (newer or empty)
 
 
-@answer("9.1", misconception="asking is voting", rejected_by="a candidate whose log is behind gets no vote")
+@answer("9.1", misconception="asking is voting", rejected_by="refuses_shorter_logs")
 def grants_vote(self, request):
     if request.term < self.current_term or self.voted_for not in (None, request.candidate_id):
         return False
@@ -48,7 +48,7 @@ def grants_vote(self, request):
     return self.up_to_date(request)
 
 
-@answer("9.1", misconception="who decides writes it down", rejected_by="it answers, and changes nothing")
+@answer("9.1", misconception="who decides writes it down", rejected_by="only_answers")
 def grants_vote(self, request):
     free = self.voted_for in (None, request.candidate_id)
     granted = request.term >= self.current_term and free and self.up_to_date(request)
@@ -60,7 +60,7 @@ def grants_vote(self, request):
 # -- 9.2 -------------------------------------------------------------------------------------------
 
 
-@answer("9.2", misconception="the term is enough to save", rejected_by="term and vote are saved before anyone is asked")
+@answer("9.2", misconception="the term is enough to save", rejected_by="candidate_saves_first")
 def stand_for_election(self):
     self.current_term += 1
     self.voted_for, self.votes = self.id, {self.id}
@@ -70,7 +70,7 @@ def stand_for_election(self):
     self.broadcast(RequestVote(self.current_term, self.id, self.last_log_index, self.last_log_term))
 
 
-@answer("9.2", misconception="ask now, save when there is time", rejected_by="term and vote are saved before anyone is asked")
+@answer("9.2", misconception="ask now, save when there is time", rejected_by="candidate_saves_first")
 def stand_for_election(self):
     self.current_term += 1
     self.voted_for, self.votes = self.id, {self.id}
@@ -80,7 +80,7 @@ def stand_for_election(self):
     self.storage.save(current_term=self.current_term, voted_for=self.voted_for)
 
 
-@answer("9.2", misconception="an election needs no term of its own", rejected_by="a candidate goes to the next term and votes for itself")
+@answer("9.2", misconception="an election needs no term of its own", rejected_by="candidate_votes_for_itself")
 def stand_for_election(self):
     self.voted_for, self.votes = self.id, {self.id}
     self.role, self.leader_id = Role.CANDIDATE, None
@@ -89,7 +89,7 @@ def stand_for_election(self):
     self.broadcast(RequestVote(self.current_term, self.id, self.last_log_index, self.last_log_term))
 
 
-@answer("9.2", misconception="the vote of a candidate is still free", rejected_by="a candidate goes to the next term and votes for itself")
+@answer("9.2", misconception="the vote of a candidate is still free", rejected_by="candidate_votes_for_itself")
 def stand_for_election(self):
     self.current_term += 1
     self.voted_for, self.votes = None, {self.id}
@@ -99,7 +99,7 @@ def stand_for_election(self):
     self.broadcast(RequestVote(self.current_term, self.id, self.last_log_index, self.last_log_term))
 
 
-@answer("9.2", misconception="the votes of the last election are not lost", rejected_by="a vote of an earlier term does not count")
+@answer("9.2", misconception="the votes of the last election are not lost", rejected_by="stale_votes_do_not_count")
 def stand_for_election(self):
     self.current_term += 1
     self.voted_for = self.id
@@ -110,7 +110,7 @@ def stand_for_election(self):
     self.broadcast(RequestVote(self.current_term, self.id, self.last_log_index, self.last_log_term))
 
 
-@answer("9.2", misconception="a candidate that waits long enough wins", rejected_by="if nobody wins, it stands again")
+@answer("9.2", misconception="a candidate that waits long enough wins", rejected_by="candidate_stands_again")
 def stand_for_election(self):
     self.current_term += 1
     self.voted_for, self.votes = self.id, {self.id}
@@ -119,7 +119,7 @@ def stand_for_election(self):
     self.broadcast(RequestVote(self.current_term, self.id, self.last_log_index, self.last_log_term))
 
 
-@answer("9.2", misconception="impatience wins", rejected_by="candidates do not all wait equally long")
+@answer("9.2", misconception="impatience wins", rejected_by="candidate_waits_randomly")
 def stand_for_election(self):
     self.current_term += 1
     self.voted_for, self.votes = self.id, {self.id}
@@ -129,7 +129,7 @@ def stand_for_election(self):
     self.broadcast(RequestVote(self.current_term, self.id, self.last_log_index, self.last_log_term))
 
 
-@answer("9.2", misconception="the log is for part two", rejected_by="it asks every other node for its vote")
+@answer("9.2", misconception="the log is for part two", rejected_by="candidate_asks_everyone")
 def stand_for_election(self):
     self.current_term += 1
     self.voted_for, self.votes = self.id, {self.id}
@@ -139,7 +139,7 @@ def stand_for_election(self):
     self.broadcast(RequestVote(self.current_term, self.id, 0, 0))
 
 
-@answer("9.2", misconception="a majority is asked, and that is enough", rejected_by="it asks every other node for its vote")
+@answer("9.2", misconception="a majority is asked, and that is enough", rejected_by="candidate_asks_everyone")
 def stand_for_election(self):
     self.current_term += 1
     self.voted_for, self.votes = self.id, {self.id}
@@ -150,7 +150,7 @@ def stand_for_election(self):
         self.send(peer, RequestVote(self.current_term, self.id, self.last_log_index, self.last_log_term))
 
 
-@answer("9.2", misconception="the old leader leads until the next is known", rejected_by="no leader is named for a term that has none")
+@answer("9.2", misconception="the old leader leads until the next is known", rejected_by="names_no_stale_leader")
 def stand_for_election(self):
     self.current_term += 1
     self.voted_for, self.votes = self.id, {self.id}
@@ -163,7 +163,7 @@ def stand_for_election(self):
 @answer(
     "9.2",
     misconception="how far the log goes is looked up once",
-    rejected_by="it asks every other node for its vote",
+    rejected_by="candidate_asks_everyone",
 )
 def stand_for_election(self):
     self.current_term += 1
@@ -195,7 +195,7 @@ def stand_for_election(self):
 # -- 9.3 -------------------------------------------------------------------------------------------
 
 
-@answer("9.3", misconception="every answer that arrives is a vote", rejected_by="a vote that comes twice is one vote")
+@answer("9.3", misconception="every answer that arrives is a vote", rejected_by="copies_do_not_count")
 def on_request_vote_reply(self, source, reply):
     if self.role is Role.CANDIDATE and reply.term == self.current_term and reply.vote_granted:
         self.votes = [*self.votes, source]
@@ -203,7 +203,7 @@ def on_request_vote_reply(self, source, reply):
             self.become_leader()
 
 
-@answer("9.3", misconception="an answer belongs to the present election", rejected_by="a vote of an earlier term does not count")
+@answer("9.3", misconception="an answer belongs to the present election", rejected_by="stale_votes_do_not_count")
 def on_request_vote_reply(self, source, reply):
     if self.role is Role.CANDIDATE and reply.vote_granted:
         self.votes.add(source)
@@ -211,7 +211,7 @@ def on_request_vote_reply(self, source, reply):
             self.become_leader()
 
 
-@answer("9.3", misconception="whoever answers agrees", rejected_by="a refusal is not a vote")
+@answer("9.3", misconception="whoever answers agrees", rejected_by="refusals_do_not_count")
 def on_request_vote_reply(self, source, reply):
     if self.role is Role.CANDIDATE and reply.term == self.current_term:
         self.votes.add(source)
@@ -219,7 +219,7 @@ def on_request_vote_reply(self, source, reply):
             self.become_leader()
 
 
-@answer("9.3", misconception="half is a majority", rejected_by="more than half of all nodes make a leader, and no fewer")
+@answer("9.3", misconception="half is a majority", rejected_by="majority_wins")
 def on_request_vote_reply(self, source, reply):
     if self.role is Role.CANDIDATE and reply.term == self.current_term and reply.vote_granted:
         self.votes.add(source)
@@ -227,7 +227,7 @@ def on_request_vote_reply(self, source, reply):
             self.become_leader()
 
 
-@answer("9.3", misconception="a majority of the others", rejected_by="more than half of all nodes make a leader, and no fewer")
+@answer("9.3", misconception="a majority of the others", rejected_by="majority_wins")
 def on_request_vote_reply(self, source, reply):
     if self.role is Role.CANDIDATE and reply.term == self.current_term and reply.vote_granted:
         self.votes.add(source)
@@ -235,7 +235,7 @@ def on_request_vote_reply(self, source, reply):
             self.become_leader()
 
 
-@answer("9.3", misconception="everyone must agree", rejected_by="more than half of all nodes make a leader, and no fewer")
+@answer("9.3", misconception="everyone must agree", rejected_by="majority_wins")
 def on_request_vote_reply(self, source, reply):
     if self.role is Role.CANDIDATE and reply.term == self.current_term and reply.vote_granted:
         self.votes.add(source)
@@ -243,7 +243,7 @@ def on_request_vote_reply(self, source, reply):
             self.become_leader()
 
 
-@answer("9.3", misconception="a majority besides oneself", rejected_by="more than half of all nodes make a leader, and no fewer")
+@answer("9.3", misconception="a majority besides oneself", rejected_by="majority_wins")
 def on_request_vote_reply(self, source, reply):
     if self.role is Role.CANDIDATE and reply.term == self.current_term and reply.vote_granted:
         self.votes.add(source)
@@ -251,7 +251,7 @@ def on_request_vote_reply(self, source, reply):
             self.become_leader()
 
 
-@answer("9.3", misconception="a late vote confirms the leader", rejected_by="only a candidate is elected, and only once")
+@answer("9.3", misconception="a late vote confirms the leader", rejected_by="only_candidates_are_elected")
 def on_request_vote_reply(self, source, reply):
     if reply.term == self.current_term and reply.vote_granted:
         self.votes.add(source)
@@ -259,7 +259,7 @@ def on_request_vote_reply(self, source, reply):
             self.become_leader()
 
 
-@answer("9.3", misconception="to lead is a role, not a deed", rejected_by="more than half of all nodes make a leader, and no fewer")
+@answer("9.3", misconception="to lead is a role, not a deed", rejected_by="majority_wins")
 def on_request_vote_reply(self, source, reply):
     if self.role is Role.CANDIDATE and reply.term == self.current_term and reply.vote_granted:
         self.votes.add(source)
@@ -267,7 +267,7 @@ def on_request_vote_reply(self, source, reply):
             self.role, self.leader_id = Role.LEADER, self.id
 
 
-@answer("9.3", misconception="one refusal ends an election", rejected_by="a refusal is not a vote")
+@answer("9.3", misconception="one refusal ends an election", rejected_by="refusals_do_not_count")
 def on_request_vote_reply(self, source, reply):
     if self.role is not Role.CANDIDATE or reply.term != self.current_term:
         return
@@ -279,7 +279,7 @@ def on_request_vote_reply(self, source, reply):
         self.become_leader()
 
 
-@answer("9.3", misconception="the vote that makes the majority comes once", rejected_by="only a candidate is elected, and only once")
+@answer("9.3", misconception="the vote that makes the majority comes once", rejected_by="only_candidates_are_elected")
 def on_request_vote_reply(self, source, reply):
     if self.role is Role.FOLLOWER or reply.term != self.current_term or not reply.vote_granted:
         return
@@ -291,7 +291,7 @@ def on_request_vote_reply(self, source, reply):
 # -- 9.4 -------------------------------------------------------------------------------------------
 
 
-@answer("9.4", misconception="a vote is for ever", rejected_by="a higher term is taken over, and nobody has its vote yet")
+@answer("9.4", misconception="a vote is for ever", rejected_by="takes_over_higher_terms")
 def become_follower(self, term, leader_id=None):
     if term > self.current_term:
         self.current_term = term
@@ -301,7 +301,7 @@ def become_follower(self, term, leader_id=None):
     self.restart_election_timer()
 
 
-@answer("9.4", misconception="a follower has not voted", rejected_by="in its own term, its vote stays given")
+@answer("9.4", misconception="a follower has not voted", rejected_by="keeps_its_vote_in_its_term")
 def become_follower(self, term, leader_id=None):
     self.current_term, self.voted_for = term, None
     self.storage.save(current_term=term, voted_for=None)
@@ -310,7 +310,7 @@ def become_follower(self, term, leader_id=None):
     self.restart_election_timer()
 
 
-@answer("9.4", misconception="the leader has everyone's vote", rejected_by="a higher term is taken over, and nobody has its vote yet")
+@answer("9.4", misconception="the leader has everyone's vote", rejected_by="takes_over_higher_terms")
 def become_follower(self, term, leader_id=None):
     if term > self.current_term:
         self.current_term, self.voted_for = term, self.id
@@ -320,7 +320,7 @@ def become_follower(self, term, leader_id=None):
     self.restart_election_timer()
 
 
-@answer("9.4", misconception="only one's own elections need saving", rejected_by="a new term is saved before it is answered, whole or not at all")
+@answer("9.4", misconception="only one's own elections need saving", rejected_by="saves_the_new_term")
 def become_follower(self, term, leader_id=None):
     if term > self.current_term:
         self.current_term, self.voted_for = term, None
@@ -329,7 +329,7 @@ def become_follower(self, term, leader_id=None):
     self.restart_election_timer()
 
 
-@answer("9.4", misconception="two saves are as good as one", rejected_by="a new term is saved before it is answered, whole or not at all")
+@answer("9.4", misconception="two saves are as good as one", rejected_by="saves_the_new_term")
 def become_follower(self, term, leader_id=None):
     if term > self.current_term:
         self.current_term, self.voted_for = term, None
@@ -340,7 +340,7 @@ def become_follower(self, term, leader_id=None):
     self.restart_election_timer()
 
 
-@answer("9.4", misconception="a leader leads until it fails", rejected_by="whoever hears of a higher term follows")
+@answer("9.4", misconception="a leader leads until it fails", rejected_by="steps_down")
 def become_follower(self, term, leader_id=None):
     if term > self.current_term:
         self.current_term, self.voted_for = term, None
@@ -350,7 +350,7 @@ def become_follower(self, term, leader_id=None):
         self.restart_election_timer()
 
 
-@answer("9.4", misconception="a timer stops when its reason is gone", rejected_by="whoever hears of a higher term follows")
+@answer("9.4", misconception="a timer stops when its reason is gone", rejected_by="steps_down")
 def become_follower(self, term, leader_id=None):
     if term > self.current_term:
         self.current_term, self.voted_for = term, None
@@ -359,7 +359,7 @@ def become_follower(self, term, leader_id=None):
     self.restart_election_timer()
 
 
-@answer("9.4", misconception="the election timer is always running", rejected_by="a heartbeat restarts the election timer")
+@answer("9.4", misconception="the election timer is always running", rejected_by="heartbeats_restart_the_timer")
 def become_follower(self, term, leader_id=None):
     if term > self.current_term:
         self.current_term, self.voted_for = term, None
@@ -368,7 +368,7 @@ def become_follower(self, term, leader_id=None):
     self.cancel_timer("heartbeat")
 
 
-@answer("9.4", misconception="an old leader has nothing to wait for", rejected_by="whoever hears of a higher term follows")
+@answer("9.4", misconception="an old leader has nothing to wait for", rejected_by="steps_down")
 def become_follower(self, term, leader_id=None):
     if term > self.current_term:
         self.current_term, self.voted_for = term, None
@@ -379,7 +379,7 @@ def become_follower(self, term, leader_id=None):
         self.restart_election_timer()
 
 
-@answer("9.4", misconception="who led can be asked afterwards", rejected_by="whoever hears of a higher term follows")
+@answer("9.4", misconception="who led can be asked afterwards", rejected_by="steps_down")
 def become_follower(self, term, leader_id=None):
     if term > self.current_term:
         self.current_term, self.voted_for = term, None
@@ -390,7 +390,7 @@ def become_follower(self, term, leader_id=None):
         self.restart_election_timer()
 
 
-@answer("9.4", misconception="a candidate stays one until it has lost", rejected_by="a candidate gives way to the leader of its term")
+@answer("9.4", misconception="a candidate stays one until it has lost", rejected_by="candidate_gives_way")
 def become_follower(self, term, leader_id=None):
     if term > self.current_term:
         self.current_term, self.voted_for = term, None
@@ -401,7 +401,7 @@ def become_follower(self, term, leader_id=None):
     self.restart_election_timer()
 
 
-@answer("9.4", misconception="the last leader is still the leader", rejected_by="no leader is named for a term that has none")
+@answer("9.4", misconception="the last leader is still the leader", rejected_by="names_no_stale_leader")
 def become_follower(self, term, leader_id=None):
     if term > self.current_term:
         self.current_term, self.voted_for = term, None
@@ -436,7 +436,7 @@ def become_follower(self, term, leader_id=None):
     self.restart_election_timer()
 
 
-@answer("9.4", misconception="only a new term is news", rejected_by="a heartbeat restarts the election timer")
+@answer("9.4", misconception="only a new term is news", rejected_by="heartbeats_restart_the_timer")
 def become_follower(self, term, leader_id=None):
     self.role, self.leader_id = Role.FOLLOWER, leader_id
     if term > self.current_term:
@@ -446,7 +446,7 @@ def become_follower(self, term, leader_id=None):
         self.restart_election_timer()
 
 
-@answer("9.4", misconception="the term first, the vote when it is needed", rejected_by="a new term is saved before it is answered, whole or not at all")
+@answer("9.4", misconception="the term first, the vote when it is needed", rejected_by="saves_the_new_term")
 def become_follower(self, term, leader_id=None):
     if term > self.current_term:
         self.current_term, self.voted_for = term, None
@@ -457,7 +457,7 @@ def become_follower(self, term, leader_id=None):
     self.restart_election_timer()
 
 
-@answer("9.4", misconception="only a higher term ends a leader's work", rejected_by="a leader may have to go without a higher term")
+@answer("9.4", misconception="only a higher term ends a leader's work", rejected_by="removed_leader_follows")
 def become_follower(self, term, leader_id=None):
     was_leader = self.role is Role.LEADER
     if term > self.current_term:
@@ -472,7 +472,7 @@ def become_follower(self, term, leader_id=None):
 @answer(
     "9.1",
     misconception="whose log was behind once is refused for ever",
-    rejected_by="a candidate whose log is behind gets no vote",
+    rejected_by="refuses_shorter_logs",
 )
 def grants_vote(self, request):
     if not hasattr(self, "behind"):
@@ -483,7 +483,7 @@ def grants_vote(self, request):
     return request.term == self.current_term and free and request.candidate_id not in self.behind
 
 
-@answer("9.3", misconception="a vote can be noted before it is looked at", rejected_by="a vote of an earlier term does not count")
+@answer("9.3", misconception="a vote can be noted before it is looked at", rejected_by="stale_votes_do_not_count")
 def on_request_vote_reply(self, source, reply):
     if reply.vote_granted:
         self.votes.add(source)
@@ -492,7 +492,7 @@ def on_request_vote_reply(self, source, reply):
         self.become_leader()
 
 
-@answer("9.3", misconception="a refusal takes the vote back", rejected_by="a refusal is not a vote")
+@answer("9.3", misconception="a refusal takes the vote back", rejected_by="refusals_do_not_count")
 def on_request_vote_reply(self, source, reply):
     if self.role is not Role.CANDIDATE or reply.term != self.current_term:
         return
@@ -507,7 +507,7 @@ def on_request_vote_reply(self, source, reply):
 @answer(
     "9.3",
     misconception="who has won an election once needs no other",
-    rejected_by="only a candidate is elected, and only once",
+    rejected_by="only_candidates_are_elected",
 )
 def on_request_vote_reply(self, source, reply):
     if self.role is not Role.CANDIDATE or reply.term != self.current_term or not reply.vote_granted:
@@ -518,7 +518,7 @@ def on_request_vote_reply(self, source, reply):
         self.become_leader()
 
 
-@answer("9.4", misconception="a candidate waits already", rejected_by="a heartbeat restarts the election timer")
+@answer("9.4", misconception="a candidate waits already", rejected_by="heartbeats_restart_the_timer")
 def become_follower(self, term, leader_id=None):
     if term > self.current_term:
         self.current_term, self.voted_for = term, None
@@ -529,7 +529,7 @@ def become_follower(self, term, leader_id=None):
     self.cancel_timer("heartbeat")
 
 
-@answer("9.4", misconception="who follows waits the shortest time", rejected_by="a heartbeat restarts the election timer")
+@answer("9.4", misconception="who follows waits the shortest time", rejected_by="heartbeats_restart_the_timer")
 def become_follower(self, term, leader_id=None):
     if term > self.current_term:
         self.current_term, self.voted_for = term, None
@@ -539,7 +539,7 @@ def become_follower(self, term, leader_id=None):
     self.set_timer("election", ELECTION_MS[0])
 
 
-@answer("9.4", misconception="within a term the leader stays known", rejected_by="a leader may have to go without a higher term")
+@answer("9.4", misconception="within a term the leader stays known", rejected_by="removed_leader_follows")
 def become_follower(self, term, leader_id=None):
     if term > self.current_term:
         self.current_term, self.voted_for, self.leader_id = term, None, None
@@ -549,7 +549,7 @@ def become_follower(self, term, leader_id=None):
     self.restart_election_timer()
 
 
-@answer("9.4", misconception="a new term begins with a vote for the last leader", rejected_by="a new term is saved before it is answered, whole or not at all")
+@answer("9.4", misconception="a new term begins with a vote for the last leader", rejected_by="saves_the_new_term")
 def become_follower(self, term, leader_id=None):
     if term > self.current_term:
         self.storage.save(current_term=term, voted_for=self.leader_id)
@@ -563,7 +563,7 @@ def become_follower(self, term, leader_id=None):
 @answer(
     "9.4",
     misconception="the timer of a deposed leader is set the first time, and runs from then on",
-    rejected_by="whoever hears of a higher term follows",
+    rejected_by="steps_down",
 )
 def become_follower(self, term, leader_id=None):
     if term > self.current_term:
@@ -580,7 +580,7 @@ def become_follower(self, term, leader_id=None):
 @answer(
     "9.4",
     misconception="the highest term that others told is the one to compare with",
-    rejected_by="in its own term, its vote stays given",
+    rejected_by="keeps_its_vote_in_its_term",
 )
 def become_follower(self, term, leader_id=None):
     if term > getattr(self, "told", self.current_term):

@@ -8,7 +8,7 @@ from grading.authoring.answers import answer
 @answer(
     "9.5",
     misconception="what a request says is the whole log",
-    rejected_by="an old or repeated request takes nothing away (OldMessages)",
+    rejected_by="old_requests_drop_nothing",
 )
 def take_entries(self, request):
     prev = request.prev_log_index
@@ -21,7 +21,7 @@ def take_entries(self, request):
 @answer(
     "9.5",
     misconception="a heartbeat leaves the log alone, any other request is the whole log",
-    rejected_by="an old or repeated request takes nothing away (OldMessages)",
+    rejected_by="old_requests_drop_nothing",
 )
 def take_entries(self, request):
     prev = request.prev_log_index
@@ -35,7 +35,7 @@ def take_entries(self, request):
 @answer(
     "9.5",
     misconception="if there is an entry before, it is the right one",
-    rejected_by="what does not fit is refused, and changes nothing (FollowerCheckMsgAppend)",
+    rejected_by="refuses_what_does_not_fit",
 )
 def take_entries(self, request):
     prev = request.prev_log_index
@@ -51,7 +51,7 @@ def take_entries(self, request):
 @answer(
     "9.5",
     misconception="only the entry that conflicts is wrong",
-    rejected_by="what conflicts is dropped with all after it",
+    rejected_by="drops_what_conflicts",
 )
 def take_entries(self, request):
     prev = request.prev_log_index
@@ -65,7 +65,7 @@ def take_entries(self, request):
 @answer(
     "9.5",
     misconception="the whole log agrees if the request fits",
-    rejected_by="an old or repeated request takes nothing away (OldMessages)",
+    rejected_by="old_requests_drop_nothing",
 )
 def take_entries(self, request):
     prev = request.prev_log_index
@@ -81,7 +81,7 @@ def take_entries(self, request):
 @answer(
     "9.5",
     misconception="what is there already is right",
-    rejected_by="what conflicts is dropped with all after it",
+    rejected_by="drops_what_conflicts",
 )
 def take_entries(self, request):
     prev = request.prev_log_index
@@ -95,7 +95,7 @@ def take_entries(self, request):
 @answer(
     "9.5",
     misconception="what does not fit may go at once",
-    rejected_by="what does not fit is refused, and changes nothing (FollowerCheckMsgAppend)",
+    rejected_by="refuses_what_does_not_fit",
 )
 def take_entries(self, request):
     prev = request.prev_log_index
@@ -129,7 +129,7 @@ def take_entries(self, request):
 @answer(
     "9.5",
     misconception="a request from the beginning begins a new log",
-    rejected_by="an old or repeated request takes nothing away (OldMessages)",
+    rejected_by="old_requests_drop_nothing",
 )
 def take_entries(self, request):
     prev = request.prev_log_index
@@ -150,7 +150,7 @@ def take_entries(self, request):
 @answer(
     "9.5",
     misconception="a heartbeat says nothing about the log",
-    rejected_by="what is new is appended (FollowerAppendEntries)",
+    rejected_by="appends_what_is_new",
 )
 def take_entries(self, request):
     prev = request.prev_log_index
@@ -168,7 +168,7 @@ def take_entries(self, request):
 @answer(
     "9.5",
     misconception="the leader will find out itself what is wrong",
-    rejected_by="what does not fit is refused, and changes nothing (FollowerCheckMsgAppend)",
+    rejected_by="refuses_what_does_not_fit",
 )
 def take_entries(self, request):
     prev = request.prev_log_index
@@ -184,7 +184,7 @@ def take_entries(self, request):
 @answer(
     "9.5",
     misconception="one conflict, one correction: the next request brings the rest",
-    rejected_by="what is new is appended (FollowerAppendEntries)",
+    rejected_by="appends_what_is_new",
 )
 def take_entries(self, request):
     prev = request.prev_log_index
@@ -201,7 +201,7 @@ def take_entries(self, request):
 @answer(
     "9.5",
     misconception="equal terms at the end mean equal logs",
-    rejected_by="what does not fit is refused, and changes nothing (FollowerCheckMsgAppend)",
+    rejected_by="refuses_what_does_not_fit",
 )
 def take_entries(self, request):
     prev = request.prev_log_index
@@ -214,7 +214,7 @@ def take_entries(self, request):
     return AppendEntriesReply(self.current_term, True, prev + len(request.entries))
 
 
-@answer("9.5", misconception="the same command is the same entry", rejected_by="what conflicts is dropped with all after it")
+@answer("9.5", misconception="the same command is the same entry", rejected_by="drops_what_conflicts")
 def take_entries(self, request):
     prev = request.prev_log_index
     if self.term_at(prev) != request.prev_log_term:
@@ -233,7 +233,7 @@ def take_entries(self, request):
 @answer(
     "9.6",
     misconception="prev is where the new entries begin",
-    rejected_by="a new leader asks everyone whether the logs agree",
+    rejected_by="greets_with_its_last_entry",
 )
 def news_for(self, peer):
     prev = min(self.next_index[peer], self.last_log_index)
@@ -244,7 +244,7 @@ def news_for(self, peer):
 @answer(
     "9.6",
     misconception="next_index is the last entry that the follower has",
-    rejected_by="entries from next_index on are sent, and what comes right before them (LeaderStartReplication)",
+    rejected_by="sends_from_next_index",
 )
 def news_for(self, peer):
     prev = self.next_index[peer] - 1
@@ -255,7 +255,7 @@ def news_for(self, peer):
 @answer(
     "9.6",
     misconception="the leader's last term is the term before the news",
-    rejected_by="entries from next_index on are sent, and what comes right before them (LeaderStartReplication)",
+    rejected_by="sends_from_next_index",
 )
 def news_for(self, peer):
     prev = self.next_index[peer] - 1
@@ -266,7 +266,7 @@ def news_for(self, peer):
 @answer(
     "9.6",
     misconception="followers find out by themselves what is committed",
-    rejected_by="every message says how far the log is committed",
+    rejected_by="says_what_is_committed",
 )
 def news_for(self, peer):
     prev = self.next_index[peer] - 1
@@ -277,7 +277,7 @@ def news_for(self, peer):
 @answer(
     "9.6",
     misconception="better too much than too little: the whole log, always",
-    rejected_by="a new leader asks everyone whether the logs agree",
+    rejected_by="greets_with_its_last_entry",
 )
 def news_for(self, peer):
     return AppendEntries(self.current_term, self.id, 0, 0, self.entries_from(1)[:BATCH_MAX], self.commit_index)
@@ -286,7 +286,7 @@ def news_for(self, peer):
 @answer(
     "9.6",
     misconception="one entry a message",
-    rejected_by="entries from next_index on are sent, and what comes right before them (LeaderStartReplication)",
+    rejected_by="sends_from_next_index",
 )
 def news_for(self, peer):
     prev = self.next_index[peer] - 1
@@ -297,7 +297,7 @@ def news_for(self, peer):
 @answer(
     "9.6",
     misconception="a message is as long as it has to be",
-    rejected_by="one message has at most BATCH_MAX entries, and as many as there are",
+    rejected_by="sends_batches",
 )
 def news_for(self, peer):
     prev = self.next_index[peer] - 1
@@ -308,7 +308,7 @@ def news_for(self, peer):
 @answer(
     "9.6",
     misconception="what the leader has is committed",
-    rejected_by="every message says how far the log is committed",
+    rejected_by="says_what_is_committed",
 )
 def news_for(self, peer):
     prev = self.next_index[peer] - 1
@@ -319,7 +319,7 @@ def news_for(self, peer):
 @answer(
     "9.6",
     misconception="the newest entries are the most urgent",
-    rejected_by="one message has at most BATCH_MAX entries, and as many as there are",
+    rejected_by="sends_batches",
 )
 def news_for(self, peer):
     prev = self.next_index[peer] - 1
@@ -333,7 +333,7 @@ def news_for(self, peer):
 @answer(
     "9.7",
     misconception="a success means that the follower has everything",
-    rejected_by="a success raises match_index and next_index",
+    rejected_by="learns_from_success",
 )
 def note_reply(self, source, reply):
     if self.role is not Role.LEADER or reply.term != self.current_term:
@@ -349,7 +349,7 @@ def note_reply(self, source, reply):
 @answer(
     "9.7",
     misconception="the last answer is the newest",
-    rejected_by="answers that come late take nothing back (OldMessages)",
+    rejected_by="late_answers_take_nothing_back",
 )
 def note_reply(self, source, reply):
     if self.role is not Role.LEADER or reply.term != self.current_term:
@@ -364,7 +364,7 @@ def note_reply(self, source, reply):
 @answer(
     "9.7",
     misconception="one step back at a time",
-    rejected_by="a refusal skips the whole term at once",
+    rejected_by="backs_up_fast",
 )
 def note_reply(self, source, reply):
     if self.role is not Role.LEADER or reply.term != self.current_term:
@@ -379,7 +379,7 @@ def note_reply(self, source, reply):
 @answer(
     "9.7",
     misconception="every answer is an answer to this leader",
-    rejected_by="an answer of an older term teaches nothing",
+    rejected_by="ignores_answers_of_older_terms",
 )
 def note_reply(self, source, reply):
     if self.role is not Role.LEADER:
@@ -395,7 +395,7 @@ def note_reply(self, source, reply):
 @answer(
     "9.7",
     misconception="only refusals can be old",
-    rejected_by="an answer of an older term teaches nothing",
+    rejected_by="ignores_answers_of_older_terms",
 )
 def note_reply(self, source, reply):
     if self.role is not Role.LEADER or (reply.term != self.current_term and not reply.success):
@@ -411,7 +411,7 @@ def note_reply(self, source, reply):
 @answer(
     "9.7",
     misconception="only a leader gets answers",
-    rejected_by="an answer of an older term teaches nothing",
+    rejected_by="ignores_answers_of_older_terms",
 )
 def note_reply(self, source, reply):
     if reply.term != self.current_term:
@@ -427,7 +427,7 @@ def note_reply(self, source, reply):
 @answer(
     "9.7",
     misconception="a follower that refuses has nothing",
-    rejected_by="answers that come late take nothing back (OldMessages)",
+    rejected_by="late_answers_take_nothing_back",
 )
 def note_reply(self, source, reply):
     if self.role is not Role.LEADER or reply.term != self.current_term:
@@ -443,7 +443,7 @@ def note_reply(self, source, reply):
 @answer(
     "9.7",
     misconception="before the conflict means one further back",
-    rejected_by="a refusal skips the whole term at once",
+    rejected_by="backs_up_fast",
 )
 def note_reply(self, source, reply):
     if self.role is not Role.LEADER or reply.term != self.current_term:
@@ -459,7 +459,7 @@ def note_reply(self, source, reply):
 @answer(
     "9.7",
     misconception="next is what it has",
-    rejected_by="a success raises match_index and next_index",
+    rejected_by="learns_from_success",
 )
 def note_reply(self, source, reply):
     if self.role is not Role.LEADER or reply.term != self.current_term:
@@ -475,7 +475,7 @@ def note_reply(self, source, reply):
 @answer(
     "9.7",
     misconception="start over when in doubt",
-    rejected_by="a refusal skips the whole term at once",
+    rejected_by="backs_up_fast",
 )
 def note_reply(self, source, reply):
     if self.role is not Role.LEADER or reply.term != self.current_term:
@@ -490,7 +490,7 @@ def note_reply(self, source, reply):
 @answer(
     "9.7",
     misconception="a refusal is true for ever",
-    rejected_by="answers that come late take nothing back (OldMessages)",
+    rejected_by="late_answers_take_nothing_back",
 )
 def note_reply(self, source, reply):
     if self.role is not Role.LEADER or reply.term != self.current_term:
@@ -505,7 +505,7 @@ def note_reply(self, source, reply):
 @answer(
     "9.7",
     misconception="the follower knows best where to go on",
-    rejected_by="answers that come late take nothing back (OldMessages)",
+    rejected_by="late_answers_take_nothing_back",
 )
 def note_reply(self, source, reply):
     if self.role is not Role.LEADER or reply.term != self.current_term:
@@ -520,7 +520,7 @@ def note_reply(self, source, reply):
 @answer(
     "9.7",
     misconception="matching is enough, the rest will follow",
-    rejected_by="a success raises match_index and next_index",
+    rejected_by="learns_from_success",
 )
 def note_reply(self, source, reply):
     if self.role is not Role.LEADER or reply.term != self.current_term:
@@ -532,7 +532,7 @@ def note_reply(self, source, reply):
         self.next_index[source] = max(back, self.match_index[source] + 1)
 
 
-@answer("9.7", misconception="whoever refuses must be asked again at once", rejected_by="a refusal skips the whole term at once")
+@answer("9.7", misconception="whoever refuses must be asked again at once", rejected_by="backs_up_fast")
 def note_reply(self, source, reply):
     if self.role is not Role.LEADER or reply.term < self.current_term:
         return
@@ -551,7 +551,7 @@ def note_reply(self, source, reply):
 @answer(
     "9.8",
     misconception="a majority has it, so it stays",
-    rejected_by="copies of an older term's entry do not count (LeaderOnlyCommitsLogFromCurrentTerm)",
+    rejected_by="commits_its_own_term_only",
 )
 def committable(self):
     agree = sorted([self.last_log_index, *self.match_index.values()])
@@ -561,7 +561,7 @@ def committable(self):
 @answer(
     "9.8",
     misconception="half is a majority",
-    rejected_by="a majority is needed, and is enough (LeaderAcknowledgeCommit)",
+    rejected_by="commits_by_majority",
 )
 def committable(self):
     agree = sorted([self.last_log_index, *self.match_index.values()])
@@ -572,7 +572,7 @@ def committable(self):
 @answer(
     "9.8",
     misconception="a majority of the others",
-    rejected_by="a majority is needed, and is enough (LeaderAcknowledgeCommit)",
+    rejected_by="commits_by_majority",
 )
 def committable(self):
     agree = sorted(self.match_index.values())
@@ -583,7 +583,7 @@ def committable(self):
 @answer(
     "9.8",
     misconception="one copy is a copy",
-    rejected_by="a majority is needed, and is enough (LeaderAcknowledgeCommit)",
+    rejected_by="commits_by_majority",
 )
 def committable(self):
     index = max(self.match_index.values())
@@ -593,7 +593,7 @@ def committable(self):
 @answer(
     "9.8",
     misconception="everybody must have it",
-    rejected_by="a majority is needed, and is enough (LeaderAcknowledgeCommit)",
+    rejected_by="commits_by_majority",
 )
 def committable(self):
     agree = sorted([self.last_log_index, *self.match_index.values()])
@@ -616,7 +616,7 @@ def committable(self):
 @answer(
     "9.8",
     misconception="one after the other",
-    rejected_by="the highest such index counts",
+    rejected_by="commits_the_highest",
 )
 def committable(self):
     index = self.commit_index + 1
@@ -631,7 +631,7 @@ def committable(self):
 @answer(
     "9.8",
     misconception="an old entry blocks the way",
-    rejected_by="an entry of its own term commits all before it (CommitWithoutNewTermEntry)",
+    rejected_by="commits_what_precedes",
 )
 def committable(self):
     index = self.commit_index
@@ -646,7 +646,7 @@ def committable(self):
 @answer(
     "9.8",
     misconception="the term before the current one is new enough",
-    rejected_by="copies of an older term's entry do not count (LeaderOnlyCommitsLogFromCurrentTerm)",
+    rejected_by="commits_its_own_term_only",
 )
 def committable(self):
     agree = sorted([self.last_log_index, *self.match_index.values()])
@@ -655,7 +655,7 @@ def committable(self):
     return index if is_new else self.commit_index
 
 
-@answer("9.8", misconception="who counts writes it down", rejected_by="any number of nodes, any answers")
+@answer("9.8", misconception="who counts writes it down", rejected_by="any_commit")
 def committable(self):
     agree = sorted([self.last_log_index, *self.match_index.values()])
     index = agree[(len(agree) - 1) // 2]
@@ -670,7 +670,7 @@ def committable(self):
 @answer(
     "9.9",
     misconception="the leader says it, so it is committed here",
-    rejected_by="no further than the log is known to agree",
+    rejected_by="commits_what_is_verified",
 )
 def learn_commit(self, leader_commit, verified):
     self.commit_index = max(self.commit_index, leader_commit)
@@ -682,7 +682,7 @@ def learn_commit(self, leader_commit, verified):
 @answer(
     "9.9",
     misconception="what is in the log is the leader's",
-    rejected_by="no further than the log is known to agree",
+    rejected_by="commits_what_is_verified",
 )
 def learn_commit(self, leader_commit, verified):
     self.commit_index = max(self.commit_index, min(leader_commit, self.last_log_index))
@@ -694,7 +694,7 @@ def learn_commit(self, leader_commit, verified):
 @answer(
     "9.9",
     misconception="the last message is the newest",
-    rejected_by="commit_index never goes back",
+    rejected_by="commit_never_goes_back",
 )
 def learn_commit(self, leader_commit, verified):
     self.commit_index = min(leader_commit, verified)
@@ -706,7 +706,7 @@ def learn_commit(self, leader_commit, verified):
 @answer(
     "9.9",
     misconception="the book is written anew each time",
-    rejected_by="what the leader has committed is applied, in order, once (FollowerCommitEntry)",
+    rejected_by="applies_in_order",
 )
 def learn_commit(self, leader_commit, verified):
     self.commit_index = max(self.commit_index, min(leader_commit, verified))
@@ -718,7 +718,7 @@ def learn_commit(self, leader_commit, verified):
 @answer(
     "9.9",
     misconception="last_applied is the next one",
-    rejected_by="what the leader has committed is applied, in order, once (FollowerCommitEntry)",
+    rejected_by="applies_in_order",
 )
 def learn_commit(self, leader_commit, verified):
     self.commit_index = max(self.commit_index, min(leader_commit, verified))
@@ -730,7 +730,7 @@ def learn_commit(self, leader_commit, verified):
 @answer(
     "9.9",
     misconception="to commit is to apply",
-    rejected_by="what the leader has committed is applied, in order, once (FollowerCommitEntry)",
+    rejected_by="applies_in_order",
 )
 def learn_commit(self, leader_commit, verified):
     self.commit_index = max(self.commit_index, min(leader_commit, verified))
@@ -740,7 +740,7 @@ def learn_commit(self, leader_commit, verified):
 @answer(
     "9.9",
     misconception="only the newest entry is new",
-    rejected_by="what the leader has committed is applied, in order, once (FollowerCommitEntry)",
+    rejected_by="applies_in_order",
 )
 def learn_commit(self, leader_commit, verified):
     self.commit_index = max(self.commit_index, min(leader_commit, verified))
@@ -752,7 +752,7 @@ def learn_commit(self, leader_commit, verified):
 @answer(
     "9.9",
     misconception="the loop remembers where it was",
-    rejected_by="what the leader has committed is applied, in order, once (FollowerCommitEntry)",
+    rejected_by="applies_in_order",
 )
 def learn_commit(self, leader_commit, verified):
     self.commit_index = max(self.commit_index, min(leader_commit, verified))
@@ -763,7 +763,7 @@ def learn_commit(self, leader_commit, verified):
 @answer(
     "9.9",
     misconception="verified is as good as committed",
-    rejected_by="what the leader has committed is applied, in order, once (FollowerCommitEntry)",
+    rejected_by="applies_in_order",
 )
 def learn_commit(self, leader_commit, verified):
     self.commit_index = max(self.commit_index, min(leader_commit, verified))
@@ -775,7 +775,7 @@ def learn_commit(self, leader_commit, verified):
 @answer(
     "9.9",
     misconception="a sale is done when the leader has it",
-    rejected_by="the till hears of its sale when it is committed, not before (LeaderCommitEntry)",
+    rejected_by="answers_the_client",
 )
 def learn_commit(self, leader_commit, verified):
     self.commit_index = max(self.commit_index, min(leader_commit, verified))
@@ -788,7 +788,7 @@ def learn_commit(self, leader_commit, verified):
 @answer(
     "9.9",
     misconception="only a leader writes into its book",
-    rejected_by="what the leader has committed is applied, in order, once (FollowerCommitEntry)",
+    rejected_by="applies_in_order",
 )
 def learn_commit(self, leader_commit, verified):
     self.commit_index = max(self.commit_index, min(leader_commit, verified))
@@ -800,7 +800,7 @@ def learn_commit(self, leader_commit, verified):
 @answer(
     "9.9",
     misconception="what is applied is counted beside last_applied, which a snapshot moves",
-    rejected_by="what the leader has committed is applied, in order, once (FollowerCommitEntry)",
+    rejected_by="applies_in_order",
 )
 def learn_commit(self, leader_commit, verified):
     self.commit_index = max(self.commit_index, min(leader_commit, verified))
@@ -811,7 +811,7 @@ def learn_commit(self, leader_commit, verified):
         self.apply(self.done)
 
 
-@answer("9.7", misconception="who has led may go on learning", rejected_by="an answer of an older term teaches nothing")
+@answer("9.7", misconception="who has led may go on learning", rejected_by="ignores_answers_of_older_terms")
 def note_reply(self, source, reply):
     if reply.term < self.current_term or source not in self.match_index:
         return
@@ -822,7 +822,7 @@ def note_reply(self, source, reply):
         self.next_index[source] = max(self.match_index[source] + 1, min(self.next_index[source], reply.conflict_index))
 
 
-@answer("9.7", misconception="what was sent has arrived", rejected_by="a success raises match_index and next_index")
+@answer("9.7", misconception="what was sent has arrived", rejected_by="learns_from_success")
 def note_reply(self, source, reply):
     if reply.term < self.current_term or self.role is not Role.LEADER:
         return
@@ -836,7 +836,7 @@ def note_reply(self, source, reply):
 @answer(
     "9.7",
     misconception="what a peer had once it has for good",
-    rejected_by="an answer of an older term teaches nothing",
+    rejected_by="ignores_answers_of_older_terms",
 )
 def note_reply(self, source, reply):
     if self.role is not Role.LEADER or reply.term != self.current_term:
@@ -870,7 +870,7 @@ def note_reply(self, source, reply):
         self.next_index[source] = max(back, self.match_index[source] + 1)
 
 
-@answer("9.8", misconception="next_index says what the others have", rejected_by="where nothing new is committed, the answer is commit_index")
+@answer("9.8", misconception="next_index says what the others have", rejected_by="answers_commit_index")
 def committable(self):
     agree = sorted([self.last_log_index, *(index - 1 for index in self.next_index.values())])
     index = agree[(len(agree) - 1) // 2]
@@ -880,7 +880,7 @@ def committable(self):
 @answer(
     "9.8",
     misconception="once an entry of its own was committed, a leader may count all copies",
-    rejected_by="copies of an older term's entry do not count (LeaderOnlyCommitsLogFromCurrentTerm)",
+    rejected_by="commits_its_own_term_only",
 )
 def committable(self):
     agree = sorted([self.last_log_index, *self.match_index.values()])
@@ -893,7 +893,7 @@ def committable(self):
 @answer(
     "9.5",
     misconception="a request that came before gets the answer that it got then",
-    rejected_by="every request is answered as figure 2 says (HandleMessageType_MsgAppend)",
+    rejected_by="handles_every_append",
 )
 def take_entries(self, request):
     if not hasattr(self, "answers"):
@@ -914,7 +914,7 @@ def take_entries(self, request):
 @answer(
     "9.6",
     misconception="a leader sends entries of its own term only",
-    rejected_by="entries from next_index on are sent, and what comes right before them (LeaderStartReplication)",
+    rejected_by="sends_from_next_index",
 )
 def news_for(self, peer):
     prev = self.next_index[peer] - 1
@@ -925,7 +925,7 @@ def news_for(self, peer):
 @answer(
     "9.6",
     misconception="an index has one term for ever",
-    rejected_by="entries from next_index on are sent, and what comes right before them (LeaderStartReplication)",
+    rejected_by="sends_from_next_index",
 )
 def news_for(self, peer):
     if not hasattr(self, "terms"):
@@ -936,7 +936,7 @@ def news_for(self, peer):
     return AppendEntries(self.current_term, self.id, prev, term, entries, self.commit_index)
 
 
-@answer("9.8", misconception="once on a majority, always on a majority", rejected_by="copies of an older term's entry do not count (LeaderOnlyCommitsLogFromCurrentTerm)")
+@answer("9.8", misconception="once on a majority, always on a majority", rejected_by="commits_its_own_term_only")
 def committable(self):
     # two old entries were on a majority, and were overwritten by one; it leads again, and writes entry 2 anew
     agree = sorted([self.last_log_index, *self.match_index.values()], reverse=True)

@@ -8,7 +8,7 @@ from grading.authoring.answers import answer, edit
 @answer(
     "9.10",
     misconception="the log is in memory",
-    rejected_by="what it had promised comes back",
+    rejected_by="promises_come_back",
 )
 def on_start(self):
     LogRaft.on_start(self)
@@ -17,7 +17,7 @@ def on_start(self):
 @answer(
     "9.10",
     misconception="what is on the disk is committed",
-    rejected_by="all else begins anew",
+    rejected_by="all_else_begins_anew",
 )
 def on_start(self):
     LogRaft.on_start(self)
@@ -28,7 +28,7 @@ def on_start(self):
 @answer(
     "9.10",
     misconception="what was applied is applied",
-    rejected_by="all else begins anew",
+    rejected_by="all_else_begins_anew",
 )
 def on_start(self):
     LogRaft.on_start(self)
@@ -40,7 +40,7 @@ def on_start(self):
 @answer(
     "9.10",
     misconception="the book is the log",
-    rejected_by="all else begins anew",
+    rejected_by="all_else_begins_anew",
 )
 def on_start(self):
     LogRaft.on_start(self)
@@ -51,7 +51,7 @@ def on_start(self):
 @answer(
     "9.10",
     misconception="a vote is old news after a crash",
-    rejected_by="what it had promised comes back",
+    rejected_by="promises_come_back",
 )
 def on_start(self):
     LogRaft.on_start(self)
@@ -62,7 +62,7 @@ def on_start(self):
 @answer(
     "9.10",
     misconception="the term is that of the last entry",
-    rejected_by="what it had promised comes back",
+    rejected_by="promises_come_back",
 )
 def on_start(self):
     LogRaft.on_start(self)
@@ -73,7 +73,7 @@ def on_start(self):
 @answer(
     "9.10",
     misconception="a crash begins a new term",
-    rejected_by="what it had promised comes back",
+    rejected_by="promises_come_back",
 )
 def on_start(self):
     LogRaft.on_start(self)
@@ -85,7 +85,7 @@ def on_start(self):
 @answer(
     "9.10",
     misconception="whoever voted for itself led",
-    rejected_by="all else begins anew",
+    rejected_by="all_else_begins_anew",
 )
 def on_start(self):
     LogRaft.on_start(self)
@@ -97,7 +97,7 @@ def on_start(self):
 @answer(
     "9.10",
     misconception="the vote of the last election counts on",
-    rejected_by="all else begins anew",
+    rejected_by="all_else_begins_anew",
 )
 def on_start(self):
     LogRaft.on_start(self)
@@ -109,7 +109,7 @@ def on_start(self):
 @answer(
     "9.10",
     misconception="everything that was saved is restored",
-    rejected_by="all else begins anew",
+    rejected_by="all_else_begins_anew",
 )
 def on_start(self):
     LogRaft.on_start(self)
@@ -121,7 +121,7 @@ def on_start(self):
 @answer(
     "9.10",
     misconception="who comes back asks at once",
-    rejected_by="it waits for a leader before it stands",
+    rejected_by="boots_quietly",
 )
 def on_start(self):
     LogRaft.on_start(self)
@@ -132,7 +132,7 @@ def on_start(self):
 @answer(
     "9.10",
     misconception="the timer goes on by itself",
-    rejected_by="it waits for a leader before it stands",
+    rejected_by="boots_quietly",
 )
 def on_start(self):
     LogRaft.on_start(self)
@@ -143,7 +143,7 @@ def on_start(self):
 @answer(
     "9.10",
     misconception="there has always been a term",
-    rejected_by="at its first boot it has promised nothing",
+    rejected_by="first_boot",
 )
 def on_start(self):
     LogRaft.on_start(self)
@@ -154,7 +154,7 @@ def on_start(self):
 @answer(
     "9.10",
     misconception="only committed entries are worth keeping",
-    rejected_by="what it had promised comes back",
+    rejected_by="promises_come_back",
 )
 def on_start(self):
     LogRaft.on_start(self)
@@ -167,7 +167,7 @@ def on_start(self):
 @answer(
     "9.11",
     misconception="answer first, write when there is time",
-    rejected_by="a follower has on its disk what it says it has",
+    rejected_by="follower_saves_first",
 )
 def send(self, peer, message):
     LogRaft.send(self, peer, message)
@@ -179,7 +179,7 @@ def send(self, peer, message):
 @answer(
     "9.11",
     misconception="term and vote are enough",
-    rejected_by="a follower has on its disk what it says it has",
+    rejected_by="follower_saves_first",
 )
 def send(self, peer, message):
     self.storage.save(current_term=self.current_term, voted_for=self.voted_for)
@@ -189,7 +189,7 @@ def send(self, peer, message):
 @answer(
     "9.11",
     misconception="only answers promise something",
-    rejected_by="a leader has its entries on its disk before it sends them",
+    rejected_by="leader_saves_first",
 )
 def send(self, peer, message):
     if isinstance(message, (AppendEntriesReply, RequestVoteReply)):
@@ -200,7 +200,7 @@ def send(self, peer, message):
 @answer(
     "9.11",
     misconception="only what carries entries promises them",
-    rejected_by="a follower has on its disk what it says it has",
+    rejected_by="follower_saves_first",
 )
 def send(self, peer, message):
     if isinstance(message, AppendEntries) and message.entries:
@@ -211,7 +211,7 @@ def send(self, peer, message):
 @answer(
     "9.11",
     misconception="to be safe, write every time",
-    rejected_by="a heartbeat costs no write",
+    rejected_by="saves_nothing_twice",
 )
 def send(self, peer, message):
     promised = {"current_term": self.current_term, "voted_for": self.voted_for, "log": self.log}
@@ -222,7 +222,7 @@ def send(self, peer, message):
 @answer(
     "9.11",
     misconception="only what is new is written",
-    rejected_by="a follower has on its disk what it says it has",
+    rejected_by="follower_saves_first",
 )
 def send(self, peer, message):
     known = len(self.storage.get("log", ()))
@@ -234,7 +234,7 @@ def send(self, peer, message):
 @answer(
     "9.11",
     misconception="a log only grows",
-    rejected_by="a follower has on its disk what it says it has",
+    rejected_by="follower_saves_first",
 )
 def send(self, peer, message):
     if len(self.log) > len(self.storage.get("log", ())):
@@ -245,7 +245,7 @@ def send(self, peer, message):
 @answer(
     "9.11",
     misconception="a log that is as long as before is as before",
-    rejected_by="a follower has on its disk what it says it has",
+    rejected_by="follower_saves_first",
 )
 def send(self, peer, message):
     if len(self.log) != len(self.storage.get("log", ())):
@@ -256,7 +256,7 @@ def send(self, peer, message):
 @answer(
     "9.11",
     misconception="the name does not matter",
-    rejected_by="a follower has on its disk what it says it has",
+    rejected_by="follower_saves_first",
 )
 def send(self, peer, message):
     if self.storage.get("entries") != self.log:
@@ -267,7 +267,7 @@ def send(self, peer, message):
 @answer(
     "9.11",
     misconception="a leader need not write, its followers do",
-    rejected_by="a leader has its entries on its disk before it sends them",
+    rejected_by="leader_saves_first",
 )
 def send(self, peer, message):
     promised = {"current_term": self.current_term, "voted_for": self.voted_for, "log": self.log}
@@ -279,7 +279,7 @@ def send(self, peer, message):
 @answer(
     "9.11",
     misconception="only committed entries are worth a write",
-    rejected_by="a follower has on its disk what it says it has",
+    rejected_by="follower_saves_first",
 )
 def send(self, peer, message):
     log = self.log[: self.commit_index]
@@ -291,7 +291,7 @@ def send(self, peer, message):
 @answer(
     "9.11",
     misconception="nothing new, nothing to send",
-    rejected_by="what changed is written at once, and each message leaves once",
+    rejected_by="writes_once",
 )
 def send(self, peer, message):
     promised = {"current_term": self.current_term, "voted_for": self.voted_for, "log": self.log}
@@ -303,7 +303,7 @@ def send(self, peer, message):
 @answer(
     "9.11",
     misconception="one after the other",
-    rejected_by="what changed is written at once, and each message leaves once",
+    rejected_by="writes_once",
 )
 def send(self, peer, message):
     promised = {"current_term": self.current_term, "voted_for": self.voted_for, "log": self.log}
@@ -314,7 +314,7 @@ def send(self, peer, message):
     LogRaft.send(self, peer, message)
 
 
-@answer("9.11", misconception="a log whose last entry is the same is the same", rejected_by="a leader has its entries on its disk before it sends them")
+@answer("9.11", misconception="a log whose last entry is the same is the same", rejected_by="leader_saves_first")
 def send(self, peer, message):
     names = ("current_term", "voted_for")
     told = [getattr(self, name) for name in names] != [self.storage.get(name) for name in names]
@@ -323,13 +323,13 @@ def send(self, peer, message):
     LogRaft.send(self, peer, message)
 
 
-@answer("9.10", misconception="a log is a list", rejected_by="what it had promised comes back")
+@answer("9.10", misconception="a log is a list", rejected_by="promises_come_back")
 def on_start(self):
     LogRaft.on_start(self)
     self.log = list(self.storage.get("log", ()))
 
 
-@answer("9.11", misconception="a refusal promises nothing", rejected_by="a leader has its entries on its disk before it sends them")
+@answer("9.11", misconception="a refusal promises nothing", rejected_by="leader_saves_first")
 def send(self, peer, message):
     names = ("current_term", "voted_for", "log")
     now = {name: getattr(self, name) for name in names}
@@ -338,7 +338,7 @@ def send(self, peer, message):
     LogRaft.send(self, peer, message)
 
 
-@answer("9.10", misconception="who comes back has waited long enough", rejected_by="it waits for a leader before it stands")
+@answer("9.10", misconception="who comes back has waited long enough", rejected_by="boots_quietly")
 def on_start(self):
     LogRaft.on_start(self)
     self.log = self.storage.get("log", ())
@@ -346,7 +346,7 @@ def on_start(self):
         self.set_timer("election", 0, ELECTION_MS[0])
 
 
-@answer("9.11", misconception="tills are promised nothing", rejected_by="a leader has its entries on its disk before it sends them")
+@answer("9.11", misconception="tills are promised nothing", rejected_by="leader_saves_first")
 def send(self, peer, message):
     mine = {name: getattr(self, name) for name in ("current_term", "voted_for", "log")}
     if peer in self.peers and any(self.storage.get(name) != value for name, value in mine.items()):
@@ -354,14 +354,14 @@ def send(self, peer, message):
     LogRaft.send(self, peer, message)
 
 
-@answer("9.11", misconception="terms and votes are saved elsewhere", rejected_by="terms and votes are on the disk as well")
+@answer("9.11", misconception="terms and votes are saved elsewhere", rejected_by="terms_and_votes_are_saved")
 def send(self, peer, message):
     if self.storage.get("log", ()) != self.log:
         self.storage.save(log=self.log)
     LogRaft.send(self, peer, message)
 
 
-@answer("9.11", misconception="one save for each thing", rejected_by="terms and votes are on the disk as well")
+@answer("9.11", misconception="one save for each thing", rejected_by="terms_and_votes_are_saved")
 def send(self, peer, message):
     for name, first in (("current_term", 0), ("voted_for", None), ("log", ())):
         if self.storage.get(name, first) != getattr(self, name):
@@ -369,14 +369,14 @@ def send(self, peer, message):
     LogRaft.send(self, peer, message)
 
 
-@answer("9.11", misconception="what is new is always in the log", rejected_by="terms and votes are on the disk as well")
+@answer("9.11", misconception="what is new is always in the log", rejected_by="terms_and_votes_are_saved")
 def send(self, peer, message):
     if self.storage.get("log", ()) != self.log:
         self.storage.save(current_term=self.current_term, voted_for=self.voted_for, log=self.log)
     LogRaft.send(self, peer, message)
 
 
-@answer("9.11", misconception="who asks for a vote promises nothing", rejected_by="a leader has its entries on its disk before it sends them")
+@answer("9.11", misconception="who asks for a vote promises nothing", rejected_by="leader_saves_first")
 def send(self, peer, message):
     mine = {name: getattr(self, name) for name in ("current_term", "voted_for", "log")}
     is_question = isinstance(message, RequestVote)
@@ -388,7 +388,7 @@ def send(self, peer, message):
 @answer(
     "9.11",
     misconception="what is on the disk is noted beside it, where others save as well: two saves for one vote",
-    rejected_by="a heartbeat costs no write",
+    rejected_by="saves_nothing_twice",
 )
 def send(self, peer, message):
     promised = self.current_term, self.voted_for, self.log

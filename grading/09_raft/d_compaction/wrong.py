@@ -5,7 +5,7 @@ from grading.authoring.answers import answer
 # -- 9.12 --------------------------------------------------------------------------------------
 
 
-@answer("9.12", misconception="first the log, then the snapshot", rejected_by="a crash at any moment finds a disk that fits together")
+@answer("9.12", misconception="first the log, then the snapshot", rejected_by="saves_both_at_once")
 def take_snapshot(self):
     index, term = self.last_applied, self.term_at(self.last_applied)
     self.log = self.entries_from(index + 1)
@@ -14,7 +14,7 @@ def take_snapshot(self):
     self.storage.save(snapshot=self.snapshot)
 
 
-@answer("9.12", misconception="first the snapshot, then the log", rejected_by="a crash at any moment finds a disk that fits together")
+@answer("9.12", misconception="first the snapshot, then the log", rejected_by="saves_both_at_once")
 def take_snapshot(self):
     index, term = self.last_applied, self.term_at(self.last_applied)
     rest = self.entries_from(index + 1)
@@ -24,7 +24,7 @@ def take_snapshot(self):
     self.storage.save(log=self.log)
 
 
-@answer("9.12", misconception="the log is saved anyway, before the next message", rejected_by="a crash at any moment finds a disk that fits together")
+@answer("9.12", misconception="the log is saved anyway, before the next message", rejected_by="saves_both_at_once")
 def take_snapshot(self):
     index, term = self.last_applied, self.term_at(self.last_applied)
     rest = self.entries_from(index + 1)
@@ -33,7 +33,7 @@ def take_snapshot(self):
     self.storage.save(snapshot=self.snapshot)
 
 
-@answer("9.12", misconception="a snapshot in memory is enough", rejected_by="a crash at any moment finds a disk that fits together")
+@answer("9.12", misconception="a snapshot in memory is enough", rejected_by="saves_both_at_once")
 def take_snapshot(self):
     index, term = self.last_applied, self.term_at(self.last_applied)
     rest = self.entries_from(index + 1)
@@ -41,7 +41,7 @@ def take_snapshot(self):
     self.log = rest
 
 
-@answer("9.12", misconception="the snapshot stands for the whole log", rejected_by="what is not applied yet stays in the log")
+@answer("9.12", misconception="the snapshot stands for the whole log", rejected_by="keeps_what_is_not_applied")
 def take_snapshot(self):
     index, term = self.last_applied, self.term_at(self.last_applied)
     self.snapshot = Snapshot(index, term, tuple(self.book.items()))
@@ -49,14 +49,14 @@ def take_snapshot(self):
     self.storage.save(snapshot=self.snapshot, log=self.log)
 
 
-@answer("9.12", misconception="the snapshot is of the log's last entry", rejected_by="what is not applied yet stays in the log")
+@answer("9.12", misconception="the snapshot is of the log's last entry", rejected_by="keeps_what_is_not_applied")
 def take_snapshot(self):
     self.snapshot = Snapshot(self.last_log_index, self.last_log_term, tuple(self.book.items()))
     self.log = ()
     self.storage.save(snapshot=self.snapshot, log=self.log)
 
 
-@answer("9.12", misconception="the last entry stays, to have its term", rejected_by="what is applied is in the snapshot, and no longer in the log (SnapshotBasic)")
+@answer("9.12", misconception="the last entry stays, to have its term", rejected_by="cuts_the_log")
 def take_snapshot(self):
     index, term = self.last_applied, self.term_at(self.last_applied)
     rest = self.entries_from(index)
@@ -65,7 +65,7 @@ def take_snapshot(self):
     self.storage.save(snapshot=self.snapshot, log=self.log)
 
 
-@answer("9.12", misconception="the snapshot is of the present term", rejected_by="what is applied is in the snapshot, and no longer in the log (SnapshotBasic)")
+@answer("9.12", misconception="the snapshot is of the present term", rejected_by="cuts_the_log")
 def take_snapshot(self):
     index = self.last_applied
     rest = self.entries_from(index + 1)
@@ -74,7 +74,7 @@ def take_snapshot(self):
     self.storage.save(snapshot=self.snapshot, log=self.log)
 
 
-@answer("9.12", misconception="the term is that of the log's last entry", rejected_by="what is not applied yet stays in the log")
+@answer("9.12", misconception="the term is that of the log's last entry", rejected_by="keeps_what_is_not_applied")
 def take_snapshot(self):
     index = self.last_applied
     rest = self.entries_from(index + 1)
@@ -83,7 +83,7 @@ def take_snapshot(self):
     self.storage.save(snapshot=self.snapshot, log=self.log)
 
 
-@answer("9.12", misconception="the log can be asked afterwards as well", rejected_by="what is not applied yet stays in the log")
+@answer("9.12", misconception="the log can be asked afterwards as well", rejected_by="keeps_what_is_not_applied")
 def take_snapshot(self):
     index, term = self.last_applied, self.term_at(self.last_applied)
     self.snapshot = Snapshot(index, term, tuple(self.book.items()))
@@ -91,7 +91,7 @@ def take_snapshot(self):
     self.storage.save(snapshot=self.snapshot, log=self.log)
 
 
-@answer("9.12", misconception="each snapshot is the sum since the last one", rejected_by="what is applied is in the snapshot, and no longer in the log (SnapshotBasic)")
+@answer("9.12", misconception="each snapshot is the sum since the last one", rejected_by="cuts_the_log")
 def take_snapshot(self):
     index, term = self.last_applied, self.term_at(self.last_applied)
     rest = self.entries_from(index + 1)
@@ -102,7 +102,7 @@ def take_snapshot(self):
     self.storage.save(snapshot=self.snapshot, log=self.log)
 
 
-@answer("9.12", misconception="a new page begins with an empty book", rejected_by="what is applied is in the snapshot, and no longer in the log (SnapshotBasic)")
+@answer("9.12", misconception="a new page begins with an empty book", rejected_by="cuts_the_log")
 def take_snapshot(self):
     index, term = self.last_applied, self.term_at(self.last_applied)
     rest = self.entries_from(index + 1)
@@ -112,7 +112,7 @@ def take_snapshot(self):
     self.book = {}
 
 
-@answer("9.12", misconception="the index begins anew with the log", rejected_by="what is applied is in the snapshot, and no longer in the log (SnapshotBasic)")
+@answer("9.12", misconception="the index begins anew with the log", rejected_by="cuts_the_log")
 def take_snapshot(self):
     index, term = self.last_applied, self.term_at(self.last_applied)
     rest = self.entries_from(index + 1)
@@ -121,7 +121,7 @@ def take_snapshot(self):
     self.storage.save(snapshot=self.snapshot, log=self.log)
 
 
-@answer("9.12", misconception="one save, and the log as it was", rejected_by="a crash at any moment finds a disk that fits together")
+@answer("9.12", misconception="one save, and the log as it was", rejected_by="saves_both_at_once")
 def take_snapshot(self):
     index, term = self.last_applied, self.term_at(self.last_applied)
     rest = self.entries_from(index + 1)
@@ -130,7 +130,7 @@ def take_snapshot(self):
     self.log = rest
 
 
-@answer("9.12", misconception="who waits for the log waits for nothing now", rejected_by="tills that wait and followers that lag are not forgotten")
+@answer("9.12", misconception="who waits for the log waits for nothing now", rejected_by="forgets_nobody")
 def take_snapshot(self):
     index, term = self.last_applied, self.term_at(self.last_applied)
     self.log, self.snapshot = self.entries_from(index + 1), Snapshot(index, term, tuple(self.book.items()))
@@ -138,7 +138,7 @@ def take_snapshot(self):
     self.waiting = {}
 
 
-@answer("9.12", misconception="with the new page everybody begins there", rejected_by="tills that wait and followers that lag are not forgotten")
+@answer("9.12", misconception="with the new page everybody begins there", rejected_by="forgets_nobody")
 def take_snapshot(self):
     index, term = self.last_applied, self.term_at(self.last_applied)
     self.log, self.snapshot = self.entries_from(index + 1), Snapshot(index, term, tuple(self.book.items()))
@@ -149,35 +149,35 @@ def take_snapshot(self):
 # -- 9.13 --------------------------------------------------------------------------------------
 
 
-@answer("9.13", misconception="the last included entry is still there", rejected_by="a follower that lacks what is gone gets the snapshot (SnapshotInstall)")
+@answer("9.13", misconception="the last included entry is still there", rejected_by="sends_the_snapshot")
 def news_for(self, peer):
     if self.next_index[peer] < self.snapshot.last_included_index:
         return InstallSnapshot(self.current_term, self.id, self.snapshot)
     return LogRaft.news_for(self, peer)
 
 
-@answer("9.13", misconception="the entry before the next one must be in the log", rejected_by="whoever can be served from the log gets entries")
+@answer("9.13", misconception="the entry before the next one must be in the log", rejected_by="sends_entries_if_it_can")
 def news_for(self, peer):
     if self.next_index[peer] - 1 <= self.snapshot.last_included_index and self.snapshot.last_included_index:
         return InstallSnapshot(self.current_term, self.id, self.snapshot)
     return LogRaft.news_for(self, peer)
 
 
-@answer("9.13", misconception="who is not known to have it gets the snapshot", rejected_by="whoever can be served from the log gets entries")
+@answer("9.13", misconception="who is not known to have it gets the snapshot", rejected_by="sends_entries_if_it_can")
 def news_for(self, peer):
     if self.match_index[peer] < self.snapshot.last_included_index:
         return InstallSnapshot(self.current_term, self.id, self.snapshot)
     return LogRaft.news_for(self, peer)
 
 
-@answer("9.13", misconception="what is left will do", rejected_by="a follower that lacks what is gone gets the snapshot (SnapshotInstall)")
+@answer("9.13", misconception="what is left will do", rejected_by="sends_the_snapshot")
 def news_for(self, peer):
     first = max(self.next_index[peer], self.snapshot.last_included_index + 1)
     entries = self.entries_from(first)[:BATCH_MAX]
     return AppendEntries(self.current_term, self.id, first - 1, self.term_at(first - 1), entries, self.commit_index)
 
 
-@answer("9.13", misconception="what is sent has arrived", rejected_by="the snapshot is sent until it is answered (SnapshotInstallUnreliable)")
+@answer("9.13", misconception="what is sent has arrived", rejected_by="sends_it_again")
 def news_for(self, peer):
     if self.next_index[peer] <= self.snapshot.last_included_index:
         self.next_index[peer] = self.snapshot.last_included_index + 1
@@ -185,14 +185,14 @@ def news_for(self, peer):
     return LogRaft.news_for(self, peer)
 
 
-@answer("9.13", misconception="the snapshot belongs to the term of its last entry", rejected_by="a follower that lacks what is gone gets the snapshot (SnapshotInstall)")
+@answer("9.13", misconception="the snapshot belongs to the term of its last entry", rejected_by="sends_the_snapshot")
 def news_for(self, peer):
     if self.next_index[peer] <= self.snapshot.last_included_index:
         return InstallSnapshot(self.snapshot.last_included_term, self.id, self.snapshot)
     return LogRaft.news_for(self, peer)
 
 
-@answer("9.13", misconception="the snapshot is as new as the log", rejected_by="a follower that lacks what is gone gets the snapshot (SnapshotInstall)")
+@answer("9.13", misconception="the snapshot is as new as the log", rejected_by="sends_the_snapshot")
 def news_for(self, peer):
     if self.next_index[peer] <= self.snapshot.last_included_index:
         now = Snapshot(self.last_log_index, self.last_log_term, tuple(self.book.items()))
@@ -200,7 +200,7 @@ def news_for(self, peer):
     return LogRaft.news_for(self, peer)
 
 
-@answer("9.13", misconception="the disk has the snapshot of today", rejected_by="what is sent is the newest snapshot, in the present term")
+@answer("9.13", misconception="the disk has the snapshot of today", rejected_by="sends_the_newest")
 def news_for(self, peer):
     if self.next_index[peer] <= self.snapshot.last_included_index:
         if not hasattr(self, "first_sent"):
@@ -209,14 +209,14 @@ def news_for(self, peer):
     return LogRaft.news_for(self, peer)
 
 
-@answer("9.13", misconception="far behind is behind by a whole batch", rejected_by="a follower that lacks what is gone gets the snapshot (SnapshotInstall)")
+@answer("9.13", misconception="far behind is behind by a whole batch", rejected_by="sends_the_snapshot")
 def news_for(self, peer):
     if self.last_log_index - self.next_index[peer] > BATCH_MAX:
         return InstallSnapshot(self.current_term, self.id, self.snapshot)
     return LogRaft.news_for(self, peer)
 
 
-@answer("9.13", misconception="the book of now is as good as that of the snapshot", rejected_by="what is sent is the newest snapshot, in the present term")
+@answer("9.13", misconception="the book of now is as good as that of the snapshot", rejected_by="sends_the_newest")
 def news_for(self, peer):
     index, term = self.snapshot.last_included_index, self.snapshot.last_included_term
     if self.next_index[peer] <= index:
@@ -224,7 +224,7 @@ def news_for(self, peer):
     return LogRaft.news_for(self, peer)
 
 
-@answer("9.13", misconception="who has no entries sends its snapshot", rejected_by="whoever can be served from the log gets entries")
+@answer("9.13", misconception="who has no entries sends its snapshot", rejected_by="sends_entries_if_it_can")
 def news_for(self, peer):
     if not self.log or self.next_index[peer] <= self.snapshot.last_included_index:
         return InstallSnapshot(self.current_term, self.id, self.snapshot)
@@ -234,7 +234,7 @@ def news_for(self, peer):
 # -- 9.14 --------------------------------------------------------------------------------------
 
 
-@answer("9.14", misconception="what the leader sends is newer", rejected_by="an old snapshot changes nothing (RestoreIgnoreSnapshot)")
+@answer("9.14", misconception="what the leader sends is newer", rejected_by="ignores_old_ones")
 def install(self, snapshot):
     index = snapshot.last_included_index
     agrees = self.term_at(index) == snapshot.last_included_term
@@ -244,7 +244,7 @@ def install(self, snapshot):
     self.open_book()
 
 
-@answer("9.14", misconception="old is what my own snapshot has", rejected_by="an old snapshot changes nothing (RestoreIgnoreSnapshot)")
+@answer("9.14", misconception="old is what my own snapshot has", rejected_by="ignores_old_ones")
 def install(self, snapshot):
     index = snapshot.last_included_index
     if index <= self.snapshot.last_included_index:
@@ -256,7 +256,7 @@ def install(self, snapshot):
     self.open_book()
 
 
-@answer("9.14", misconception="old is what the log has", rejected_by="entries after a snapshot that fits stay")
+@answer("9.14", misconception="old is what the log has", rejected_by="keeps_what_fits")
 def install(self, snapshot):
     if snapshot.last_included_index <= self.last_log_index:
         return
@@ -265,7 +265,7 @@ def install(self, snapshot):
     self.open_book()
 
 
-@answer("9.14", misconception="a snapshot replaces the log", rejected_by="entries after a snapshot that fits stay")
+@answer("9.14", misconception="a snapshot replaces the log", rejected_by="keeps_what_fits")
 def install(self, snapshot):
     if snapshot.last_included_index <= self.commit_index:
         return
@@ -274,7 +274,7 @@ def install(self, snapshot):
     self.open_book()
 
 
-@answer("9.14", misconception="an entry at the same index is the same entry", rejected_by="entries that do not fit go, all of them")
+@answer("9.14", misconception="an entry at the same index is the same entry", rejected_by="drops_what_does_not_fit")
 def install(self, snapshot):
     index = snapshot.last_included_index
     if index <= self.commit_index:
@@ -297,7 +297,7 @@ def install(self, snapshot):
     self.open_book()
 
 
-@answer("9.14", misconception="retain and reply, by the letter of figure 13", rejected_by="entries after a snapshot that fits stay")
+@answer("9.14", misconception="retain and reply, by the letter of figure 13", rejected_by="keeps_what_fits")
 def install(self, snapshot):
     index = snapshot.last_included_index
     if index <= self.commit_index:
@@ -311,7 +311,7 @@ def install(self, snapshot):
     self.open_book()
 
 
-@answer("9.14", misconception="the book is added to the book", rejected_by="a node that lacks everything takes it over (RestoreSnapshot)")
+@answer("9.14", misconception="the book is added to the book", rejected_by="takes_it_over")
 def install(self, snapshot):
     index = snapshot.last_included_index
     if index <= self.commit_index:
@@ -325,7 +325,7 @@ def install(self, snapshot):
     self.commit_index = self.last_applied = index
 
 
-@answer("9.14", misconception="the book will be told by learn_commit", rejected_by="a node that lacks everything takes it over (RestoreSnapshot)")
+@answer("9.14", misconception="the book will be told by learn_commit", rejected_by="takes_it_over")
 def install(self, snapshot):
     index = snapshot.last_included_index
     if index <= self.commit_index:
@@ -337,7 +337,7 @@ def install(self, snapshot):
     self.commit_index = self.last_applied = index
 
 
-@answer("9.14", misconception="committed is committed, applied comes later", rejected_by="a node that lacks everything takes it over (RestoreSnapshot)")
+@answer("9.14", misconception="committed is committed, applied comes later", rejected_by="takes_it_over")
 def install(self, snapshot):
     index = snapshot.last_included_index
     if index <= self.commit_index:
@@ -350,7 +350,7 @@ def install(self, snapshot):
     self.last_applied = index
 
 
-@answer("9.14", misconception="the leader has it, so a write can wait", rejected_by="a node that lacks everything takes it over (RestoreSnapshot)")
+@answer("9.14", misconception="the leader has it, so a write can wait", rejected_by="takes_it_over")
 def install(self, snapshot):
     index = snapshot.last_included_index
     if index <= self.commit_index:
@@ -398,7 +398,7 @@ def install(self, snapshot):
     self.open_book()
 
 
-@answer("9.14", misconception="whatever comes after the index may stay", rejected_by="entries that do not fit go, all of them")
+@answer("9.14", misconception="whatever comes after the index may stay", rejected_by="drops_what_does_not_fit")
 def install(self, snapshot):
     index = snapshot.last_included_index
     if index <= self.commit_index:
@@ -409,7 +409,7 @@ def install(self, snapshot):
     self.open_book()
 
 
-@answer("9.12", misconception="what is committed is in the book", rejected_by="what is not applied yet stays in the log")
+@answer("9.12", misconception="what is committed is in the book", rejected_by="keeps_what_is_not_applied")
 def take_snapshot(self):
     index, term = self.commit_index, self.term_at(self.commit_index)
     self.log = self.entries_from(index + 1)
@@ -417,7 +417,7 @@ def take_snapshot(self):
     self.storage.save(snapshot=self.snapshot, log=self.log)
 
 
-@answer("9.14", misconception="a term that is known here is a log that fits", rejected_by="entries that do not fit go, all of them")
+@answer("9.14", misconception="a term that is known here is a log that fits", rejected_by="drops_what_does_not_fit")
 def install(self, snapshot):
     last = snapshot.last_included_index
     if last <= self.commit_index:
@@ -428,7 +428,7 @@ def install(self, snapshot):
     self.open_book()
 
 
-@answer("9.12", misconception="what is in a snapshot, everybody has", rejected_by="tills that wait and followers that lag are not forgotten")
+@answer("9.12", misconception="what is in a snapshot, everybody has", rejected_by="forgets_nobody")
 def take_snapshot(self):
     index, term = self.last_applied, self.term_at(self.last_applied)
     self.log, self.snapshot = self.entries_from(index + 1), Snapshot(index, term, tuple(self.book.items()))
@@ -436,7 +436,7 @@ def take_snapshot(self):
     self.match_index = {peer: max(match, index) for peer, match in self.match_index.items()}
 
 
-@answer("9.12", misconception="after a cut the node begins at the snapshot", rejected_by="what is not applied yet stays in the log")
+@answer("9.12", misconception="after a cut the node begins at the snapshot", rejected_by="keeps_what_is_not_applied")
 def take_snapshot(self):
     index, term = self.last_applied, self.term_at(self.last_applied)
     self.log, self.snapshot = self.entries_from(index + 1), Snapshot(index, term, tuple(self.book.items()))
@@ -444,7 +444,7 @@ def take_snapshot(self):
     self.open_book()
 
 
-@answer("9.12", misconception="a book is a list of sales", rejected_by="what is applied is in the snapshot, and no longer in the log (SnapshotBasic)")
+@answer("9.12", misconception="a book is a list of sales", rejected_by="cuts_the_log")
 def take_snapshot(self):
     index, term = self.last_applied, self.term_at(self.last_applied)
     cut = index - self.snapshot.last_included_index
@@ -453,21 +453,21 @@ def take_snapshot(self):
     self.storage.save(snapshot=self.snapshot, log=self.log)
 
 
-@answer("9.13", misconception="what is applied is in the snapshot", rejected_by="what is sent is the newest snapshot, in the present term")
+@answer("9.13", misconception="what is applied is in the snapshot", rejected_by="sends_the_newest")
 def news_for(self, peer):
     if self.next_index[peer] <= self.last_applied:
         return InstallSnapshot(self.current_term, self.id, self.snapshot)
     return LogRaft.news_for(self, peer)
 
 
-@answer("9.13", misconception="what one lacks, all are sent", rejected_by="whoever can be served from the log gets entries")
+@answer("9.13", misconception="what one lacks, all are sent", rejected_by="sends_entries_if_it_can")
 def news_for(self, peer):
     if min(self.next_index.values()) <= self.snapshot.last_included_index:
         return InstallSnapshot(self.current_term, self.id, self.snapshot)
     return LogRaft.news_for(self, peer)
 
 
-@answer("9.13", misconception="who lacks many entries is better off with the snapshot", rejected_by="whoever can be served from the log gets entries")
+@answer("9.13", misconception="who lacks many entries is better off with the snapshot", rejected_by="sends_entries_if_it_can")
 def news_for(self, peer):
     first, lacks = self.snapshot.last_included_index + 1, self.last_log_index - self.next_index[peer] + 1
     if self.next_index[peer] < first or first > 1 and lacks > SNAPSHOT_EVERY:
@@ -475,7 +475,7 @@ def news_for(self, peer):
     return LogRaft.news_for(self, peer)
 
 
-@answer("9.14", misconception="who waits for an entry in the snapshot has it", rejected_by="entries that do not fit go, all of them")
+@answer("9.14", misconception="who waits for an entry in the snapshot has it", rejected_by="drops_what_does_not_fit")
 def install(self, snapshot):
     index = snapshot.last_included_index
     if index <= self.commit_index:
@@ -489,7 +489,7 @@ def install(self, snapshot):
         self.send(client, SubmitReply(number, place, self.leader_id))
 
 
-@answer("9.14", misconception="only what is missing in the book is new", rejected_by="a node that lacks everything takes it over (RestoreSnapshot)")
+@answer("9.14", misconception="only what is missing in the book is new", rejected_by="takes_it_over")
 def install(self, snapshot):
     index = snapshot.last_included_index
     if index <= self.commit_index:
@@ -502,7 +502,7 @@ def install(self, snapshot):
         self.book.setdefault(article, pieces)
 
 
-@answer("9.12", misconception="a new snapshot is news for everybody", rejected_by="tills that wait and followers that lag are not forgotten")
+@answer("9.12", misconception="a new snapshot is news for everybody", rejected_by="forgets_nobody")
 def take_snapshot(self):
     index, term = self.last_applied, self.term_at(self.last_applied)
     self.log, self.snapshot = self.entries_from(index + 1), Snapshot(index, term, tuple(self.book.items()))
@@ -514,7 +514,7 @@ def take_snapshot(self):
 @answer(
     "9.12",
     misconception="where the log was cut last is noted beside the snapshot, which the leader replaces",
-    rejected_by="after a cut the node goes on as before (SnapshotInit)",
+    rejected_by="goes_on_after_a_cut",
 )
 def take_snapshot(self):
     index = self.last_applied
@@ -524,7 +524,7 @@ def take_snapshot(self):
     self.storage.save(snapshot=self.snapshot, log=self.log)
 
 
-@answer("9.13", misconception="who is sent a snapshot has it", rejected_by="the snapshot is sent until it is answered (SnapshotInstallUnreliable)")
+@answer("9.13", misconception="who is sent a snapshot has it", rejected_by="sends_it_again")
 def news_for(self, peer):
     last = self.snapshot.last_included_index
     if self.next_index[peer] <= last:
@@ -536,7 +536,7 @@ def news_for(self, peer):
 @answer(
     "9.13",
     misconception="a message with the same snapshot can be sent again as it is",
-    rejected_by="what is sent is the newest snapshot, in the present term",
+    rejected_by="sends_the_newest",
 )
 def news_for(self, peer):
     if self.next_index[peer] > self.snapshot.last_included_index:
@@ -546,7 +546,7 @@ def news_for(self, peer):
     return self.parcel
 
 
-@answer("9.14", misconception="the leader is told how far the log goes", rejected_by="a node that lacks everything takes it over (RestoreSnapshot)")
+@answer("9.14", misconception="the leader is told how far the log goes", rejected_by="takes_it_over")
 def install(self, snapshot):
     index = snapshot.last_included_index
     if index <= self.commit_index:
@@ -561,7 +561,7 @@ def install(self, snapshot):
 @answer(
     "9.14",
     misconception="newer than the last snapshot that came is new",
-    rejected_by="an old snapshot changes nothing (RestoreIgnoreSnapshot)",
+    rejected_by="ignores_old_ones",
 )
 def install(self, snapshot):
     index = snapshot.last_included_index

@@ -8,7 +8,7 @@ from grading.authoring.answers import answer
 @answer(
     "9.17",
     misconception="a list is in force when it is committed",
-    rejected_by="the last configuration entry is in force, committed or not (AddNode, RemoveNode)",
+    rejected_by="last_entry_is_in_force",
 )
 def configuration(self):
     for entry in reversed(self.log[: self.commit_index]):
@@ -20,7 +20,7 @@ def configuration(self):
 @answer(
     "9.17",
     misconception="the first list in the log counts",
-    rejected_by="the last configuration entry is in force, committed or not (AddNode, RemoveNode)",
+    rejected_by="last_entry_is_in_force",
 )
 def configuration(self):
     for entry in self.log:
@@ -32,7 +32,7 @@ def configuration(self):
 @answer(
     "9.17",
     misconception="only the last entry can be a list",
-    rejected_by="the last configuration entry is in force, committed or not (AddNode, RemoveNode)",
+    rejected_by="last_entry_is_in_force",
 )
 def configuration(self):
     members = members_in(self.log[-1]) if self.log else None
@@ -42,7 +42,7 @@ def configuration(self):
 @answer(
     "9.17",
     misconception="the longest list is the newest",
-    rejected_by="the last configuration entry is in force, committed or not (AddNode, RemoveNode)",
+    rejected_by="last_entry_is_in_force",
 )
 def configuration(self):
     lists = [members_in(entry) for entry in self.log if members_in(entry) is not None]
@@ -52,7 +52,7 @@ def configuration(self):
 @answer(
     "9.17",
     misconception="members are all that were ever named",
-    rejected_by="the last configuration entry is in force, committed or not (AddNode, RemoveNode)",
+    rejected_by="last_entry_is_in_force",
 )
 def configuration(self):
     names = set(self.first_members)
@@ -64,7 +64,7 @@ def configuration(self):
 @answer(
     "9.17",
     misconception="whoever asks is a member",
-    rejected_by="before any configuration entry, the first members are in force",
+    rejected_by="first_members",
 )
 def configuration(self):
     for entry in reversed(self.log):
@@ -76,7 +76,7 @@ def configuration(self):
 @answer(
     "9.17",
     misconception="what was seen once can be kept",
-    rejected_by="an entry that is dropped is in force no longer",
+    rejected_by="falls_back",
 )
 def configuration(self):
     for entry in reversed(self.log):
@@ -89,7 +89,7 @@ def configuration(self):
 @answer(
     "9.17",
     misconception="the list is read at boot",
-    rejected_by="a new entry is in force as soon as it arrives",
+    rejected_by="in_force_when_it_arrives",
 )
 def configuration(self):
     if not hasattr(self, "log"):
@@ -103,13 +103,13 @@ def configuration(self):
 @answer(
     "9.17",
     misconception="without an entry nobody is a member",
-    rejected_by="before any configuration entry, the first members are in force",
+    rejected_by="first_members",
 )
 def configuration(self):
     return next((members_in(entry) for entry in reversed(self.log) if members_in(entry)), ())
 
 
-@answer("9.17", misconception="I am a member, whatever the list says", rejected_by="a node that was removed is no member")
+@answer("9.17", misconception="I am a member, whatever the list says", rejected_by="removed_is_removed")
 def configuration(self):
     for entry in reversed(self.log):
         members = members_in(entry)
@@ -121,7 +121,7 @@ def configuration(self):
 # -- 9.18 --------------------------------------------------------------------------------------
 
 
-@answer("9.18", misconception="whoever has it counts", rejected_by="who is no member does not count")
+@answer("9.18", misconception="whoever has it counts", rejected_by="strangers_do_not_count")
 def is_majority(self, nodes):
     return 2 * len(nodes) > len(self.configuration())
 
@@ -129,7 +129,7 @@ def is_majority(self, nodes):
 @answer(
     "9.18",
     misconception="a leader is always one of them",
-    rejected_by="a node that is being removed does not count itself (ConfChangeRemoveLeader)",
+    rejected_by="does_not_count_itself",
 )
 def is_majority(self, nodes):
     members = {*self.configuration(), self.id}
@@ -139,7 +139,7 @@ def is_majority(self, nodes):
 @answer(
     "9.18",
     misconception="this node counts, and the others by the list",
-    rejected_by="a node that is being removed does not count itself (ConfChangeRemoveLeader)",
+    rejected_by="does_not_count_itself",
 )
 def is_majority(self, nodes):
     others = [peer for peer in self.peers if peer in nodes]
@@ -149,7 +149,7 @@ def is_majority(self, nodes):
 @answer(
     "9.18",
     misconception="a majority of all nodes there are",
-    rejected_by="more than half of the members elect",
+    rejected_by="majority_elects",
 )
 def is_majority(self, nodes):
     return 2 * len(set(nodes) & set(self.configuration())) > len(self.everyone)
@@ -158,7 +158,7 @@ def is_majority(self, nodes):
 @answer(
     "9.18",
     misconception="a majority of those at the start",
-    rejected_by="more than half of the members elect",
+    rejected_by="majority_elects",
 )
 def is_majority(self, nodes):
     return 2 * len(set(nodes) & set(self.configuration())) > len(self.first_members)
@@ -174,13 +174,13 @@ def is_majority(self, nodes):
     return 2 * len(members & set(nodes)) > len(members)
 
 
-@answer("9.18", misconception="half of them is enough", rejected_by="more than half of the members elect")
+@answer("9.18", misconception="half of them is enough", rejected_by="majority_elects")
 def is_majority(self, nodes):
     members = set(self.configuration())
     return 2 * len(members & set(nodes)) >= len(members)
 
 
-@answer("9.18", misconception="a majority of the others", rejected_by="more than half of the members elect")
+@answer("9.18", misconception="a majority of the others", rejected_by="majority_elects")
 def is_majority(self, nodes):
     return 2 * len(set(self.peers) & set(nodes)) > len(self.peers)
 
@@ -188,7 +188,7 @@ def is_majority(self, nodes):
 @answer(
     "9.18",
     misconception="one member is enough",
-    rejected_by="two offices, in any order of events: one leads a term, and all books agree",
+    rejected_by="safe_while_members_change",
 )
 def is_majority(self, nodes):
     return bool(set(self.configuration()) & set(nodes))
@@ -197,7 +197,7 @@ def is_majority(self, nodes):
 @answer(
     "9.18",
     misconception="one member needs nobody's vote",
-    rejected_by="a node that is being removed does not count itself (ConfChangeRemoveLeader)",
+    rejected_by="does_not_count_itself",
 )
 def is_majority(self, nodes):
     members = set(self.configuration())
@@ -210,7 +210,7 @@ def is_majority(self, nodes):
 @answer(
     "9.19",
     misconception="what was right in 2014 is right",
-    rejected_by="no change before an entry of its own term is committed",
+    rejected_by="first_an_entry_of_its_own",
 )
 def may_change(self, members):
     return not self.changes_pending() and len(set(members) ^ set(self.configuration())) == 1
@@ -219,7 +219,7 @@ def may_change(self, members):
 @answer(
     "9.19",
     misconception="an entry of its own term in the log is enough",
-    rejected_by="no change before an entry of its own term is committed",
+    rejected_by="first_an_entry_of_its_own",
 )
 def may_change(self, members):
     has_own = self.last_log_term == self.current_term
@@ -229,7 +229,7 @@ def may_change(self, members):
 @answer(
     "9.19",
     misconception="something committed is enough",
-    rejected_by="no change before an entry of its own term is committed",
+    rejected_by="first_an_entry_of_its_own",
 )
 def may_change(self, members):
     has_any = self.commit_index > 0
@@ -239,7 +239,7 @@ def may_change(self, members):
 @answer(
     "9.19",
     misconception="any list may follow any other",
-    rejected_by="one member more, or one less (AddNode, RemoveNode)",
+    rejected_by="one_at_a_time",
 )
 def may_change(self, members):
     return self.term_at(self.commit_index) == self.current_term and not self.changes_pending()
@@ -248,7 +248,7 @@ def may_change(self, members):
 @answer(
     "9.19",
     misconception="one more or one less is a matter of length",
-    rejected_by="one member more, or one less (AddNode, RemoveNode)",
+    rejected_by="one_at_a_time",
 )
 def may_change(self, members):
     has_own = self.term_at(self.commit_index) == self.current_term
@@ -259,7 +259,7 @@ def may_change(self, members):
 @answer(
     "9.19",
     misconception="one may be replaced by another",
-    rejected_by="one member more, or one less (AddNode, RemoveNode)",
+    rejected_by="one_at_a_time",
 )
 def may_change(self, members):
     has_own = self.term_at(self.commit_index) == self.current_term
@@ -271,7 +271,7 @@ def may_change(self, members):
 @answer(
     "9.19",
     misconception="members can only be added",
-    rejected_by="one member more, or one less (AddNode, RemoveNode)",
+    rejected_by="one_at_a_time",
 )
 def may_change(self, members):
     has_own = self.term_at(self.commit_index) == self.current_term
@@ -281,7 +281,7 @@ def may_change(self, members):
 @answer(
     "9.19",
     misconception="a second change may begin while the first is under way",
-    rejected_by="no change before the last one is committed",
+    rejected_by="one_after_the_other",
 )
 def may_change(self, members):
     has_own = self.term_at(self.commit_index) == self.current_term
@@ -291,7 +291,7 @@ def may_change(self, members):
 @answer(
     "9.19",
     misconception="all of the log must be committed",
-    rejected_by="no change before the last one is committed",
+    rejected_by="one_after_the_other",
 )
 def may_change(self, members):
     has_own = self.term_at(self.commit_index) == self.current_term
@@ -302,7 +302,7 @@ def may_change(self, members):
 @answer(
     "9.19",
     misconception="a pending change is the last entry",
-    rejected_by="no change before the last one is committed",
+    rejected_by="one_after_the_other",
 )
 def may_change(self, members):
     has_own = self.term_at(self.commit_index) == self.current_term
@@ -324,7 +324,7 @@ def may_change(self, members):
 @answer(
     "9.19",
     misconception="who could change the members once can do so whenever it leads",
-    rejected_by="no change before an entry of its own term is committed",
+    rejected_by="first_an_entry_of_its_own",
 )
 def may_change(self, members):
     if self.term_at(self.commit_index) == self.current_term:
@@ -333,7 +333,7 @@ def may_change(self, members):
             and len(set(members) ^ set(self.configuration())) == 1)
 
 
-@answer("9.19", misconception="one node alone is no cluster", rejected_by="one member more, or one less (AddNode, RemoveNode)")
+@answer("9.19", misconception="one node alone is no cluster", rejected_by="one_at_a_time")
 def may_change(self, members):
     has_own = self.term_at(self.commit_index) == self.current_term
     differing = set(members) ^ set(self.configuration())
@@ -343,7 +343,7 @@ def may_change(self, members):
 @answer(
     "9.17",
     misconception="the first members again are no new list",
-    rejected_by="the last configuration entry is in force, committed or not (AddNode, RemoveNode)",
+    rejected_by="last_entry_is_in_force",
 )
 def configuration(self):
     for entry in reversed(self.log):
@@ -353,7 +353,7 @@ def configuration(self):
     return self.first_members
 
 
-@answer("9.17", misconception="an old list is out of date", rejected_by="the last configuration entry is in force, committed or not (AddNode, RemoveNode)")
+@answer("9.17", misconception="an old list is out of date", rejected_by="last_entry_is_in_force")
 def configuration(self):
     for entry in reversed(self.log[-BATCH_MAX:]):
         if members_in(entry) is not None:
@@ -361,14 +361,14 @@ def configuration(self):
     return self.first_members
 
 
-@answer("9.18", misconception="strangers can be struck off the list at once", rejected_by="who is no member does not count")
+@answer("9.18", misconception="strangers can be struck off the list at once", rejected_by="strangers_do_not_count")
 def is_majority(self, nodes):
     members = set(self.configuration())
     nodes &= members
     return 2 * len(nodes) > len(members)
 
 
-@answer("9.19", misconception="who does not answer cannot be removed", rejected_by="one member more, or one less (AddNode, RemoveNode)")
+@answer("9.19", misconception="who does not answer cannot be removed", rejected_by="one_at_a_time")
 def may_change(self, members):
     has_own = self.term_at(self.commit_index) == self.current_term
     differing = set(members) ^ set(self.configuration())
@@ -376,7 +376,7 @@ def may_change(self, members):
     return has_own and answers and not self.changes_pending() and len(differing) == 1
 
 
-@answer("9.19", misconception="who was removed does not come back", rejected_by="one member more, or one less (AddNode, RemoveNode)")
+@answer("9.19", misconception="who was removed does not come back", rejected_by="one_at_a_time")
 def may_change(self, members):
     has_own = self.term_at(self.commit_index) == self.current_term
     differing = set(members) ^ set(self.configuration())
@@ -387,7 +387,7 @@ def may_change(self, members):
 @answer(
     "9.19",
     misconception="while a change is pending, another may start from the members before it",
-    rejected_by="no change before the last one is committed",
+    rejected_by="one_after_the_other",
 )
 def may_change(self, members):
     if not (hasattr(self, "settled") and self.changes_pending()):
@@ -396,7 +396,7 @@ def may_change(self, members):
     return has_own and len(set(members) ^ set(self.settled)) == 1
 
 
-@answer("9.17", misconception="a node goes when that is committed, and comes at once", rejected_by="a node that was removed is no member")
+@answer("9.17", misconception="a node goes when that is committed, and comes at once", rejected_by="removed_is_removed")
 def configuration(self):
     for index in range(self.last_log_index, 0, -1):
         members = members_in(self.log[index - 1])
@@ -405,7 +405,7 @@ def configuration(self):
     return self.first_members
 
 
-@answer("9.18", misconception="a majority of each list that is not committed", rejected_by="more than half of the members elect")
+@answer("9.18", misconception="a majority of each list that is not committed", rejected_by="majority_elects")
 def is_majority(self, nodes):
     lists = [members_in(entry) for entry in self.log[self.commit_index :] if members_in(entry) is not None]
     return all(2 * len(set(members) & set(nodes)) > len(members) for members in lists or [self.configuration()])
@@ -414,7 +414,7 @@ def is_majority(self, nodes):
 @answer(
     "9.18",
     misconception="the size of a majority is worked out once",
-    rejected_by="more than half of the members elect",
+    rejected_by="majority_elects",
 )
 def is_majority(self, nodes):
     members = set(self.configuration())

@@ -8,7 +8,7 @@ from grading.authoring.answers import answer
 @answer(
     "9.20",
     misconception="the target will answer, so no timer is needed",
-    rejected_by="a transfer is noted, and ends after an election timeout (TransferTimeout, IgnoreProposal)",
+    rejected_by="transfer_is_noted_and_timed",
 )
 def start_transfer(self, target):
     if target == self.id:
@@ -20,7 +20,7 @@ def start_transfer(self, target):
 @answer(
     "9.20",
     misconception="the shortest election timeout is enough",
-    rejected_by="a transfer is noted, and ends after an election timeout (TransferTimeout, IgnoreProposal)",
+    rejected_by="transfer_is_noted_and_timed",
 )
 def start_transfer(self, target):
     if target == self.id:
@@ -33,7 +33,7 @@ def start_transfer(self, target):
 @answer(
     "9.20",
     misconception="the timeout is random, like that of an election",
-    rejected_by="a transfer is noted, and ends after an election timeout (TransferTimeout, IgnoreProposal)",
+    rejected_by="transfer_is_noted_and_timed",
 )
 def start_transfer(self, target):
     if target == self.id:
@@ -46,7 +46,7 @@ def start_transfer(self, target):
 @answer(
     "9.20",
     misconception="whoever hands over follows from now on",
-    rejected_by="a transfer is noted, and ends after an election timeout (TransferTimeout, IgnoreProposal)",
+    rejected_by="transfer_is_noted_and_timed",
 )
 def start_transfer(self, target):
     if target in self.peers and target != self.transfer_to:
@@ -58,7 +58,7 @@ def start_transfer(self, target):
 @answer(
     "9.20",
     misconception="whoever is named can be a target",
-    rejected_by="to itself or to nobody is no transfer (TransferToSelf, TransferToNonExistingNode)",
+    rejected_by="no_such_transfer",
 )
 def start_transfer(self, target):
     if target == self.id:
@@ -72,7 +72,7 @@ def start_transfer(self, target):
 @answer(
     "9.20",
     misconception="to itself is a transfer like any other",
-    rejected_by="to itself or to nobody is no transfer (TransferToSelf, TransferToNonExistingNode)",
+    rejected_by="no_such_transfer",
 )
 def start_transfer(self, target):
     if target in (self.id, *self.peers) and target != self.transfer_to:
@@ -83,7 +83,7 @@ def start_transfer(self, target):
 @answer(
     "9.20",
     misconception="an unknown name ends the transfer that is under way",
-    rejected_by="to itself or to nobody is no transfer (TransferToSelf, TransferToNonExistingNode)",
+    rejected_by="no_such_transfer",
 )
 def start_transfer(self, target):
     if target == self.transfer_to:
@@ -98,7 +98,7 @@ def start_transfer(self, target):
 @answer(
     "9.20",
     misconception="each request gives the target its full time",
-    rejected_by="asked again for the same node, the clock runs on (SecondTransferToSameNode)",
+    rejected_by="same_again",
 )
 def start_transfer(self, target):
     if target == self.id:
@@ -112,7 +112,7 @@ def start_transfer(self, target):
 @answer(
     "9.20",
     misconception="a transfer under way is not disturbed",
-    rejected_by="another target takes the place of the first, with all its time (SecondTransferToAnotherNode)",
+    rejected_by="another_target",
 )
 def start_transfer(self, target):
     if target == self.id:
@@ -126,7 +126,7 @@ def start_transfer(self, target):
 @answer(
     "9.20",
     misconception="the second target has what is left of the first one's time",
-    rejected_by="another target takes the place of the first, with all its time (SecondTransferToAnotherNode)",
+    rejected_by="another_target",
 )
 def start_transfer(self, target):
     if target == self.id:
@@ -141,7 +141,7 @@ def start_transfer(self, target):
 @answer(
     "9.20",
     misconception="asked for itself it has nothing to do",
-    rejected_by="asked for itself, it calls off what is under way",
+    rejected_by="called_off",
 )
 def start_transfer(self, target):
     if target in self.peers and target != self.transfer_to:
@@ -152,7 +152,7 @@ def start_transfer(self, target):
 @answer(
     "9.20",
     misconception="whoever has handed over once takes no commands any more",
-    rejected_by="a higher term ends the transfer (LeaderTransferReceiveHigherTermVote)",
+    rejected_by="higher_term_vote",
 )
 def start_transfer(self, target):
     if target == self.id:
@@ -166,7 +166,7 @@ def start_transfer(self, target):
 @answer(
     "9.20",
     misconception="say it at once, the log will follow",
-    rejected_by="a transfer is noted, and ends after an election timeout (TransferTimeout, IgnoreProposal)",
+    rejected_by="transfer_is_noted_and_timed",
 )
 def start_transfer(self, target):
     if target == self.id:
@@ -177,7 +177,7 @@ def start_transfer(self, target):
         self.send(target, TimeoutNow(self.current_term, self.id))
 
 
-@answer("9.20", misconception="every request begins by stopping the clock", rejected_by="to itself or to nobody is no transfer (TransferToSelf, TransferToNonExistingNode)")
+@answer("9.20", misconception="every request begins by stopping the clock", rejected_by="no_such_transfer")
 def start_transfer(self, target):
     if target == self.transfer_to:
         return
@@ -195,7 +195,7 @@ def start_transfer(self, target):
 @answer(
     "9.21",
     misconception="the target is told at once, whatever it has",
-    rejected_by="one that is behind gets the entries first (TransferToSlowFollower)",
+    rejected_by="slow_is_brought_up_first",
 )
 def hand_over(self):
     self.send(self.transfer_to, TimeoutNow(self.current_term, self.id))
@@ -204,7 +204,7 @@ def hand_over(self):
 @answer(
     "9.21",
     misconception="next_index tells what the target has",
-    rejected_by="one that is behind gets the entries first (TransferToSlowFollower)",
+    rejected_by="slow_is_brought_up_first",
 )
 def hand_over(self):
     if self.next_index[self.transfer_to] > self.last_log_index:
@@ -214,7 +214,7 @@ def hand_over(self):
 @answer(
     "9.21",
     misconception="what is committed is enough",
-    rejected_by="one that is behind gets the entries first (TransferToSlowFollower)",
+    rejected_by="slow_is_brought_up_first",
 )
 def hand_over(self):
     if self.match_index[self.transfer_to] >= self.commit_index:
@@ -231,7 +231,7 @@ def hand_over(self):
         self.send(self.transfer_to, TimeoutNow(self.current_term, self.id))
 
 
-@answer("9.21", misconception="said once is enough", rejected_by="it is told again until it stands")
+@answer("9.21", misconception="said once is enough", rejected_by="told_again")
 def hand_over(self):
     if self.match_index[self.transfer_to] == self.last_log_index and not getattr(self, "told", False):
         self.told = True
@@ -241,7 +241,7 @@ def hand_over(self):
 @answer(
     "9.21",
     misconception="handed over is done",
-    rejected_by="a target that has everything is told at once (TransferToUpToDateNode)",
+    rejected_by="up_to_date_is_told",
 )
 def hand_over(self):
     if self.match_index[self.transfer_to] == self.last_log_index:
@@ -252,7 +252,7 @@ def hand_over(self):
 @answer(
     "9.21",
     misconception="whoever has said it follows",
-    rejected_by="a target that has everything is told at once (TransferToUpToDateNode)",
+    rejected_by="up_to_date_is_told",
 )
 def hand_over(self):
     if self.match_index[self.transfer_to] == self.last_log_index:
@@ -274,7 +274,7 @@ def hand_over(self):
 @answer(
     "9.21",
     misconception="TimeoutNow is of the next term",
-    rejected_by="a target that has everything is told at once (TransferToUpToDateNode)",
+    rejected_by="up_to_date_is_told",
 )
 def hand_over(self):
     if self.match_index[self.transfer_to] == self.last_log_index:
@@ -284,7 +284,7 @@ def hand_over(self):
 @answer(
     "9.21",
     misconception="who has nothing is not complete",
-    rejected_by="a target that has everything is told at once (TransferToUpToDateNode)",
+    rejected_by="up_to_date_is_told",
 )
 def hand_over(self):
     match = self.match_index[self.transfer_to]
@@ -298,7 +298,7 @@ def hand_over(self):
 @answer(
     "9.22",
     misconception="a new patience, and then an election",
-    rejected_by="who is told to stand stands at once, in the next term",
+    rejected_by="stands_at_once",
 )
 def on_timeout_now(self, request):
     if request.term == self.current_term:
@@ -308,7 +308,7 @@ def on_timeout_now(self, request):
 @answer(
     "9.22",
     misconception="who is told to lead leads",
-    rejected_by="who is told to stand stands at once, in the next term",
+    rejected_by="stands_at_once",
 )
 def on_timeout_now(self, request):
     if request.term == self.current_term:
@@ -319,7 +319,7 @@ def on_timeout_now(self, request):
 @answer(
     "9.22",
     misconception="the leader hands over its own term",
-    rejected_by="who is told to stand stands at once, in the next term",
+    rejected_by="stands_at_once",
 )
 def on_timeout_now(self, request):
     if request.term == self.current_term:
@@ -329,7 +329,7 @@ def on_timeout_now(self, request):
 @answer(
     "9.22",
     misconception="late requests count, too",
-    rejected_by="a request of an older term changes nothing (OldMessages)",
+    rejected_by="late_requests_change_nothing",
 )
 def on_timeout_now(self, request):
     self.stand_for_election()
@@ -338,7 +338,7 @@ def on_timeout_now(self, request):
 @answer(
     "9.22",
     misconception="whoever does not lead may be told",
-    rejected_by="a request of an older term changes nothing (OldMessages)",
+    rejected_by="late_requests_change_nothing",
 )
 def on_timeout_now(self, request):
     if self.role is not Role.LEADER:
@@ -358,7 +358,7 @@ def on_timeout_now(self, request):
 @answer(
     "9.22",
     misconception="who has voted for the leader may not stand against it",
-    rejected_by="who is told to stand stands at once, in the next term",
+    rejected_by="stands_at_once",
 )
 def on_timeout_now(self, request):
     if request.term == self.current_term and self.voted_for in (None, self.id):
@@ -368,7 +368,7 @@ def on_timeout_now(self, request):
 @answer(
     "9.22",
     misconception="a candidate stands already",
-    rejected_by="who is told to stand stands at once, in the next term",
+    rejected_by="stands_at_once",
 )
 def on_timeout_now(self, request):
     if request.term == self.current_term and self.role is Role.FOLLOWER:
@@ -378,7 +378,7 @@ def on_timeout_now(self, request):
 @answer(
     "9.21",
     misconception="whoever is told gets its full time",
-    rejected_by="it is told again until it stands",
+    rejected_by="told_again",
 )
 def hand_over(self):
     if self.match_index[self.transfer_to] == self.last_log_index:
@@ -389,7 +389,7 @@ def hand_over(self):
 @answer(
     "9.21",
     misconception="whoever is told will stand, so no clock is needed",
-    rejected_by="it is told again until it stands",
+    rejected_by="told_again",
 )
 def hand_over(self):
     if self.match_index[self.transfer_to] == self.last_log_index:
@@ -400,7 +400,7 @@ def hand_over(self):
 @answer(
     "9.22",
     misconception="who was told once has had its turn",
-    rejected_by="who is told to stand stands at once, in the next term",
+    rejected_by="stands_at_once",
 )
 def on_timeout_now(self, request):
     if request.term == self.current_term and not getattr(self, "told", False):
@@ -411,7 +411,7 @@ def on_timeout_now(self, request):
 @answer(
     "9.20",
     misconception="the beginning is a heartbeat",
-    rejected_by="a transfer is noted, and ends after an election timeout (TransferTimeout, IgnoreProposal)",
+    rejected_by="transfer_is_noted_and_timed",
 )
 def start_transfer(self, target):
     if target == self.id:
@@ -426,7 +426,7 @@ def start_transfer(self, target):
 @answer(
     "9.20",
     misconception="who is to lead is the leader",
-    rejected_by="a transfer is noted, and ends after an election timeout (TransferTimeout, IgnoreProposal)",
+    rejected_by="transfer_is_noted_and_timed",
 )
 def start_transfer(self, target):
     if target == self.id:
@@ -441,7 +441,7 @@ def start_transfer(self, target):
 @answer(
     "9.20",
     misconception="a transfer closes the shop for those who wait, too",
-    rejected_by="a transfer is noted, and ends after an election timeout (TransferTimeout, IgnoreProposal)",
+    rejected_by="transfer_is_noted_and_timed",
 )
 def start_transfer(self, target):
     if target == self.id:
@@ -456,7 +456,7 @@ def start_transfer(self, target):
 @answer(
     "9.20",
     misconception="a leader that goes waits for the next one",
-    rejected_by="a transfer is noted, and ends after an election timeout (TransferTimeout, IgnoreProposal)",
+    rejected_by="transfer_is_noted_and_timed",
 )
 def start_transfer(self, target):
     if target == self.id:
@@ -471,7 +471,7 @@ def start_transfer(self, target):
 @answer(
     "9.21",
     misconception="the target has this node's vote already",
-    rejected_by="a target that has everything is told at once (TransferToUpToDateNode)",
+    rejected_by="up_to_date_is_told",
 )
 def hand_over(self):
     if self.match_index[self.transfer_to] == self.last_log_index:
@@ -482,7 +482,7 @@ def hand_over(self):
 @answer(
     "9.21",
     misconception="what is behind is sent from here",
-    rejected_by="one that is behind gets the entries first (TransferToSlowFollower)",
+    rejected_by="slow_is_brought_up_first",
 )
 def hand_over(self):
     if self.match_index[self.transfer_to] == self.last_log_index:
@@ -494,7 +494,7 @@ def hand_over(self):
 @answer(
     "9.21",
     misconception="first everybody who waits is answered",
-    rejected_by="a target that has everything is told at once (TransferToUpToDateNode)",
+    rejected_by="up_to_date_is_told",
 )
 def hand_over(self):
     if self.match_index[self.transfer_to] == self.last_log_index and not self.waiting:
@@ -504,7 +504,7 @@ def hand_over(self):
 @answer(
     "9.21",
     misconception="whose log was complete once has all that comes later",
-    rejected_by="one that is behind gets the entries first (TransferToSlowFollower)",
+    rejected_by="slow_is_brought_up_first",
 )
 def hand_over(self):
     self.ready = getattr(self, "ready", set())
@@ -517,7 +517,7 @@ def hand_over(self):
 @answer(
     "9.22",
     misconception="who was told to stand needs no patience",
-    rejected_by="who is told to stand stands at once, in the next term",
+    rejected_by="stands_at_once",
 )
 def on_timeout_now(self, request):
     if request.term == self.current_term:

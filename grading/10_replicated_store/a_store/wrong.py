@@ -8,7 +8,7 @@ from grading.authoring.answers import answer
 @answer(
     "10.1",
     misconception="the log has each command once",
-    rejected_by="a command that comes again changes nothing",
+    rejected_by="repeats_change_nothing",
 )
 def execute(self, command):
     client, number, f, key, value = command
@@ -20,7 +20,7 @@ def execute(self, command):
 @answer(
     "10.1",
     misconception="only the same number is old",
-    rejected_by="an old copy of an older command changes nothing",
+    rejected_by="older_copies_change_nothing",
 )
 def execute(self, command):
     client, number, f, key, value = command
@@ -34,7 +34,7 @@ def execute(self, command):
 @answer(
     "10.1",
     misconception="a command that was carried out needs no answer",
-    rejected_by="a command that comes again is answered as the first time",
+    rejected_by="repeats_are_answered",
 )
 def execute(self, command):
     client, number, f, key, value = command
@@ -49,7 +49,7 @@ def execute(self, command):
 @answer(
     "10.1",
     misconception="numbers are those of the store, not of a client",
-    rejected_by="each client has numbers of its own",
+    rejected_by="clients_count_for_themselves",
 )
 def execute(self, command):
     client, number, f, key, value = command
@@ -65,7 +65,7 @@ def execute(self, command):
 @answer(
     "10.1",
     misconception="the next number is the last one plus one",
-    rejected_by="each new command is carried out, and its result given",
+    rejected_by="carries_out_commands",
 )
 def execute(self, command):
     client, number, f, key, value = command
@@ -79,7 +79,7 @@ def execute(self, command):
 @answer(
     "10.1",
     misconception="what does not write need not be remembered",
-    rejected_by="a command that comes again is answered as the first time",
+    rejected_by="repeats_are_answered",
 )
 def execute(self, command):
     client, number, f, key, value = command
@@ -120,7 +120,7 @@ def execute(self, command):
 @answer(
     "10.1",
     misconception="an empty text need not be remembered",
-    rejected_by="a command that comes again is answered as the first time",
+    rejected_by="repeats_are_answered",
 )
 def execute(self, command):
     client, number, f, key, value = command
@@ -138,7 +138,7 @@ def execute(self, command):
 @answer(
     "10.2",
     misconception="the entry at my index is mine",
-    rejected_by="who lost the lead does not answer with another's command (LeaderFailure)",
+    rejected_by="lost_lead_is_no_answer",
 )
 def answer(self, index, command, result):
     client, number = self.waiting.pop(index)
@@ -148,7 +148,7 @@ def answer(self, index, command, result):
 @answer(
     "10.2",
     misconception="the same client means the same call",
-    rejected_by="who lost the lead does not answer with another's command (LeaderFailure)",
+    rejected_by="lost_lead_is_no_answer",
 )
 def answer(self, index, command, result):
     client, number = self.waiting.pop(index)
@@ -161,7 +161,7 @@ def answer(self, index, command, result):
 @answer(
     "10.2",
     misconception="the same number means the same call",
-    rejected_by="who lost the lead does not answer with another's command (LeaderFailure)",
+    rejected_by="lost_lead_is_no_answer",
 )
 def answer(self, index, command, result):
     client, number = self.waiting.pop(index)
@@ -174,7 +174,7 @@ def answer(self, index, command, result):
 @answer(
     "10.2",
     misconception="whose command it is, is answered, whoever waits",
-    rejected_by="who lost the lead does not answer with another's command (LeaderFailure)",
+    rejected_by="lost_lead_is_no_answer",
 )
 def answer(self, index, command, result):
     self.waiting.pop(index)
@@ -185,7 +185,7 @@ def answer(self, index, command, result):
 @answer(
     "10.2",
     misconception="only what is done needs an answer",
-    rejected_by="who lost the lead does not answer with another's command (LeaderFailure)",
+    rejected_by="lost_lead_is_no_answer",
 )
 def answer(self, index, command, result):
     client, number = self.waiting.pop(index)
@@ -196,7 +196,7 @@ def answer(self, index, command, result):
 @answer(
     "10.2",
     misconception="a call that was answered may go on waiting",
-    rejected_by="who was answered does not wait any more",
+    rejected_by="nobody_waits_after_an_answer",
 )
 def answer(self, index, command, result):
     client, number = self.waiting[index]
@@ -209,7 +209,7 @@ def answer(self, index, command, result):
 @answer(
     "10.2",
     misconception="done, and the rest the client can read",
-    rejected_by="a client gets its result when its command is applied, and not before (Basic)",
+    rejected_by="answers_after_applying",
 )
 def answer(self, index, command, result):
     client, number = self.waiting.pop(index)
@@ -222,7 +222,7 @@ def answer(self, index, command, result):
 @answer(
     "10.2",
     misconception="a result that is not true means not done",
-    rejected_by="a client gets its result when its command is applied, and not before (Basic)",
+    rejected_by="answers_after_applying",
 )
 def answer(self, index, command, result):
     client, number = self.waiting.pop(index)
@@ -235,7 +235,7 @@ def answer(self, index, command, result):
 @answer(
     "10.2",
     misconception="who does not lead has nothing to answer",
-    rejected_by="who lost the lead answers all the same where its own entry was kept",
+    rejected_by="kept_entry_is_an_answer",
 )
 def answer(self, index, command, result):
     client, number = self.waiting.pop(index)
@@ -248,7 +248,7 @@ def answer(self, index, command, result):
 @answer(
     "10.2",
     misconception="a client that has gone on has had its answer",
-    rejected_by="who lost the lead does not answer with another's command (LeaderFailure)",
+    rejected_by="lost_lead_is_no_answer",
 )
 def answer(self, index, command, result):
     client, number = self.waiting.pop(index)
@@ -261,7 +261,7 @@ def answer(self, index, command, result):
 @answer(
     "10.2",
     misconception="when one entry is lost, all are",
-    rejected_by="who lost the lead does not answer with another's command (LeaderFailure)",
+    rejected_by="lost_lead_is_no_answer",
 )
 def answer(self, index, command, result):
     client, number = self.waiting.pop(index)
@@ -299,7 +299,7 @@ def go_on(self, reply):
 @answer(
     "10.3",
     misconception="without an answer, nothing has happened, so it is another request",
-    rejected_by="without a reply, it asks the next node, under the same number",
+    rejected_by="goes_on_after_silence",
 )
 def go_on(self, reply):
     if self.pending is None or (reply is not None and reply.number != self.number):
@@ -318,7 +318,7 @@ def go_on(self, reply):
 @answer(
     "10.3",
     misconception="any reply answers what is asked now",
-    rejected_by="late replies change nothing",
+    rejected_by="ignores_late_replies",
 )
 def go_on(self, reply):
     if self.pending is None:
@@ -336,7 +336,7 @@ def go_on(self, reply):
 @answer(
     "10.3",
     misconception="a late refusal is a refusal",
-    rejected_by="late replies change nothing",
+    rejected_by="ignores_late_replies",
 )
 def go_on(self, reply):
     if self.pending is None:
@@ -355,7 +355,7 @@ def go_on(self, reply):
 @answer(
     "10.3",
     misconception="no answer after so long means that it failed",
-    rejected_by="after TRIES_MAX it gives up: the end is unknown",
+    rejected_by="gives_up_as_unknown",
 )
 def go_on(self, reply):
     if self.pending is None or (reply is not None and reply.number != self.number):
@@ -373,7 +373,7 @@ def go_on(self, reply):
 @answer(
     "10.3",
     misconception="one may ask for ever",
-    rejected_by="after TRIES_MAX it gives up: the end is unknown",
+    rejected_by="gives_up_as_unknown",
 )
 def go_on(self, reply):
     if self.pending is None or (reply is not None and reply.number != self.number):
@@ -388,7 +388,7 @@ def go_on(self, reply):
 @answer(
     "10.3",
     misconception="hints are for others, the next node will do",
-    rejected_by="refused, it asks the node that the reply names, under the same number",
+    rejected_by="follows_the_hint",
 )
 def go_on(self, reply):
     if self.pending is None or (reply is not None and reply.number != self.number):
@@ -406,7 +406,7 @@ def go_on(self, reply):
 @answer(
     "10.3",
     misconception="who led once will answer in the end",
-    rejected_by="without a reply, it asks the next node, under the same number",
+    rejected_by="goes_on_after_silence",
 )
 def go_on(self, reply):
     if self.pending is None or (reply is not None and reply.number != self.number):
@@ -425,7 +425,7 @@ def go_on(self, reply):
 @answer(
     "10.3",
     misconception="an answer without a result is no answer",
-    rejected_by="an answer ends the call, whatever the result is",
+    rejected_by="answers_end_calls",
 )
 def go_on(self, reply):
     if self.pending is None or (reply is not None and reply.number != self.number):
@@ -443,7 +443,7 @@ def go_on(self, reply):
 @answer(
     "10.3",
     misconception="who refuses is there, and will do it some day",
-    rejected_by="after TRIES_MAX it gives up: the end is unknown",
+    rejected_by="gives_up_as_unknown",
 )
 def go_on(self, reply):
     if self.pending is None or (reply and reply.number != self.number):
@@ -458,7 +458,7 @@ def go_on(self, reply):
         self.ask_soon()
 
 
-@answer("10.3", misconception="the last try is one too many", rejected_by="after TRIES_MAX it gives up: the end is unknown")
+@answer("10.3", misconception="the last try is one too many", rejected_by="gives_up_as_unknown")
 def go_on(self, reply):
     if self.pending is None or (reply and reply.number != self.number):
         return
@@ -476,7 +476,7 @@ def go_on(self, reply):
 @answer(
     "10.3",
     misconception="the sooner it asks again, the better",
-    rejected_by="refused, it asks the node that the reply names, under the same number",
+    rejected_by="follows_the_hint",
 )
 def go_on(self, reply):
     if reply and (self.pending is None or reply.number != self.number):
@@ -495,7 +495,7 @@ def go_on(self, reply):
 @answer(
     "10.3",
     misconception="without a pending call, no timer fires",
-    rejected_by="after TRIES_MAX it gives up: the end is unknown",
+    rejected_by="gives_up_as_unknown",
 )
 def go_on(self, reply):
     if reply and (self.pending is None or reply.number != self.number):
@@ -514,7 +514,7 @@ def go_on(self, reply):
 @answer(
     "10.3",
     misconception="the next one is counted from the first",
-    rejected_by="refused, it asks the node that the reply names, under the same number",
+    rejected_by="follows_the_hint",
 )
 def go_on(self, reply):
     if reply and (self.pending is None or reply.number != self.number):
@@ -533,7 +533,7 @@ def go_on(self, reply):
 @answer(
     "10.1",
     misconception="what has failed may be tried again",
-    rejected_by="a command that comes again is answered as the first time",
+    rejected_by="repeats_are_answered",
 )
 def execute(self, command):
     client, number, f, key, value = command
@@ -547,7 +547,7 @@ def execute(self, command):
 @answer(
     "10.2",
     misconception="whoever is refused may know the result all the same",
-    rejected_by="who lost the lead does not answer with another's command (LeaderFailure)",
+    rejected_by="lost_lead_is_no_answer",
 )
 def answer(self, index, command, result):
     client, number = self.waiting.pop(index)
@@ -558,7 +558,7 @@ def answer(self, index, command, result):
 @answer(
     "10.2",
     misconception="who leads again has lost no call",
-    rejected_by="who lost the lead does not answer with another's command (LeaderFailure)",
+    rejected_by="lost_lead_is_no_answer",
 )
 def answer(self, index, command, result):
     client, number = self.waiting.pop(index)
@@ -571,7 +571,7 @@ def answer(self, index, command, result):
 @answer(
     "10.1",
     misconception="whatever is old has the last result",
-    rejected_by="an old copy of an older command changes nothing",
+    rejected_by="older_copies_change_nothing",
 )
 def execute(self, command):
     client, number, f, key, value = command
@@ -585,7 +585,7 @@ def execute(self, command):
 @answer(
     "10.1",
     misconception="the last number of each client is noted beside the table, which a snapshot replaces",
-    rejected_by="an old copy of an older command changes nothing",
+    rejected_by="older_copies_change_nothing",
 )
 def execute(self, command):
     client, number, f, key, value = command
@@ -600,7 +600,7 @@ def execute(self, command):
 @answer(
     "10.3",
     misconception="a late reply may still say who leads",
-    rejected_by="late replies change nothing",
+    rejected_by="ignores_late_replies",
 )
 def go_on(self, reply):
     if reply is not None and reply.leader_id:
@@ -621,7 +621,7 @@ def go_on(self, reply):
 @answer(
     "10.3",
     misconception="whoever answers knows who leads",
-    rejected_by="an answer ends the call, whatever the result is",
+    rejected_by="answers_end_calls",
 )
 def go_on(self, reply):
     if self.pending is None or (reply is not None and reply.number != self.number):
@@ -640,7 +640,7 @@ def go_on(self, reply):
 @answer(
     "10.3",
     misconception="its own count of tries goes on in the next call",
-    rejected_by="after TRIES_MAX it gives up: the end is unknown",
+    rejected_by="gives_up_as_unknown",
 )
 def go_on(self, reply):
     if self.pending is None or (reply is not None and reply.number != self.number):

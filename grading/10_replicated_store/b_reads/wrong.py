@@ -8,7 +8,7 @@ from grading.authoring.answers import answer
 @answer(
     "10.4",
     misconception="a leader knows what is committed from its votes",
-    rejected_by="a new leader has a no-op of its own term at the end of its log, once",
+    rejected_by="appends_a_noop",
 )
 def become_leader(self):
     Store.become_leader(self)
@@ -17,7 +17,7 @@ def become_leader(self):
 @answer(
     "10.4",
     misconception="first the entry, then the lead",
-    rejected_by="the no-op is sent at once, and commits what was before it",
+    rejected_by="sends_the_noop",
 )
 def become_leader(self):
     self.replace_from(self.last_log_index + 1, (LogEntry(self.current_term, NOOP),))
@@ -27,7 +27,7 @@ def become_leader(self):
 @answer(
     "10.4",
     misconception="it will be sent with the next command",
-    rejected_by="the no-op is sent at once, and commits what was before it",
+    rejected_by="sends_the_noop",
 )
 def become_leader(self):
     Store.become_leader(self)
@@ -37,7 +37,7 @@ def become_leader(self):
 @answer(
     "10.4",
     misconception="an empty log has nothing to be committed",
-    rejected_by="a new leader has a no-op of its own term at the end of its log, once",
+    rejected_by="appends_a_noop",
 )
 def become_leader(self):
     Store.become_leader(self)
@@ -48,7 +48,7 @@ def become_leader(self):
 @answer(
     "10.4",
     misconception="somebody waits for every entry",
-    rejected_by="a new leader has a no-op of its own term at the end of its log, once",
+    rejected_by="appends_a_noop",
 )
 def become_leader(self):
     Store.become_leader(self)
@@ -59,7 +59,7 @@ def become_leader(self):
 @answer(
     "10.4",
     misconception="an earlier leader's no-op will do",
-    rejected_by="a new leader has a no-op of its own term at the end of its log, once",
+    rejected_by="appends_a_noop",
 )
 def become_leader(self):
     Store.become_leader(self)
@@ -67,7 +67,7 @@ def become_leader(self):
         self.take(NOOP)
 
 
-@answer("10.4", misconception="where all is committed there is nothing to commit", rejected_by="a new leader has a no-op of its own term at the end of its log, once")
+@answer("10.4", misconception="where all is committed there is nothing to commit", rejected_by="appends_a_noop")
 def become_leader(self):
     Store.become_leader(self)
     if not self.log or self.last_log_index > self.commit_index:
@@ -80,7 +80,7 @@ def become_leader(self):
 @answer(
     "10.5",
     misconception="whoever is elected knows what is committed",
-    rejected_by="before an entry of its term is committed, a leader takes no read",
+    rejected_by="waits_for_its_own_term",
 )
 def begin_read(self, client, request):
     self.reads.append(Read(client, request.number, request.key, self.commit_index, self.start_round()))
@@ -89,7 +89,7 @@ def begin_read(self, client, request):
 @answer(
     "10.5",
     misconception="an entry of its term in the log is enough",
-    rejected_by="before an entry of its term is committed, a leader takes no read",
+    rejected_by="waits_for_its_own_term",
 )
 def begin_read(self, client, request):
     if self.last_log_term != self.current_term:
@@ -101,7 +101,7 @@ def begin_read(self, client, request):
 @answer(
     "10.5",
     misconception="anything committed is enough",
-    rejected_by="before an entry of its term is committed, a leader takes no read",
+    rejected_by="waits_for_its_own_term",
 )
 def begin_read(self, client, request):
     if self.last_log_index == 0 or (self.commit_index == 0 and len(self.log) == 1):
@@ -113,7 +113,7 @@ def begin_read(self, client, request):
 @answer(
     "10.5",
     misconception="the round that is under way will do",
-    rejected_by="each read has a round that began after it came",
+    rejected_by="rounds_begin_after_reads",
 )
 def begin_read(self, client, request):
     if self.term_at(self.commit_index) != self.current_term:
@@ -126,7 +126,7 @@ def begin_read(self, client, request):
 @answer(
     "10.5",
     misconception="the number of the round is the one before it began",
-    rejected_by="a read remembers what is committed now, and a round that begins now",
+    rejected_by="remembers_index_and_round",
 )
 def begin_read(self, client, request):
     if self.term_at(self.commit_index) != self.current_term:
@@ -139,7 +139,7 @@ def begin_read(self, client, request):
 @answer(
     "10.5",
     misconception="a read must wait for the whole log",
-    rejected_by="a read remembers what is committed now, and a round that begins now",
+    rejected_by="remembers_index_and_round",
 )
 def begin_read(self, client, request):
     if self.term_at(self.commit_index) != self.current_term:
@@ -152,7 +152,7 @@ def begin_read(self, client, request):
 @answer(
     "10.5",
     misconception="what is applied is all that is committed",
-    rejected_by="a read remembers what is committed now, and a round that begins now",
+    rejected_by="remembers_index_and_round",
 )
 def begin_read(self, client, request):
     if self.term_at(self.commit_index) != self.current_term:
@@ -164,7 +164,7 @@ def begin_read(self, client, request):
 @answer(
     "10.5",
     misconception="the leader answers, and asks afterwards",
-    rejected_by="a read remembers what is committed now, and a round that begins now",
+    rejected_by="remembers_index_and_round",
 )
 def begin_read(self, client, request):
     if self.term_at(self.commit_index) != self.current_term:
@@ -177,7 +177,7 @@ def begin_read(self, client, request):
 @answer(
     "10.5",
     misconception="who knew once what is committed knows it for good",
-    rejected_by="before an entry of its term is committed, a leader takes no read",
+    rejected_by="waits_for_its_own_term",
 )
 def begin_read(self, client, request):
     if self.term_at(self.commit_index) == self.current_term:
@@ -192,7 +192,7 @@ def begin_read(self, client, request):
 @answer(
     "10.5",
     misconception="any committed no-op is its own",
-    rejected_by="before an entry of its term is committed, a leader takes no read",
+    rejected_by="waits_for_its_own_term",
 )
 def begin_read(self, client, request):
     if not any(e.command == NOOP for e in self.log[:self.commit_index]):
@@ -208,7 +208,7 @@ def begin_read(self, client, request):
 @answer(
     "10.6",
     misconception="one answer says that it leads",
-    rejected_by="a read is answered when a majority has confirmed its round",
+    rejected_by="answers_confirmed_reads",
 )
 def serve_reads(self):
     confirmed, later = max(self.confirmed.values(), default=0), []
@@ -223,7 +223,7 @@ def serve_reads(self):
 @answer(
     "10.6",
     misconception="all must confirm",
-    rejected_by="a read is answered when a majority has confirmed its round",
+    rejected_by="answers_confirmed_reads",
 )
 def serve_reads(self):
     confirmed, later = min(self.confirmed.get(peer, 0) for peer in self.peers), []
@@ -238,7 +238,7 @@ def serve_reads(self):
 @answer(
     "10.6",
     misconception="any confirmed round confirms every read",
-    rejected_by="answers to earlier rounds confirm nothing",
+    rejected_by="earlier_rounds_confirm_nothing",
 )
 def serve_reads(self):
     confirmed, later = self.confirmed_round(), []
@@ -253,7 +253,7 @@ def serve_reads(self):
 @answer(
     "10.6",
     misconception="what is committed is in the store",
-    rejected_by="a read waits until everything up to its index is applied",
+    rejected_by="waits_until_applied",
 )
 def serve_reads(self):
     confirmed, later = self.confirmed_round(), []
@@ -268,7 +268,7 @@ def serve_reads(self):
 @answer(
     "10.6",
     misconception="a list may be shortened while one walks through it",
-    rejected_by="one answer can confirm many reads, and each is answered once",
+    rejected_by="answers_many_at_once",
 )
 def serve_reads(self):
     confirmed = self.confirmed_round()
@@ -281,7 +281,7 @@ def serve_reads(self):
 @answer(
     "10.6",
     misconception="when one is answered, all are",
-    rejected_by="answers to earlier rounds confirm nothing",
+    rejected_by="earlier_rounds_confirm_nothing",
 )
 def serve_reads(self):
     confirmed = self.confirmed_round()
@@ -295,7 +295,7 @@ def serve_reads(self):
 @answer(
     "10.6",
     misconception="an answered read does no harm where it is",
-    rejected_by="one answer can confirm many reads, and each is answered once",
+    rejected_by="answers_many_at_once",
 )
 def serve_reads(self):
     confirmed = self.confirmed_round()
@@ -304,7 +304,7 @@ def serve_reads(self):
             self.send(read.client, Reply(read.number, True, self.data.get(read.key), self.id))
 
 
-@answer("10.6", misconception="a client waits for one answer", rejected_by="answers to earlier rounds confirm nothing")
+@answer("10.6", misconception="a client waits for one answer", rejected_by="earlier_rounds_confirm_nothing")
 def serve_reads(self):
     confirmed, answered = self.confirmed_round(), set()
     for read in self.reads:
@@ -314,7 +314,7 @@ def serve_reads(self):
     self.reads = [read for read in self.reads if read.client not in answered]
 
 
-@answer("10.6", misconception="a read is of one moment of the log", rejected_by="a read waits until everything up to its index is applied")
+@answer("10.6", misconception="a read is of one moment of the log", rejected_by="waits_until_applied")
 def serve_reads(self):
     confirmed, later = self.confirmed_round(), []
     for read in self.reads:
@@ -331,7 +331,7 @@ def serve_reads(self):
 @answer(
     "10.7",
     misconception="a lease counts from the answer",
-    rejected_by="a lease counts from when the pings were sent",
+    rejected_by="counts_from_sending",
 )
 def lease_end(self):
     if self.confirmed_round() not in self.sent_ms:
@@ -342,7 +342,7 @@ def lease_end(self):
 @answer(
     "10.7",
     misconception="all clocks run equally fast",
-    rejected_by="it is shorter than the shortest election timeout, by the clocks' ratio",
+    rejected_by="is_shortened",
 )
 def lease_end(self):
     sent_ms = self.sent_ms.get(self.confirmed_round())
@@ -352,7 +352,7 @@ def lease_end(self):
 @answer(
     "10.7",
     misconception="a bound on clocks makes the lease longer",
-    rejected_by="it is shorter than the shortest election timeout, by the clocks' ratio",
+    rejected_by="is_shortened",
 )
 def lease_end(self):
     sent_ms = self.sent_ms.get(self.confirmed_round())
@@ -362,7 +362,7 @@ def lease_end(self):
 @answer(
     "10.7",
     misconception="nobody is elected before the longest timeout",
-    rejected_by="it is shorter than the shortest election timeout, by the clocks' ratio",
+    rejected_by="is_shortened",
 )
 def lease_end(self):
     sent_ms = self.sent_ms.get(self.confirmed_round())
@@ -372,7 +372,7 @@ def lease_end(self):
 @answer(
     "10.7",
     misconception="a ping that was sent is a promise",
-    rejected_by="the latest round counts that a majority has confirmed",
+    rejected_by="counts_the_confirmed_round",
 )
 def lease_end(self):
     sent_ms = self.sent_ms.get(self.round)
@@ -382,7 +382,7 @@ def lease_end(self):
 @answer(
     "10.7",
     misconception="one peer's promise is enough",
-    rejected_by="the latest round counts that a majority has confirmed",
+    rejected_by="counts_the_confirmed_round",
 )
 def lease_end(self):
     sent_ms = self.sent_ms.get(max(self.confirmed.values(), default=0))
@@ -392,7 +392,7 @@ def lease_end(self):
 @answer(
     "10.7",
     misconception="a lease outlives the lead",
-    rejected_by="the latest round counts that a majority has confirmed",
+    rejected_by="counts_the_confirmed_round",
 )
 def lease_end(self):
     sent = self.sent_ms.get(self.confirmed_round())
@@ -405,7 +405,7 @@ def lease_end(self):
 @answer(
     "10.8",
     misconception="a lease is all that one needs to know",
-    rejected_by="a lease alone is not enough: an entry of the term must be committed",
+    rejected_by="lease_needs_its_own_term",
 )
 def begin_read(self, client, request):
     if self.now_ms < self.lease_end():
@@ -417,7 +417,7 @@ def begin_read(self, client, request):
 @answer(
     "10.8",
     misconception="a leader has a lease",
-    rejected_by="when the lease is over, the peers are asked",
+    rejected_by="asks_without_a_lease",
 )
 def begin_read(self, client, request):
     if self.lease_end() and self.term_at(self.commit_index) == self.current_term:
@@ -429,7 +429,7 @@ def begin_read(self, client, request):
 @answer(
     "10.8",
     misconception="to be safe, ask as well",
-    rejected_by="on the lease, a read is answered at once, and nobody is asked",
+    rejected_by="reads_on_the_lease",
 )
 def begin_read(self, client, request):
     if self.now_ms < self.lease_end() and self.term_at(self.commit_index) == self.current_term:
@@ -442,7 +442,7 @@ def begin_read(self, client, request):
 @answer(
     "10.8",
     misconception="without a lease there is no answer",
-    rejected_by="when the lease is over, the peers are asked",
+    rejected_by="asks_without_a_lease",
 )
 def begin_read(self, client, request):
     if self.now_ms < self.lease_end() and self.term_at(self.commit_index) == self.current_term:
@@ -454,13 +454,13 @@ def begin_read(self, client, request):
 @answer(
     "10.8",
     misconception="a lease is another reason to ask",
-    rejected_by="on the lease, a read is answered at once, and nobody is asked",
+    rejected_by="reads_on_the_lease",
 )
 def begin_read(self, client, request):
     IndexStore.begin_read(self, client, request)
 
 
-@answer("10.6", misconception="an empty text is nothing", rejected_by="a read is answered when a majority has confirmed its round")
+@answer("10.6", misconception="an empty text is nothing", rejected_by="answers_confirmed_reads")
 def serve_reads(self):
     waiting = []
     for read in self.reads:
@@ -474,7 +474,7 @@ def serve_reads(self):
 @answer(
     "10.6",
     misconception="a number belongs to one read",
-    rejected_by="answers to earlier rounds confirm nothing",
+    rejected_by="earlier_rounds_confirm_nothing",
 )
 def serve_reads(self):
     now = [r for r in self.reads if r.round <= self.confirmed_round() and r.index <= self.last_applied]
@@ -484,7 +484,7 @@ def serve_reads(self):
     self.reads = [r for r in self.reads if r.number not in gone]
 
 
-@answer("10.8", misconception="an empty text is nothing", rejected_by="on the lease, a read is answered at once, and nobody is asked")
+@answer("10.8", misconception="an empty text is nothing", rejected_by="reads_on_the_lease")
 def begin_read(self, client, request):
     if self.now_ms < self.lease_end() and self.term_at(self.commit_index) == self.current_term:
         self.send(client, Reply(request.number, True, self.data.get(request.key) or None, self.id))
@@ -492,7 +492,7 @@ def begin_read(self, client, request):
         IndexStore.begin_read(self, client, request)
 
 
-@answer("10.8", misconception="who comes later waits longer", rejected_by="on the lease, a read is answered at once, and nobody is asked")
+@answer("10.8", misconception="who comes later waits longer", rejected_by="reads_on_the_lease")
 def begin_read(self, client, request):
     has_lease = self.now_ms < self.lease_end() and self.term_at(self.commit_index) == self.current_term
     if has_lease and not self.reads:
@@ -504,7 +504,7 @@ def begin_read(self, client, request):
 @answer(
     "10.8",
     misconception="who could read on a lease once can do so on the next one",
-    rejected_by="a lease alone is not enough: an entry of the term must be committed",
+    rejected_by="lease_needs_its_own_term",
 )
 def begin_read(self, client, request):
     if self.term_at(self.commit_index) == self.current_term:
@@ -515,7 +515,7 @@ def begin_read(self, client, request):
         IndexStore.begin_read(self, client, request)
 
 
-@answer("10.8", misconception="a write under way may change the answer", rejected_by="on the lease, a read is answered at once, and nobody is asked")
+@answer("10.8", misconception="a write under way may change the answer", rejected_by="reads_on_the_lease")
 def begin_read(self, client, request):
     holds = self.now_ms < self.lease_end() and self.commit_index == self.last_log_index
     if holds and self.term_at(self.commit_index) == self.current_term:
@@ -527,7 +527,7 @@ def begin_read(self, client, request):
 @answer(
     "10.4",
     misconception="a new leader begins with nobody waiting",
-    rejected_by="a new leader has a no-op of its own term at the end of its log, once",
+    rejected_by="appends_a_noop",
 )
 def become_leader(self):
     Store.become_leader(self)
@@ -538,7 +538,7 @@ def become_leader(self):
 @answer(
     "10.5",
     misconception="a read that is noted need not be noted again",
-    rejected_by="each read has a round that began after it came",
+    rejected_by="rounds_begin_after_reads",
 )
 def begin_read(self, client, request):
     if self.term_at(self.commit_index) != self.current_term:
@@ -553,7 +553,7 @@ def begin_read(self, client, request):
 @answer(
     "10.6",
     misconception="a read that was answered belongs in the table, too",
-    rejected_by="one answer can confirm many reads, and each is answered once",
+    rejected_by="answers_many_at_once",
 )
 def serve_reads(self):
     confirmed, later = self.confirmed_round(), []
@@ -570,7 +570,7 @@ def serve_reads(self):
 @answer(
     "10.6",
     misconception="who was answered once does not ask again",
-    rejected_by="one answer can confirm many reads, and each is answered once",
+    rejected_by="answers_many_at_once",
 )
 def serve_reads(self):
     self.served = getattr(self, "served", set())
@@ -587,7 +587,7 @@ def serve_reads(self):
 @answer(
     "10.8",
     misconception="a read on the lease belongs in the table, too",
-    rejected_by="on the lease, a read is answered at once, and nobody is asked",
+    rejected_by="reads_on_the_lease",
 )
 def begin_read(self, client, request):
     if self.now_ms < self.lease_end() and self.term_at(self.commit_index) == self.current_term:

@@ -8,7 +8,7 @@ from grading.authoring.answers import answer, edit
 @answer(
     "10.9",
     misconception="the store is its data",
-    rejected_by="a snapshot has the session table, with numbers and results",
+    rejected_by="keeps_the_sessions",
 )
 def state(self):
     return {"data": tuple(self.data.items()), "sessions": ()}
@@ -17,7 +17,7 @@ def state(self):
 @answer(
     "10.9",
     misconception="to know the number is enough",
-    rejected_by="a snapshot has the session table, with numbers and results",
+    rejected_by="keeps_the_sessions",
 )
 def state(self):
     sessions = tuple((client, number, None) for client, (number, _) in self.sessions.items())
@@ -27,7 +27,7 @@ def state(self):
 @answer(
     "10.9",
     misconception="only who waits has to be remembered",
-    rejected_by="a snapshot has the session table, with numbers and results",
+    rejected_by="keeps_the_sessions",
 )
 def state(self):
     waits = {client for client, _ in self.waiting.values()}
@@ -38,7 +38,7 @@ def state(self):
 @answer(
     "10.9",
     misconception="what came to nothing need not be kept",
-    rejected_by="a snapshot has the session table, with numbers and results",
+    rejected_by="keeps_the_sessions",
 )
 def state(self):
     sessions = tuple((client, *pair) for client, pair in self.sessions.items() if pair[1] is not None)
@@ -48,7 +48,7 @@ def state(self):
 @answer(
     "10.9",
     misconception="a snapshot has what changed since the last one",
-    rejected_by="taking a snapshot changes nothing in the store, and the next one has all of it again",
+    rejected_by="changes_nothing",
 )
 def state(self):
     before = dict(dict(self.snapshot.book).get("data", ()))
@@ -59,7 +59,7 @@ def state(self):
 @answer(
     "10.9",
     misconception="what is in the snapshot need not be in memory",
-    rejected_by="taking a snapshot changes nothing in the store, and the next one has all of it again",
+    rejected_by="changes_nothing",
 )
 def state(self):
     sessions = tuple((client, *pair) for client, pair in self.sessions.items())
@@ -70,7 +70,7 @@ def state(self):
 @answer(
     "10.9",
     misconception="a table has a line for each command",
-    rejected_by="a small store has small snapshots, however old it is (SnapshotSize)",
+    rejected_by="snapshot_size",
 )
 def state(self):
     before = dict(self.snapshot.book).get("sessions", ())
@@ -115,7 +115,7 @@ def restore(self, state):
 @answer(
     "10.10",
     misconception="a snapshot is for nodes that have nothing",
-    rejected_by="a snapshot from the leader takes the place of what was here",
+    rejected_by="leaders_snapshot_replaces",
 )
 def restore(self, state):
     if not self.data:
@@ -126,7 +126,7 @@ def restore(self, state):
 @answer(
     "10.10",
     misconception="what this node has is newer than what it is sent",
-    rejected_by="a snapshot from the leader takes the place of what was here",
+    rejected_by="leaders_snapshot_replaces",
 )
 def restore(self, state):
     self.data = dict(state["data"]) | self.data
@@ -139,7 +139,7 @@ def restore(self, state):
 @answer(
     "10.11",
     misconception="a log is as long as its entries are many",
-    rejected_by="a snapshot is taken when it cuts off more than LOG_BYTES, and not before",
+    rejected_by="by_bytes",
 )
 def is_due(self):
     return self.last_applied - self.snapshot.last_included_index >= 8
@@ -148,7 +148,7 @@ def is_due(self):
 @answer(
     "10.11",
     misconception="one size fits all stores",
-    rejected_by="a large store waits for a longer log",
+    rejected_by="by_growth",
 )
 def is_due(self):
     applied = self.last_applied - self.snapshot.last_included_index
@@ -170,7 +170,7 @@ def is_due(self):
 @answer(
     "10.11",
     misconception="a log may be as large as the snapshot",
-    rejected_by="a large store waits for a longer log",
+    rejected_by="by_growth",
 )
 def is_due(self):
     applied = self.last_applied - self.snapshot.last_included_index
@@ -180,7 +180,7 @@ def is_due(self):
 @answer(
     "10.11",
     misconception="whatever is in the log can be cut off",
-    rejected_by="what is not applied yet does not count",
+    rejected_by="only_what_is_applied",
 )
 def is_due(self):
     return size_of(self.log) > max(LOG_BYTES, GROWTH * size_of(self.snapshot))
@@ -189,7 +189,7 @@ def is_due(self):
 @answer(
     "10.11",
     misconception="the log begins at entry 1",
-    rejected_by="what is not applied yet does not count",
+    rejected_by="only_what_is_applied",
 )
 def is_due(self):
     return size_of(self.log[: self.last_applied]) > max(LOG_BYTES, GROWTH * size_of(self.snapshot))
@@ -213,7 +213,7 @@ def is_due(self):
 @answer(
     "10.12",
     misconception="what was in the log is done",
-    rejected_by="a call that is not in the table is refused",
+    rejected_by="refuses_what_is_not_there",
 )
 def answer_skipped(self):
     for index in [index for index in self.waiting if index <= self.last_applied]:
@@ -225,7 +225,7 @@ def answer_skipped(self):
 @answer(
     "10.12",
     misconception="who does not lead knows nothing",
-    rejected_by="a call that is in the table is done, with its result",
+    rejected_by="answers_from_the_table",
 )
 def answer_skipped(self):
     for index in [index for index in self.waiting if index <= self.last_applied]:
@@ -235,7 +235,7 @@ def answer_skipped(self):
 @answer(
     "10.12",
     misconception="a higher number means that this one was done, too",
-    rejected_by="a call that is not in the table is refused",
+    rejected_by="refuses_what_is_not_there",
 )
 def answer_skipped(self):
     for index in [index for index in self.waiting if index <= self.last_applied]:
@@ -250,7 +250,7 @@ def answer_skipped(self):
 @answer(
     "10.12",
     misconception="a snapshot ends all waiting",
-    rejected_by="whoever waits for a later entry goes on waiting, the others do not",
+    rejected_by="later_ones_wait",
 )
 def answer_skipped(self):
     for client, number in self.waiting.values():
@@ -265,7 +265,7 @@ def answer_skipped(self):
 @answer(
     "10.12",
     misconception="who was answered may go on waiting",
-    rejected_by="whoever waits for a later entry goes on waiting, the others do not",
+    rejected_by="later_ones_wait",
 )
 def answer_skipped(self):
     for index, (client, number) in self.waiting.items():
@@ -279,7 +279,7 @@ def answer_skipped(self):
 @answer(
     "10.12",
     misconception="done is done, the result is gone with the entry",
-    rejected_by="a call that is in the table is done, with its result",
+    rejected_by="answers_from_the_table",
 )
 def answer_skipped(self):
     for index in [index for index in self.waiting if index <= self.last_applied]:
@@ -293,7 +293,7 @@ def answer_skipped(self):
 @answer(
     "10.12",
     misconception="the last entry of the snapshot is still to come",
-    rejected_by="whoever waits for a later entry goes on waiting, the others do not",
+    rejected_by="later_ones_wait",
 )
 def answer_skipped(self):
     for index in [index for index in self.waiting if index < self.last_applied]:
@@ -308,7 +308,7 @@ def answer_skipped(self):
 @answer(
     "10.12",
     misconception="an empty text is no result",
-    rejected_by="a call that is in the table is done, with its result",
+    rejected_by="answers_from_the_table",
 )
 def answer_skipped(self):
     for index in sorted(i for i in self.waiting if i <= self.last_applied):
@@ -320,7 +320,7 @@ def answer_skipped(self):
             self.refuse(client, number)
 
 
-@answer("10.9", misconception="an empty text is nothing", rejected_by="any day is in its snapshot")
+@answer("10.9", misconception="an empty text is nothing", rejected_by="any_state")
 def state(self):
     data = tuple((key, value) for key, value in self.data.items() if value)
     return {"data": data, "sessions": tuple((client, *pair) for client, pair in self.sessions.items())}
@@ -329,13 +329,13 @@ def state(self):
 @answer(
     "10.9",
     misconception="a result that is not true need not be kept",
-    rejected_by="a snapshot has the session table, with numbers and results",
+    rejected_by="keeps_the_sessions",
 )
 def state(self):
     return {"data": tuple(self.data.items()), "sessions": tuple((c, n, r or None) for c, (n, r) in self.sessions.items())}
 
 
-@answer("10.11", misconception="a snapshot is as large as what is in it", rejected_by="any log, any snapshot")
+@answer("10.11", misconception="a snapshot is as large as what is in it", rejected_by="any_sizes")
 def is_due(self):
     gone = self.log[: self.last_applied - self.snapshot.last_included_index]
     return size_of(gone) > max(LOG_BYTES, GROWTH * size_of(self.snapshot.book))
@@ -344,7 +344,7 @@ def is_due(self):
 @answer(
     "10.11",
     misconception="the applied entries are the last ones",
-    rejected_by="what is not applied yet does not count",
+    rejected_by="only_what_is_applied",
 )
 def is_due(self):
     applied = self.last_applied - self.snapshot.last_included_index
@@ -354,7 +354,7 @@ def is_due(self):
 @answer(
     "10.11",
     misconception="as much is enough where more is asked for",
-    rejected_by="a snapshot is taken when it cuts off more than LOG_BYTES, and not before",
+    rejected_by="by_bytes",
 )
 def is_due(self):
     applied = self.last_applied - self.snapshot.last_included_index
@@ -371,7 +371,7 @@ def is_due(self):
 @answer(
     "10.12",
     misconception="whoever came later waits for a later entry",
-    rejected_by="whoever waits for a later entry goes on waiting, the others do not",
+    rejected_by="later_ones_wait",
 )
 def answer_skipped(self):
     for index in list(self.waiting):
@@ -388,7 +388,7 @@ def answer_skipped(self):
 @answer(
     "10.9",
     misconception="after a snapshot nobody waits",
-    rejected_by="taking a snapshot changes nothing in the store, and the next one has all of it again",
+    rejected_by="changes_nothing",
 )
 def state(self):
     self.waiting = {}
@@ -406,7 +406,7 @@ def restore(self, state):
 @answer(
     "10.10",
     misconception="a new state begins without anybody who waits",
-    rejected_by="a snapshot from the leader takes the place of what was here",
+    rejected_by="leaders_snapshot_replaces",
 )
 def restore(self, state):
     self.data = dict(state["data"])
@@ -417,7 +417,7 @@ def restore(self, state):
 @answer(
     "10.12",
     misconception="what is in the table is answered, whichever entry is waited for",
-    rejected_by="whoever waits for a later entry goes on waiting, the others do not",
+    rejected_by="later_ones_wait",
 )
 def answer_skipped(self):
     for index, (client, number) in sorted(self.waiting.items()):
@@ -433,7 +433,7 @@ def answer_skipped(self):
 @answer(
     "10.12",
     misconception="whom a snapshot told something needs to hear no more of that call",
-    rejected_by="whoever waits for a later entry goes on waiting, the others do not",
+    rejected_by="later_ones_wait",
 )
 def answer_skipped(self):
     self.told = getattr(self, "told", set())

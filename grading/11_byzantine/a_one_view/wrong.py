@@ -3,32 +3,32 @@
 from grading.authoring.answers import answer
 
 
-@answer("11.1", misconception="a majority", rejected_by="two quorums share an honest replica, whoever lies")
+@answer("11.1", misconception="a majority", rejected_by="quorums_meet")
 def quorum(replicas):
     return replicas // 2 + 1
 
 
-@answer("11.1", misconception="2f + 1 for every n", rejected_by="two quorums share an honest replica, whoever lies")
+@answer("11.1", misconception="2f + 1 for every n", rejected_by="quorums_meet")
 def quorum(replicas):
     return 2 * faulty(replicas) + 1
 
 
-@answer("11.1", misconception="two are enough", rejected_by="two quorums share an honest replica, whoever lies")
+@answer("11.1", misconception="two are enough", rejected_by="quorums_meet")
 def quorum(replicas):
     return 2 * faulty(replicas)
 
 
-@answer("11.1", misconception="everybody has to agree", rejected_by="the honest alone are a quorum")
+@answer("11.1", misconception="everybody has to agree", rejected_by="quorums_exist")
 def quorum(replicas):
     return replicas
 
 
-@answer("11.1", misconception="two thirds, rounded down", rejected_by="two quorums share an honest replica, whoever lies")
+@answer("11.1", misconception="two thirds, rounded down", rejected_by="quorums_meet")
 def quorum(replicas):
     return 2 * replicas // 3
 
 
-@answer("11.2", misconception="an order is an order", rejected_by="only the primary of the present view gives orders")
+@answer("11.2", misconception="an order is an order", rejected_by="knows_the_primary")
 def on_pre_prepare(self, source, order):
     if order.number in self.orders:
         return
@@ -41,7 +41,7 @@ def on_pre_prepare(self, source, order):
     self.on_vote(self.id, vote)
 
 
-@answer("11.2", misconception="the primary of whatever view it says", rejected_by="only the primary of the present view gives orders")
+@answer("11.2", misconception="the primary of whatever view it says", rejected_by="knows_the_primary")
 def on_pre_prepare(self, source, order):
     if source != self.primary(order.view) or order.number in self.orders:
         return
@@ -54,7 +54,7 @@ def on_pre_prepare(self, source, order):
     self.on_vote(self.id, vote)
 
 
-@answer("11.2", misconception="second thoughts", rejected_by="there is one order for a number")
+@answer("11.2", misconception="second thoughts", rejected_by="no_second_thoughts")
 def on_pre_prepare(self, source, order):
     if order.view != self.view or source != self.primary(self.view):
         return
@@ -67,7 +67,7 @@ def on_pre_prepare(self, source, order):
     self.on_vote(self.id, vote)
 
 
-@answer("11.2", misconception="no horizon", rejected_by="numbers are taken within a window")
+@answer("11.2", misconception="no horizon", rejected_by="has_a_horizon")
 def on_pre_prepare(self, source, order):
     if order.view != self.view or source != self.primary(self.view) or order.number in self.orders:
         return
@@ -78,7 +78,7 @@ def on_pre_prepare(self, source, order):
     self.on_vote(self.id, vote)
 
 
-@answer("11.2", misconception="only the primary needs the vote", rejected_by="the primary's order is taken, and everybody is told")
+@answer("11.2", misconception="only the primary needs the vote", rejected_by="takes_orders")
 def on_pre_prepare(self, source, order):
     if order.view != self.view or source != self.primary(self.view) or order.number in self.orders:
         return
@@ -91,7 +91,7 @@ def on_pre_prepare(self, source, order):
     self.on_vote(self.id, vote)
 
 
-@answer("11.2", misconception="the vote says that it was heard, and not what", rejected_by="the primary's order is taken, and everybody is told")
+@answer("11.2", misconception="the vote says that it was heard, and not what", rejected_by="takes_orders")
 def on_pre_prepare(self, source, order):
     if order.view != self.view or source != self.primary(self.view) or order.number in self.orders:
         return
@@ -104,7 +104,7 @@ def on_pre_prepare(self, source, order):
     self.on_vote(self.id, vote)
 
 
-@answer("11.3", misconception="two hats", rejected_by="prepared is what a quorum has heard, each once, the primary by its order")
+@answer("11.3", misconception="two hats", rejected_by="prepares_by_quorum")
 def on_vote(self, source, vote):
     self.votes.setdefault((type(vote), vote.view, vote.number, vote.digest), set()).add(source)
     number = vote.number
@@ -118,7 +118,7 @@ def on_vote(self, source, vote):
         self.execute()
 
 
-@answer("11.3", misconception="the primary has to vote as well", rejected_by="prepared is what a quorum has heard, each once, the primary by its order")
+@answer("11.3", misconception="the primary has to vote as well", rejected_by="prepares_by_quorum")
 def on_vote(self, source, vote):
     self.votes.setdefault((type(vote), vote.view, vote.number, vote.digest), set()).add(source)
     number = vote.number
@@ -132,7 +132,7 @@ def on_vote(self, source, vote):
         self.execute()
 
 
-@answer("11.3", misconception="any vote counts", rejected_by="votes count for one order in one view")
+@answer("11.3", misconception="any vote counts", rejected_by="counts_equal_votes")
 def on_vote(self, source, vote):
     name = digest(self.orders[vote.number]) if vote.number in self.orders else vote.digest
     self.votes.setdefault((type(vote), vote.view, vote.number, name), set()).add(source)
@@ -147,7 +147,7 @@ def on_vote(self, source, vote):
         self.execute()
 
 
-@answer("11.3", misconception="old votes", rejected_by="votes count for one order in one view")
+@answer("11.3", misconception="old votes", rejected_by="counts_equal_votes")
 def on_vote(self, source, vote):
     self.votes.setdefault((type(vote), self.view, vote.number, vote.digest), set()).add(source)
     number = vote.number
@@ -161,7 +161,7 @@ def on_vote(self, source, vote):
         self.execute()
 
 
-@answer("11.3", misconception="prepared is done", rejected_by="executed is what a quorum has committed, in the order of the numbers")
+@answer("11.3", misconception="prepared is done", rejected_by="executes_in_order")
 def on_vote(self, source, vote):
     self.votes.setdefault((type(vote), vote.view, vote.number, vote.digest), set()).add(source)
     number = vote.number
@@ -175,7 +175,7 @@ def on_vote(self, source, vote):
         self.execute()
 
 
-@answer("11.3", misconception="votes for an unknown number are noise", rejected_by="votes may come before the order")
+@answer("11.3", misconception="votes for an unknown number are noise", rejected_by="takes_early_votes")
 def on_vote(self, source, vote):
     if vote.number not in self.orders:
         return
@@ -191,7 +191,7 @@ def on_vote(self, source, vote):
         self.execute()
 
 
-@answer("11.3", misconception="one Commit is as good as a quorum", rejected_by="executed is what a quorum has committed, in the order of the numbers")
+@answer("11.3", misconception="one Commit is as good as a quorum", rejected_by="executes_in_order")
 def on_vote(self, source, vote):
     self.votes.setdefault((type(vote), vote.view, vote.number, vote.digest), set()).add(source)
     number = vote.number
@@ -205,7 +205,7 @@ def on_vote(self, source, vote):
         self.execute()
 
 
-@answer("11.3", misconception="the next one has to wait for the next vote", rejected_by="executed is what a quorum has committed, in the order of the numbers")
+@answer("11.3", misconception="the next one has to wait for the next vote", rejected_by="executes_in_order")
 def on_vote(self, source, vote):
     self.votes.setdefault((type(vote), vote.view, vote.number, vote.digest), set()).add(source)
     number = vote.number
@@ -219,7 +219,7 @@ def on_vote(self, source, vote):
         self.execute()
 
 
-@answer("11.4", misconception="the first answer is the answer", rejected_by="a result is believed when not all who say it can lie")
+@answer("11.4", misconception="the first answer is the answer", rejected_by="believes_enough")
 def on_reply(self, source, reply):
     if self.pending is None or reply.number != self.number:
         return
@@ -228,7 +228,7 @@ def on_reply(self, source, reply):
         self.believe(reply.line)
 
 
-@answer("11.4", misconception="f say the same", rejected_by="a result is believed when not all who say it can lie")
+@answer("11.4", misconception="f say the same", rejected_by="believes_enough")
 def on_reply(self, source, reply):
     if self.pending is None or reply.number != self.number:
         return
@@ -237,7 +237,7 @@ def on_reply(self, source, reply):
         self.believe(reply.line)
 
 
-@answer("11.4", misconception="enough answers, whatever they say", rejected_by="a result is believed when not all who say it can lie")
+@answer("11.4", misconception="enough answers, whatever they say", rejected_by="believes_enough")
 def on_reply(self, source, reply):
     if self.pending is None or reply.number != self.number:
         return
@@ -246,7 +246,7 @@ def on_reply(self, source, reply):
         self.believe(reply.line)
 
 
-@answer("11.4", misconception="a replica that says it twice is two", rejected_by="a result is believed when not all who say it can lie")
+@answer("11.4", misconception="a replica that says it twice is two", rejected_by="believes_enough")
 def on_reply(self, source, reply):
     if self.pending is None or reply.number != self.number:
         return
@@ -255,7 +255,7 @@ def on_reply(self, source, reply):
         self.believe(reply.line)
 
 
-@answer("11.4", misconception="an answer is an answer, to whatever", rejected_by="answers to other requests say nothing")
+@answer("11.4", misconception="an answer is an answer, to whatever", rejected_by="believes_the_present")
 def on_reply(self, source, reply):
     if self.pending is None:
         return
@@ -264,7 +264,7 @@ def on_reply(self, source, reply):
         self.believe(reply.line)
 
 
-@answer("11.2", misconception="a number has one digest for ever", rejected_by="a new view begins with new orders")
+@answer("11.2", misconception="a number has one digest for ever", rejected_by="forgets_the_last_view")
 def on_pre_prepare(self, source, order):
     if order.view != self.view or source != self.primary(self.view) or order.number in self.orders:
         return
@@ -278,7 +278,7 @@ def on_pre_prepare(self, source, order):
     self.on_vote(self.id, vote)
 
 
-@answer("11.2", misconception="the window moves with what is done", rejected_by="a new view begins with new orders")
+@answer("11.2", misconception="the window moves with what is done", rejected_by="forgets_the_last_view")
 def on_pre_prepare(self, source, order):
     if order.view != self.view or source != self.primary(self.view) or order.number in self.orders:
         return
@@ -291,7 +291,7 @@ def on_pre_prepare(self, source, order):
     self.on_vote(self.id, vote)
 
 
-@answer("11.3", misconception="who was ready once is ready", rejected_by="what was prepared or committed in one view is open again in the next")
+@answer("11.3", misconception="who was ready once is ready", rejected_by="counts_anew")
 def on_vote(self, source, vote):
     self.votes.setdefault((type(vote), vote.view, vote.number, vote.digest), set()).add(source)
     number, ready = vote.number, vars(self).setdefault("ready", set())
@@ -306,7 +306,7 @@ def on_vote(self, source, vote):
         self.execute()
 
 
-@answer("11.3", misconception="a certificate is a certificate", rejected_by="what was prepared or committed in one view is open again in the next")
+@answer("11.3", misconception="a certificate is a certificate", rejected_by="counts_anew")
 def on_vote(self, source, vote):
     self.votes.setdefault((type(vote), vote.view, vote.number, vote.digest), set()).add(source)
     number = vote.number
@@ -319,7 +319,7 @@ def on_vote(self, source, vote):
         self.execute()
 
 
-@answer("11.4", misconception="the client is one of them", rejected_by="a result is believed when not all who say it can lie")
+@answer("11.4", misconception="the client is one of them", rejected_by="believes_enough")
 def on_reply(self, source, reply):
     if self.pending is None or reply.number != self.number:
         return
@@ -328,7 +328,7 @@ def on_reply(self, source, reply):
         self.believe(reply.line)
 
 
-@answer("11.2", misconception="what was prepared once needs no new vote", rejected_by="a new view begins with new orders")
+@answer("11.2", misconception="what was prepared once needs no new vote", rejected_by="forgets_the_last_view")
 def on_pre_prepare(self, source, order):
     # those who are ahead do not vote in view 1, so those who are behind never get their quorum
     if order.view != self.view or source != self.primary(self.view):
@@ -344,7 +344,7 @@ def on_pre_prepare(self, source, order):
     self.on_vote(self.id, vote)
 
 
-@answer("11.3", misconception="votes from the future are a mistake", rejected_by="votes may come before the order")
+@answer("11.3", misconception="votes from the future are a mistake", rejected_by="takes_early_votes")
 def on_vote(self, source, vote):
     if vote.view != self.view:
         return
@@ -359,7 +359,7 @@ def on_vote(self, source, vote):
         self.execute()
 
 
-@answer("11.2", misconception="the window begins where I am", rejected_by="a new view begins with new orders")
+@answer("11.2", misconception="the window begins where I am", rejected_by="forgets_the_last_view")
 def on_pre_prepare(self, source, order):
     first, last = self.executed + 1, self.executed + WINDOW
     if order.view == self.view and source == self.primary(self.view) and first <= order.number <= last:
@@ -371,7 +371,7 @@ def on_pre_prepare(self, source, order):
             self.on_vote(self.id, vote)
 
 
-@answer("11.2", misconception="the window stands where it was", rejected_by="a new view begins with new orders")
+@answer("11.2", misconception="the window stands where it was", rejected_by="forgets_the_last_view")
 def on_pre_prepare(self, source, order):
     if order.view != self.view or source != self.primary(self.view):
         return
@@ -384,7 +384,7 @@ def on_pre_prepare(self, source, order):
     self.on_vote(self.id, vote)
 
 
-@answer("11.2", misconception="each request has one number", rejected_by="a new view begins with new orders")
+@answer("11.2", misconception="each request has one number", rejected_by="forgets_the_last_view")
 def on_pre_prepare(self, source, order):
     # a liar had x prepared as 1 and as 2 in view 0; the NewView repeats both, rightly, and number 2 is refused:
     # nothing after it can be executed in view 1. NOTHING, too, fills one gap only
@@ -400,7 +400,7 @@ def on_pre_prepare(self, source, order):
         self.on_vote(self.id, vote)
 
 
-@answer("11.2", misconception="I know how I voted", rejected_by="the primary's order is taken, and everybody is told")
+@answer("11.2", misconception="I know how I voted", rejected_by="takes_orders")
 def on_pre_prepare(self, source, order):
     if order.view != self.view or source != self.primary(self.view) or order.number in self.orders:
         return
@@ -410,7 +410,7 @@ def on_pre_prepare(self, source, order):
         self.broadcast(Prepare(*said, self.seal(*said)))
 
 
-@answer("11.4", misconception="an answer is an answer", rejected_by="answers to other requests say nothing")
+@answer("11.4", misconception="an answer is an answer", rejected_by="believes_the_present")
 def on_reply(self, source, reply):
     # n2 and n3 answer, that is believed; then n2's answer comes once more (the client had asked twice)
     if reply.number != self.number:
@@ -420,7 +420,7 @@ def on_reply(self, source, reply):
         self.believe(reply.line)
 
 
-@answer("11.2", misconception="what I have done need not be ordered again", rejected_by="a new view begins with new orders")
+@answer("11.2", misconception="what I have done need not be ordered again", rejected_by="forgets_the_last_view")
 def on_pre_prepare(self, source, order):
     if order.view != self.view or source != self.primary(self.view):
         return
@@ -435,7 +435,7 @@ def on_pre_prepare(self, source, order):
 
 
 @answer("11.3", misconception="each further vote is answered with a Commit",
-        rejected_by="prepared is what a quorum has heard, each once, the primary by its order")
+        rejected_by="prepares_by_quorum")
 def on_vote(self, source, vote):
     self.votes.setdefault((type(vote), vote.view, vote.number, vote.digest), set()).add(source)
     number = vote.number
@@ -450,7 +450,7 @@ def on_vote(self, source, vote):
 
 
 @answer("11.3", misconception="enough Commits are enough, once something was prepared",
-        rejected_by="executed is what a quorum has committed, in the order of the numbers")
+        rejected_by="executes_in_order")
 def on_vote(self, source, vote):
     self.votes.setdefault((type(vote), vote.view, vote.number, vote.digest), set()).add(source)
     number = vote.number
@@ -464,7 +464,7 @@ def on_vote(self, source, vote):
         self.execute()
 
 
-@answer("11.2", misconception="an old view's primary may still give orders", rejected_by="only the primary of the present view gives orders")
+@answer("11.2", misconception="an old view's primary may still give orders", rejected_by="knows_the_primary")
 def on_pre_prepare(self, source, order):
     # in view 1, an order of view 0 that n1 sent long ago takes the number
     if order.view > self.view or source != self.primary(order.view):
@@ -478,7 +478,7 @@ def on_pre_prepare(self, source, order):
     self.on_vote(self.id, vote)
 
 
-@answer("11.3", misconception="what is executed need not be done again", rejected_by="what was prepared or committed in one view is open again in the next")
+@answer("11.3", misconception="what is executed need not be done again", rejected_by="counts_anew")
 def on_vote(self, source, vote):
     # executed 1, done 0 in view 1: number 1 is committed again, but waits for number 2
     self.votes.setdefault((type(vote), vote.view, vote.number, vote.digest), set()).add(source)
@@ -493,7 +493,7 @@ def on_vote(self, source, vote):
         self.execute()
 
 
-@answer("11.3", misconception="whoever agrees, agrees with me", rejected_by="votes count for one order in one view")
+@answer("11.3", misconception="whoever agrees, agrees with me", rejected_by="counts_equal_votes")
 def on_vote(self, source, vote):
     # the primary told n4 x, and n2 and n3 y: n4 hears two Prepares for y, and commits x
     voters = self.votes.setdefault((type(vote), vote.view, vote.number, vote.digest), set())

@@ -3,7 +3,7 @@
 from grading.authoring.answers import answer
 
 
-@answer("11.5", misconception="clean start", rejected_by="whoever leaves a view says what is prepared, with the proof")
+@answer("11.5", misconception="clean start", rejected_by="tells_what_is_prepared")
 def leave(self):
     self.view += 1
     self.is_active = False
@@ -15,7 +15,7 @@ def leave(self):
     self.set_timer("patience", self.patience_ms)
 
 
-@answer("11.5", misconception="done is done", rejected_by="whoever leaves a view says what is prepared, with the proof")
+@answer("11.5", misconception="done is done", rejected_by="tells_what_is_prepared")
 def leave(self):
     self.view += 1
     self.is_active = False
@@ -27,7 +27,7 @@ def leave(self):
     self.set_timer("patience", self.patience_ms)
 
 
-@answer("11.5", misconception="one more vote does no harm", rejected_by="between two views there is no vote")
+@answer("11.5", misconception="one more vote does no harm", rejected_by="stops_voting")
 def leave(self):
     self.view += 1
     proofs = tuple(self.prepared[number] for number in sorted(self.prepared))
@@ -38,7 +38,7 @@ def leave(self):
     self.set_timer("patience", self.patience_ms)
 
 
-@answer("11.5", misconception="impatient", rejected_by="each time it waits twice as long for the next view")
+@answer("11.5", misconception="impatient", rejected_by="waits_longer")
 def leave(self):
     self.view += 1
     self.is_active = False
@@ -49,7 +49,7 @@ def leave(self):
     self.set_timer("patience", self.patience_ms)
 
 
-@answer("11.5", misconception="one call is enough", rejected_by="each time it waits twice as long for the next view")
+@answer("11.5", misconception="one call is enough", rejected_by="waits_longer")
 def leave(self):
     self.view += 1
     self.is_active = False
@@ -60,7 +60,7 @@ def leave(self):
 
 
 
-@answer("11.5", misconception="only the next primary needs to know", rejected_by="whoever leaves a view says what is prepared, with the proof")
+@answer("11.5", misconception="only the next primary needs to know", rejected_by="tells_what_is_prepared")
 def leave(self):
     self.view += 1
     self.is_active = False
@@ -72,7 +72,7 @@ def leave(self):
     self.set_timer("patience", self.patience_ms)
 
 
-@answer("11.6", misconception="any certificate", rejected_by="the newest proof for each number decides, and gaps are filled")
+@answer("11.6", misconception="any certificate", rejected_by="orders_what_is_proved")
 def orders_for(self, changes):
     low = max(change.stable.number for change in changes if self.is_proved(change.stable))
     best = {}
@@ -84,7 +84,7 @@ def orders_for(self, changes):
     return {n: best[n].request if n in best else NOTHING for n in range(low + 1, last + 1)}
 
 
-@answer("11.6", misconception="the oldest promise binds", rejected_by="the newest proof for each number decides, and gaps are filled")
+@answer("11.6", misconception="the oldest promise binds", rejected_by="orders_what_is_proved")
 def orders_for(self, changes):
     low = max(change.stable.number for change in changes if self.is_proved(change.stable))
     best = {}
@@ -96,7 +96,7 @@ def orders_for(self, changes):
     return {n: best[n].request if n in best else NOTHING for n in range(low + 1, last + 1)}
 
 
-@answer("11.6", misconception="who says it has a proof has one", rejected_by="the newest proof for each number decides, and gaps are filled")
+@answer("11.6", misconception="who says it has a proof has one", rejected_by="orders_what_is_proved")
 def orders_for(self, changes):
     low = max(change.stable.number for change in changes if self.is_proved(change.stable))
     best = {}
@@ -108,7 +108,7 @@ def orders_for(self, changes):
     return {n: best[n].request if n in best else NOTHING for n in range(low + 1, last + 1)}
 
 
-@answer("11.6", misconception="holes", rejected_by="the newest proof for each number decides, and gaps are filled")
+@answer("11.6", misconception="holes", rejected_by="orders_what_is_proved")
 def orders_for(self, changes):
     low = max(change.stable.number for change in changes if self.is_proved(change.stable))
     best = {}
@@ -120,7 +120,7 @@ def orders_for(self, changes):
     return {n: best[n].request for n in sorted(best)}
 
 
-@answer("11.6", misconception="the newest view wins, for all numbers", rejected_by="the newest proof for each number decides, and gaps are filled")
+@answer("11.6", misconception="the newest view wins, for all numbers", rejected_by="orders_what_is_proved")
 def orders_for(self, changes):
     low = max(change.stable.number for change in changes if self.is_proved(change.stable))
     best = {}
@@ -134,7 +134,7 @@ def orders_for(self, changes):
     return {n: best[n].request if n in best else NOTHING for n in range(low + 1, last + 1)}
 
 
-@answer("11.6", misconception="a checkpoint is a checkpoint", rejected_by="what is stable is over, if it is proved")
+@answer("11.6", misconception="a checkpoint is a checkpoint", rejected_by="leaves_out_the_past")
 def orders_for(self, changes):
     low = max(change.stable.number for change in changes)
     best = {}
@@ -146,7 +146,7 @@ def orders_for(self, changes):
     return {n: best[n].request if n in best else NOTHING for n in range(low + 1, last + 1)}
 
 
-@answer("11.6", misconception="everything from the beginning", rejected_by="what is stable is over, if it is proved")
+@answer("11.6", misconception="everything from the beginning", rejected_by="leaves_out_the_past")
 def orders_for(self, changes):
     low = 0
     best = {}
@@ -158,12 +158,12 @@ def orders_for(self, changes):
     return {n: best[n].request if n in best else NOTHING for n in range(low + 1, last + 1)}
 
 
-@answer("11.7", misconception="blind trust", rejected_by="a new view is believed for its reasons, and for no others")
+@answer("11.7", misconception="blind trust", rejected_by="believes_reasons")
 def is_justified(self, new_view):
     return True
 
 
-@answer("11.7", misconception="a quorum called for it, so it is right", rejected_by="a new view is believed for its reasons, and for no others")
+@answer("11.7", misconception="a quorum called for it, so it is right", rejected_by="believes_reasons")
 def is_justified(self, new_view):
     for sender, change in new_view.changes:
         if change.view != new_view.view or not is_sealed(change.seal, sender, change.view, change.stable, change.prepared):
@@ -173,7 +173,7 @@ def is_justified(self, new_view):
     return True
 
 
-@answer("11.7", misconception="who is there twice is two", rejected_by="a new view is believed for its reasons, and for no others")
+@answer("11.7", misconception="who is there twice is two", rejected_by="believes_reasons")
 def is_justified(self, new_view):
     for sender, change in new_view.changes:
         if change.view != new_view.view or not is_sealed(change.seal, sender, change.view, change.stable, change.prepared):
@@ -184,7 +184,7 @@ def is_justified(self, new_view):
     return new_view.orders == tuple(PrePrepare(new_view.view, n, request) for n, request in sorted(wanted.items()))
 
 
-@answer("11.7", misconception="the orders fit, so who asks for seals", rejected_by="a new view is believed for its reasons, and for no others")
+@answer("11.7", misconception="the orders fit, so who asks for seals", rejected_by="believes_reasons")
 def is_justified(self, new_view):
     for sender, change in new_view.changes:
         if change.view != new_view.view:
@@ -195,7 +195,7 @@ def is_justified(self, new_view):
     return new_view.orders == tuple(PrePrepare(new_view.view, n, request) for n, request in sorted(wanted.items()))
 
 
-@answer("11.7", misconception="a call for any view", rejected_by="a new view is believed for its reasons, and for no others")
+@answer("11.7", misconception="a call for any view", rejected_by="believes_reasons")
 def is_justified(self, new_view):
     for sender, change in new_view.changes:
         if not is_sealed(change.seal, sender, change.view, change.stable, change.prepared):
@@ -206,7 +206,7 @@ def is_justified(self, new_view):
     return new_view.orders == tuple(PrePrepare(new_view.view, n, request) for n, request in sorted(wanted.items()))
 
 
-@answer("11.3", misconception="who needs a third round", rejected_by="views come and go, and the book stays")
+@answer("11.3", misconception="who needs a third round", rejected_by="many_views")
 def on_vote(self, source, vote):
     self.votes.setdefault((type(vote), vote.view, vote.number, vote.digest), set()).add(source)
     number = vote.number
@@ -220,7 +220,7 @@ def on_vote(self, source, vote):
         self.execute()
 
 
-@answer("11.5", misconception="what was told is known", rejected_by="whoever leaves a view says what is prepared, with the proof")
+@answer("11.5", misconception="what was told is known", rejected_by="tells_what_is_prepared")
 def leave(self):
     self.view += 1
     self.is_active = False
@@ -233,7 +233,7 @@ def leave(self):
     self.set_timer("patience", self.patience_ms)
 
 
-@answer("11.5", misconception="a view answers for itself", rejected_by="whoever leaves a view says what is prepared, with the proof")
+@answer("11.5", misconception="a view answers for itself", rejected_by="tells_what_is_prepared")
 def leave(self):
     proofs = tuple(self.prepared[number] for number in sorted(self.prepared) if self.is_prepared(number))
     self.view += 1
@@ -245,7 +245,7 @@ def leave(self):
     self.set_timer("patience", self.patience_ms)
 
 
-@answer("11.5", misconception="in the order in which they were prepared", rejected_by="whoever leaves a view says what is prepared, with the proof")
+@answer("11.5", misconception="in the order in which they were prepared", rejected_by="tells_what_is_prepared")
 def leave(self):
     self.view += 1
     self.is_active = False
@@ -257,7 +257,7 @@ def leave(self):
     self.set_timer("patience", self.patience_ms)
 
 
-@answer("11.5", misconception="a new view needs new calls", rejected_by="calls and votes for the next view that came before still count")
+@answer("11.5", misconception="a new view needs new calls", rejected_by="keeps_their_calls")
 def leave(self):
     self.view += 1
     self.is_active = False
@@ -270,7 +270,7 @@ def leave(self):
     self.set_timer("patience", self.patience_ms)
 
 
-@answer("11.6", misconception="what was proved once is proved", rejected_by="each view is begun by the calls for it, and by nothing else")
+@answer("11.6", misconception="what was proved once is proved", rejected_by="counts_these_calls")
 def orders_for(self, changes):
     start = max((c.stable.number for c in changes if self.is_proved(c.stable)), default=0)
     best = vars(self).setdefault("best", {})
@@ -282,7 +282,7 @@ def orders_for(self, changes):
     return {n: best[n].request if n in best else NOTHING for n in range(start + 1, max(best, default=start) + 1)}
 
 
-@answer("11.6", misconception="who lies once is not heard", rejected_by="what is stable is over, if it is proved")
+@answer("11.6", misconception="who lies once is not heard", rejected_by="leaves_out_the_past")
 def orders_for(self, changes):
     changes = [c for c in changes if self.is_proved(c.stable)]
     start, best = max((c.stable.number for c in changes), default=0), {}
@@ -294,7 +294,7 @@ def orders_for(self, changes):
     return {n: best[n].request if n in best else NOTHING for n in range(start + 1, max(best, default=start) + 1)}
 
 
-@answer("11.7", misconception="an order is a number and a request", rejected_by="a new view is believed for its reasons, and for no others")
+@answer("11.7", misconception="an order is a number and a request", rejected_by="believes_reasons")
 def is_justified(self, new_view):
     for who, c in new_view.changes:
         if c.view != new_view.view or not is_sealed(c.seal, who, c.view, c.stable, c.prepared):
@@ -305,7 +305,7 @@ def is_justified(self, new_view):
     return [(o.number, o.request) for o in new_view.orders] == sorted(first.items(), key=lambda pair: pair[0])
 
 
-@answer("11.7", misconception="different calls are different callers", rejected_by="a new view is believed for its reasons, and for no others")
+@answer("11.7", misconception="different calls are different callers", rejected_by="believes_reasons")
 def is_justified(self, new_view):
     for who, c in new_view.changes:
         if c.view != new_view.view or not is_sealed(c.seal, who, c.view, c.stable, c.prepared):
@@ -316,7 +316,7 @@ def is_justified(self, new_view):
     return new_view.orders == tuple(PrePrepare(new_view.view, n, r) for n, r in sorted(first.items()))
 
 
-@answer("11.7", misconception="the last order for a number is the one", rejected_by="a new view is believed for its reasons, and for no others")
+@answer("11.7", misconception="the last order for a number is the one", rejected_by="believes_reasons")
 def is_justified(self, new_view):
     for who, c in new_view.changes:
         if c.view != new_view.view or not is_sealed(c.seal, who, c.view, c.stable, c.prepared):
@@ -328,7 +328,7 @@ def is_justified(self, new_view):
     return {o.number: o.request for o in new_view.orders} == self.orders_for(tuple(c for _, c in new_view.changes))
 
 
-@answer("11.7", misconception="a view is judged once", rejected_by="a new view is believed for its reasons, and for no others")
+@answer("11.7", misconception="a view is judged once", rejected_by="believes_reasons")
 def is_justified(self, new_view):
     judged = vars(self).setdefault("judged", {})
     if new_view.view not in judged:
@@ -340,7 +340,7 @@ def is_justified(self, new_view):
     return judged[new_view.view]
 
 
-@answer("11.6", misconception="what is over for me is over", rejected_by="each view is begun by the calls for it, and by nothing else")
+@answer("11.6", misconception="what is over for me is over", rejected_by="counts_these_calls")
 def orders_for(self, changes):
     # a backup that is ahead refuses a NewView that is right
     past = max([self.stable.number, *(change.stable.number for change in changes if self.is_proved(change.stable))])
@@ -353,7 +353,7 @@ def orders_for(self, changes):
     return {n: best[n].request if n in best else NOTHING for n in range(past + 1, max(best, default=past) + 1)}
 
 
-@answer("11.6", misconception="my own proofs count, called or not", rejected_by="each view is begun by the calls for it, and by nothing else")
+@answer("11.6", misconception="my own proofs count, called or not", rejected_by="counts_these_calls")
 def orders_for(self, changes):
     # it has one that is not among the calls: its orders are others than everybody else computes
     past = max((change.stable.number for change in changes if self.is_proved(change.stable)), default=0)
@@ -366,7 +366,7 @@ def orders_for(self, changes):
     return {n: best[n].request if n in best else NOTHING for n in range(past + 1, max(best, default=past) + 1)}
 
 
-@answer("11.5", misconception="a new view begins with no votes", rejected_by="calls and votes for the next view that came before still count")
+@answer("11.5", misconception="a new view begins with no votes", rejected_by="keeps_their_calls")
 def leave(self):
     # n1, n2 and n3 have called for view 1, and it has begun; n3's Prepare of view 1 reaches n4, which is still in view 0,
     # n4 loses patience, and only then comes the NewView. n1 is silent from now on: n4 never has view 1's order prepared
@@ -381,7 +381,7 @@ def leave(self):
     self.on_view_change(self.id, change)
 
 
-@answer("11.6", misconception="something is better than nothing", rejected_by="the newest proof for each number decides, and gaps are filled")
+@answer("11.6", misconception="something is better than nothing", rejected_by="orders_what_is_proved")
 def orders_for(self, changes):
     # view 1 has filled number 1 with NOTHING, and some have done that; n4 still shows x as number 1 of view 0
     past = max((change.stable.number for change in changes if self.is_proved(change.stable)), default=0)
@@ -398,7 +398,7 @@ def orders_for(self, changes):
     return {number: best[number].request if number in best else NOTHING for number in range(past + 1, last + 1)}
 
 
-@answer("11.5", misconception="the patience follows from the view", rejected_by="each time it waits twice as long for the next view")
+@answer("11.5", misconception="the patience follows from the view", rejected_by="waits_longer")
 def leave(self):
     # view 0 to 1: 400. Then progress, so patience is 200 again. View 1 to 2: must be 400, is 800
     self.view, self.is_active = self.view + 1, False
@@ -410,7 +410,7 @@ def leave(self):
     self.on_view_change(self.id, change)
 
 
-@answer("11.6", misconception="what I have done is done", rejected_by="each view is begun by the calls for it, and by nothing else")
+@answer("11.6", misconception="what I have done is done", rejected_by="counts_these_calls")
 def orders_for(self, changes):
     # x is executed here and nowhere else: the others get NOTHING as number 1, or nothing at all
     start = max((change.stable.number for change in changes if self.is_proved(change.stable)), default=0)

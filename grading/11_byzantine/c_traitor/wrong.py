@@ -3,7 +3,7 @@
 from grading.authoring.answers import answer, edit
 
 
-@answer("11.8", misconception="said by one", rejected_by="the past is stable when a quorum says the same of it")
+@answer("11.8", misconception="said by one", rejected_by="stable_by_quorum")
 def on_checkpoint(self, source, checkpoint):
     if checkpoint.number <= self.stable.number:
         return
@@ -18,7 +18,7 @@ def on_checkpoint(self, source, checkpoint):
         self.marks = {k: v for k, v in self.marks.items() if k[0] > low}
 
 
-@answer("11.8", misconception="f + 1 are enough", rejected_by="the past is stable when a quorum says the same of it")
+@answer("11.8", misconception="f + 1 are enough", rejected_by="stable_by_quorum")
 def on_checkpoint(self, source, checkpoint):
     if checkpoint.number <= self.stable.number:
         return
@@ -33,7 +33,7 @@ def on_checkpoint(self, source, checkpoint):
         self.marks = {k: v for k, v in self.marks.items() if k[0] > low}
 
 
-@answer("11.8", misconception="the number says it all", rejected_by="the past is stable when a quorum says the same of it")
+@answer("11.8", misconception="the number says it all", rejected_by="stable_by_quorum")
 def on_checkpoint(self, source, checkpoint):
     if checkpoint.number <= self.stable.number:
         return
@@ -48,7 +48,7 @@ def on_checkpoint(self, source, checkpoint):
         self.marks = {k: v for k, v in self.marks.items() if k[0] > low}
 
 
-@answer("11.8", misconception="all that is there is the past", rejected_by="what is stable is forgotten, and nothing else")
+@answer("11.8", misconception="all that is there is the past", rejected_by="forgets_the_past")
 def on_checkpoint(self, source, checkpoint):
     if checkpoint.number <= self.stable.number:
         return
@@ -63,7 +63,7 @@ def on_checkpoint(self, source, checkpoint):
         self.marks = {k: v for k, v in self.marks.items() if k[0] > low}
 
 
-@answer("11.8", misconception="votes go by themselves", rejected_by="what is stable is forgotten, and nothing else")
+@answer("11.8", misconception="votes go by themselves", rejected_by="forgets_the_past")
 def on_checkpoint(self, source, checkpoint):
     if checkpoint.number <= self.stable.number:
         return
@@ -77,7 +77,7 @@ def on_checkpoint(self, source, checkpoint):
         self.marks = {k: v for k, v in self.marks.items() if k[0] > low}
 
 
-@answer("11.8", misconception="the newest word counts", rejected_by="what is stable is forgotten, and nothing else")
+@answer("11.8", misconception="the newest word counts", rejected_by="forgets_the_past")
 def on_checkpoint(self, source, checkpoint):
     marks = self.marks.setdefault((checkpoint.number, checkpoint.digest), {})
     marks[source] = checkpoint.seal
@@ -90,7 +90,7 @@ def on_checkpoint(self, source, checkpoint):
         self.marks = {k: v for k, v in self.marks.items() if k[0] > low}
 
 
-@answer("11.8", misconception="below, and not at", rejected_by="what is stable is forgotten, and nothing else")
+@answer("11.8", misconception="below, and not at", rejected_by="forgets_the_past")
 def on_checkpoint(self, source, checkpoint):
     if checkpoint.number <= self.stable.number:
         return
@@ -105,7 +105,7 @@ def on_checkpoint(self, source, checkpoint):
         self.marks = {k: v for k, v in self.marks.items() if k[0] > low}
 
 
-@answer("11.9", misconception="telling both the same", rejected_by="three are too few: two honest replicas execute different requests")
+@answer("11.9", misconception="telling both the same", rejected_by="breaks_three")
 def attack(self, source, message):
     if source is None and message is None:
         self.heard = []
@@ -117,7 +117,7 @@ def attack(self, source, message):
                 self.send(peer, Commit(0, 1, digest(request)))
 
 
-@answer("11.9", misconception="orders are enough", rejected_by="three are too few: two honest replicas execute different requests")
+@answer("11.9", misconception="orders are enough", rejected_by="breaks_three")
 def attack(self, source, message):
     if source is None and message is None:
         self.heard = []
@@ -128,12 +128,12 @@ def attack(self, source, message):
                 self.send(peer, PrePrepare(0, 1, request))
 
 
-@answer("11.9", misconception="silence will do", rejected_by="three are too few: two honest replicas execute different requests")
+@answer("11.9", misconception="silence will do", rejected_by="breaks_three")
 def attack(self, source, message):
     return None
 
 
-@answer("11.8", misconception="what was said of the past stays", rejected_by="what is stable is forgotten, and nothing else")
+@answer("11.8", misconception="what was said of the past stays", rejected_by="forgets_the_past")
 def on_checkpoint(self, source, checkpoint):
     if checkpoint.number <= self.stable.number:
         return
@@ -162,7 +162,7 @@ def on_checkpoint(self, source, checkpoint):
         self.marks = {k: v for k, v in self.marks.items() if k[0] > low}
 
 
-@answer("11.3", misconception="among four a vote is a vote", rejected_by="among four the same traitor does no harm")
+@answer("11.3", misconception="among four a vote is a vote", rejected_by="four_endure_it")
 def on_vote(self, source, vote):
     name = digest(self.orders[vote.number]) if vote.number in self.orders else vote.digest
     self.votes.setdefault((type(vote), vote.view, vote.number, name), set()).add(source)
@@ -177,12 +177,12 @@ def on_vote(self, source, vote):
         self.execute()
 
 
-@answer("11.7", misconception="after a traitor nobody is believed", rejected_by="clients get their answers all the same")
+@answer("11.7", misconception="after a traitor nobody is believed", rejected_by="clients_go_on")
 def is_justified(self, new_view):
     return False
 
 
-@answer("11.8", misconception="one checkpoint, ten numbers", rejected_by="a later checkpoint takes all earlier ones with it")
+@answer("11.8", misconception="one checkpoint, ten numbers", rejected_by="skips_checkpoints")
 def on_checkpoint(self, source, checkpoint):
     number = checkpoint.number
     if number <= self.stable.number:
@@ -198,7 +198,7 @@ def on_checkpoint(self, source, checkpoint):
         self.marks = {k: v for k, v in self.marks.items() if k[0] > number}
 
 
-@answer("11.8", misconception="its own marks are all that it leaves", rejected_by="a later checkpoint takes all earlier ones with it")
+@answer("11.8", misconception="its own marks are all that it leaves", rejected_by="skips_checkpoints")
 def on_checkpoint(self, source, checkpoint):
     number = checkpoint.number
     if number <= self.stable.number:
@@ -228,7 +228,7 @@ def on_checkpoint(self, source, checkpoint):
         self.marks = {k: v for k, v in self.marks.items() if k[0] > number}
 
 
-@answer("11.8", misconception="what is executed needs no proof", rejected_by="what is stable is forgotten, and nothing else")
+@answer("11.8", misconception="what is executed needs no proof", rejected_by="forgets_the_past")
 def on_checkpoint(self, source, checkpoint):
     number = checkpoint.number
     if number <= self.stable.number:

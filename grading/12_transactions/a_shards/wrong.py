@@ -14,23 +14,23 @@ def ring_of(servers):
 # -- 12.1 ------------------------------------------------------------------------------------------
 
 
-@answer("12.1", misconception="the rest after division is an owner", rejected_by="a new server takes a few keys, and all of them to itself")
+@answer("12.1", misconception="the rest after division is an owner", rejected_by="few_keys_move")
 def owner(key, servers):
     return sorted(servers)[place(key) % len(servers)]
 
 
-@answer("12.1", misconception="servers come in one order", rejected_by="every key has one owner, whatever the order of the servers")
+@answer("12.1", misconception="servers come in one order", rejected_by="one_owner")
 def owner(key, servers):
     return servers[place(key) % len(servers)]
 
 
-@answer("12.1", misconception="one place is enough", rejected_by="no server has much more than the others")
+@answer("12.1", misconception="one place is enough", rejected_by="spread_evenly")
 def owner(key, servers):
     ring = sorted((place(server), server) for server in servers)
     return next((server for at, server in ring if at >= place(key)), ring[0][1])
 
 
-@answer("12.1", misconception="the ring ends at the last token", rejected_by="every key has one owner, whatever the order of the servers")
+@answer("12.1", misconception="the ring ends at the last token", rejected_by="one_owner")
 def owner(key, servers):
     ring = ring_of(servers)
     for at, server in ring:
@@ -38,13 +38,13 @@ def owner(key, servers):
             return server
 
 
-@answer("12.1", misconception="the first token has had its keys", rejected_by="a new server takes a few keys, and all of them to itself")
+@answer("12.1", misconception="the first token has had its keys", rejected_by="few_keys_move")
 def owner(key, servers):
     ring = ring_of(servers)
     return next((server for at, server in ring if at >= place(key)), ring[1][1])
 
 
-@answer("12.1", misconception="tokens are numbered over all servers", rejected_by="every key has one owner, whatever the order of the servers")
+@answer("12.1", misconception="tokens are numbered over all servers", rejected_by="one_owner")
 def owner(key, servers):
     ring = sorted((place(f"token {n}"), servers[n % len(servers)]) for n in range(TOKENS * len(servers)))
     return next((server for at, server in ring if at >= place(key)), ring[0][1])
@@ -53,7 +53,7 @@ def owner(key, servers):
 # -- 12.2 ------------------------------------------------------------------------------------------
 
 
-@answer("12.2", misconception="the old owner serves until the new one confirms", rejected_by="what a plan gives to others is served here no more, and all else is")
+@answer("12.2", misconception="the old owner serves until the new one confirms", rejected_by="stops_serving")
 def on_plan(self, plan):
     if plan.number < self.plan.number:
         return
@@ -65,7 +65,7 @@ def on_plan(self, plan):
     self.push()
 
 
-@answer("12.2", misconception="texts are all that a shard has", rejected_by="the new server is sent the whole shard, until it confirms")
+@answer("12.2", misconception="texts are all that a shard has", rejected_by="sends_copies")
 def on_plan(self, plan):
     if plan.number < self.plan.number:
         return
@@ -78,7 +78,7 @@ def on_plan(self, plan):
     self.push()
 
 
-@answer("12.2", misconception="what has been sent has arrived", rejected_by="the new server is sent the whole shard, until it confirms")
+@answer("12.2", misconception="what has been sent has arrived", rejected_by="sends_copies")
 def on_plan(self, plan):
     if plan.number < self.plan.number:
         return
@@ -90,7 +90,7 @@ def on_plan(self, plan):
     self.keep()
 
 
-@answer("12.2", misconception="the copy keeps the number that the shard had", rejected_by="the new server is sent the whole shard, until it confirms")
+@answer("12.2", misconception="the copy keeps the number that the shard had", rejected_by="sends_copies")
 def on_plan(self, plan):
     if plan.number < self.plan.number:
         return
@@ -103,7 +103,7 @@ def on_plan(self, plan):
     self.push()
 
 
-@answer("12.2", misconception="all copies go where the newest plan wants them", rejected_by="each copy goes where its own plan wanted it")
+@answer("12.2", misconception="all copies go where the newest plan wants them", rejected_by="keeps_the_way")
 def on_plan(self, plan):
     if plan.number < self.plan.number:
         return
@@ -118,7 +118,7 @@ def on_plan(self, plan):
     self.push()
 
 
-@answer("12.2", misconception="a new plan ends what the last one began", rejected_by="each copy goes where its own plan wanted it")
+@answer("12.2", misconception="a new plan ends what the last one began", rejected_by="keeps_the_way")
 def on_plan(self, plan):
     if plan.number < self.plan.number:
         return
@@ -132,7 +132,7 @@ def on_plan(self, plan):
     self.push()
 
 
-@answer("12.2", misconception="the last plan that arrives is the newest", rejected_by="old plans change nothing, and a shard that came by a newer one stays")
+@answer("12.2", misconception="the last plan that arrives is the newest", rejected_by="ignores_the_past")
 def on_plan(self, plan):
     self.plan = plan
     for shard in list(self.home.values()):
@@ -143,7 +143,7 @@ def on_plan(self, plan):
     self.push()
 
 
-@answer("12.2", misconception="whatever this plan gives to others has to go", rejected_by="old plans change nothing, and a shard that came by a newer one stays")
+@answer("12.2", misconception="whatever this plan gives to others has to go", rejected_by="ignores_the_past")
 def on_plan(self, plan):
     if plan.number < self.plan.number:
         return
@@ -156,7 +156,7 @@ def on_plan(self, plan):
     self.push()
 
 
-@answer("12.2", misconception="a plan that is known needs no second look", rejected_by="old plans change nothing, and a shard that came by a newer one stays")
+@answer("12.2", misconception="a plan that is known needs no second look", rejected_by="ignores_the_past")
 def on_plan(self, plan):
     if plan.number <= self.plan.number:
         return
@@ -169,7 +169,7 @@ def on_plan(self, plan):
     self.push()
 
 
-@answer("12.2", misconception="send first, keep when there is time", rejected_by="a crash leaves a shard at home or on its way, never both")
+@answer("12.2", misconception="send first, keep when there is time", rejected_by="gives_away_safely")
 def on_plan(self, plan):
     if plan.number < self.plan.number:
         return
@@ -182,7 +182,7 @@ def on_plan(self, plan):
     self.keep()
 
 
-@answer("12.2", misconception="the disk is for what leaves", rejected_by="a crash leaves a shard at home or on its way, never both")
+@answer("12.2", misconception="the disk is for what leaves", rejected_by="gives_away_safely")
 def on_plan(self, plan):
     if plan.number < self.plan.number:
         return
@@ -199,14 +199,14 @@ def on_plan(self, plan):
 # -- 12.3 ------------------------------------------------------------------------------------------
 
 
-@answer("12.3", misconception="a message comes once", rejected_by="a copy changes nothing, however late it comes")
+@answer("12.3", misconception="a message comes once", rejected_by="taken_in_once")
 def on_shard(self, source, shard):
     self.home[shard.number] = shard
     self.keep()
     self.send(source, Confirmed(shard.plan, shard.number))
 
 
-@answer("12.3", misconception="a shard that is not here is new", rejected_by="a copy changes nothing, however late it comes")
+@answer("12.3", misconception="a shard that is not here is new", rejected_by="taken_in_once")
 def on_shard(self, source, shard):
     if shard.number not in self.home:
         self.home[shard.number] = shard
@@ -214,7 +214,7 @@ def on_shard(self, source, shard):
     self.send(source, Confirmed(shard.plan, shard.number))
 
 
-@answer("12.3", misconception="a shard comes once in its life", rejected_by="a copy changes nothing, however late it comes")
+@answer("12.3", misconception="a shard comes once in its life", rejected_by="taken_in_once")
 def on_shard(self, source, shard):
     if shard.number not in self.arrived:
         self.arrived[shard.number] = shard.plan
@@ -223,7 +223,7 @@ def on_shard(self, source, shard):
     self.send(source, Confirmed(shard.plan, shard.number))
 
 
-@answer("12.3", misconception="one confirmation is enough", rejected_by="every copy is confirmed, and only once the shard is on the disk")
+@answer("12.3", misconception="one confirmation is enough", rejected_by="confirms")
 def on_shard(self, source, shard):
     if shard.plan > self.arrived.get(shard.number, 0):
         self.arrived[shard.number] = shard.plan
@@ -232,7 +232,7 @@ def on_shard(self, source, shard):
         self.send(source, Confirmed(shard.plan, shard.number))
 
 
-@answer("12.3", misconception="confirm first, unpack later", rejected_by="every copy is confirmed, and only once the shard is on the disk")
+@answer("12.3", misconception="confirm first, unpack later", rejected_by="confirms")
 def on_shard(self, source, shard):
     self.send(source, Confirmed(shard.plan, shard.number))
     if shard.plan > self.arrived.get(shard.number, 0):
@@ -241,7 +241,7 @@ def on_shard(self, source, shard):
         self.keep()
 
 
-@answer("12.3", misconception="what is not mine any more is not my business", rejected_by="a shard that the next plan has overtaken is passed on")
+@answer("12.3", misconception="what is not mine any more is not my business", rejected_by="passes_on")
 def on_shard(self, source, shard):
     if shard.plan > self.arrived.get(shard.number, 0) and shard.plan >= self.plan.number:
         self.arrived[shard.number] = shard.plan
@@ -250,7 +250,7 @@ def on_shard(self, source, shard):
     self.send(source, Confirmed(shard.plan, shard.number))
 
 
-@answer("12.3", misconception="only the plan that I know counts", rejected_by="a shard is served where it arrives, with its memory")
+@answer("12.3", misconception="only the plan that I know counts", rejected_by="takes_in")
 def on_shard(self, source, shard):
     if self.plan.owners[shard.number] == self.id and shard.plan > self.arrived.get(shard.number, 0):
         self.arrived[shard.number] = shard.plan
@@ -259,7 +259,7 @@ def on_shard(self, source, shard):
     self.send(source, Confirmed(shard.plan, shard.number))
 
 
-@answer("12.3", misconception="the new owner begins with a clean diary", rejected_by="a shard is served where it arrives, with its memory")
+@answer("12.3", misconception="the new owner begins with a clean diary", rejected_by="takes_in")
 def on_shard(self, source, shard):
     if shard.plan > self.arrived.get(shard.number, 0):
         self.arrived[shard.number] = shard.plan
@@ -268,7 +268,7 @@ def on_shard(self, source, shard):
     self.send(source, Confirmed(shard.plan, shard.number))
 
 
-@answer("12.3", misconception="the memory of visits need not survive", rejected_by="a crash in the middle leaves no half of it")
+@answer("12.3", misconception="the memory of visits need not survive", rejected_by="taken_in_whole")
 def on_shard(self, source, shard):
     if shard.plan > self.arrived.get(shard.number, 0):
         self.home[shard.number] = shard
@@ -280,7 +280,7 @@ def on_shard(self, source, shard):
 # -- what outlives its call, its transaction or its life --------------------------------------------
 
 
-@answer("12.2", misconception="a shard leaves once", rejected_by="a shard may leave more than once")
+@answer("12.2", misconception="a shard leaves once", rejected_by="leaves_again")
 def on_plan(self, plan):
     if plan.number < self.plan.number:
         return
@@ -294,7 +294,7 @@ def on_plan(self, plan):
     self.push()
 
 
-@answer("12.2", misconception="what has left is forgotten", rejected_by="a shard may leave more than once")
+@answer("12.2", misconception="what has left is forgotten", rejected_by="leaves_again")
 def on_plan(self, plan):
     if plan.number < self.plan.number:
         return
@@ -309,7 +309,7 @@ def on_plan(self, plan):
     self.push()
 
 
-@answer("12.2", misconception="what is not confirmed has not arrived", rejected_by="each copy goes where its own plan wanted it")
+@answer("12.2", misconception="what is not confirmed has not arrived", rejected_by="keeps_the_way")
 def on_plan(self, plan):
     if plan.number < self.plan.number:
         return
@@ -327,7 +327,7 @@ def on_plan(self, plan):
     self.push()
 
 
-@answer("12.2", misconception="a plan that moves nothing says nothing", rejected_by="old plans change nothing, and a shard that came by a newer one stays")
+@answer("12.2", misconception="a plan that moves nothing says nothing", rejected_by="ignores_the_past")
 def on_plan(self, plan):
     if plan.number < self.plan.number:
         return
@@ -342,7 +342,7 @@ def on_plan(self, plan):
     self.push()
 
 
-@answer("12.3", misconception="the highest plan counts for all shards", rejected_by="each shard has a past of its own")
+@answer("12.3", misconception="the highest plan counts for all shards", rejected_by="arrives_beside_others")
 def on_shard(self, source, shard):
     if shard.plan > max(self.arrived.values(), default=0):
         self.arrived[shard.number] = shard.plan
@@ -351,7 +351,7 @@ def on_shard(self, source, shard):
     self.send(source, Confirmed(shard.plan, shard.number))
 
 
-@answer("12.3", misconception="a confirmation says what I have", rejected_by="every copy is confirmed, and only once the shard is on the disk")
+@answer("12.3", misconception="a confirmation says what I have", rejected_by="confirms")
 def on_shard(self, source, shard):
     if shard.plan > self.arrived.get(shard.number, 0):
         self.arrived[shard.number] = shard.plan
@@ -360,7 +360,7 @@ def on_shard(self, source, shard):
     self.send(source, Confirmed(self.arrived[shard.number], shard.number))
 
 
-@answer("12.1", misconception="a name and a number make a token", rejected_by="every key has one owner, whatever the order of the servers")
+@answer("12.1", misconception="a name and a number make a token", rejected_by="one_owner")
 def owner(key, servers):
     # seen with s1 and s11 in one ring, in both orders
     ring = {place(server + str(n)): server for server in servers for n in range(TOKENS)}

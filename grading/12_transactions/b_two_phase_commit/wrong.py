@@ -5,7 +5,7 @@ from grading.authoring.answers import answer, edit
 # -- 12.4 ------------------------------------------------------------------------------------------
 
 
-@answer("12.4", misconception="one free list is enough", rejected_by="yes only if all lists are free, and no leaves no lock behind")
+@answer("12.4", misconception="one free list is enough", rejected_by="locks_all_or_none")
 def on_prepare(self, source, prepare):
     if prepare.transaction in self.decided:
         return
@@ -19,7 +19,7 @@ def on_prepare(self, source, prepare):
     self.send(source, Vote(prepare.transaction, True))
 
 
-@answer("12.4", misconception="lock while looking", rejected_by="yes only if all lists are free, and no leaves no lock behind")
+@answer("12.4", misconception="lock while looking", rejected_by="locks_all_or_none")
 def on_prepare(self, source, prepare):
     if prepare.transaction in self.decided:
         return
@@ -34,7 +34,7 @@ def on_prepare(self, source, prepare):
     self.send(source, Vote(prepare.transaction, True))
 
 
-@answer("12.4", misconception="silence is a no", rejected_by="yes only if all lists are free, and no leaves no lock behind")
+@answer("12.4", misconception="silence is a no", rejected_by="locks_all_or_none")
 def on_prepare(self, source, prepare):
     if prepare.transaction in self.decided:
         return
@@ -47,7 +47,7 @@ def on_prepare(self, source, prepare):
     self.send(source, Vote(prepare.transaction, True))
 
 
-@answer("12.4", misconception="a copy finds its own locks, and is refused", rejected_by="once yes, always yes, over crashes too")
+@answer("12.4", misconception="a copy finds its own locks, and is refused", rejected_by="keeps_its_word")
 def on_prepare(self, source, prepare):
     if prepare.transaction in self.decided:
         return
@@ -60,7 +60,7 @@ def on_prepare(self, source, prepare):
     self.send(source, Vote(prepare.transaction, True))
 
 
-@answer("12.4", misconception="promise first, write it down later", rejected_by="once yes, always yes, over crashes too")
+@answer("12.4", misconception="promise first, write it down later", rejected_by="keeps_its_word")
 def on_prepare(self, source, prepare):
     if prepare.transaction in self.decided:
         return
@@ -74,7 +74,7 @@ def on_prepare(self, source, prepare):
     self.keep()
 
 
-@answer("12.4", misconception="only decisions need the disk", rejected_by="once yes, always yes, over crashes too")
+@answer("12.4", misconception="only decisions need the disk", rejected_by="keeps_its_word")
 def on_prepare(self, source, prepare):
     if prepare.transaction in self.decided:
         return
@@ -99,7 +99,7 @@ def on_prepare(self, source, prepare):
     self.send(source, Vote(prepare.transaction, True))
 
 
-@answer("12.4", misconception="a request is a request, however late", rejected_by="what is decided is never prepared again")
+@answer("12.4", misconception="a request is a request, however late", rejected_by="no_ghosts")
 def on_prepare(self, source, prepare):
     if prepare.transaction not in self.prepared:
         if any(key in self.locks for key, _ in prepare.writes) or not self.may_prepare(prepare):
@@ -111,7 +111,7 @@ def on_prepare(self, source, prepare):
     self.send(source, Vote(prepare.transaction, True))
 
 
-@answer("12.4", misconception="a decision comes once", rejected_by="a decision is done once, wholly, and frees the lists")
+@answer("12.4", misconception="a decision comes once", rejected_by="decides_once")
 def on_decision(self, source, decision):
     self.decided[decision.transaction] = decision.time
     for key, value in self.prepared[decision.transaction].writes:
@@ -121,7 +121,7 @@ def on_decision(self, source, decision):
     self.keep()
 
 
-@answer("12.4", misconception="only a commit frees the lists", rejected_by="a decision is done once, wholly, and frees the lists")
+@answer("12.4", misconception="only a commit frees the lists", rejected_by="decides_once")
 def on_decision(self, source, decision):
     if decision.transaction in self.decided:
         return
@@ -134,7 +134,7 @@ def on_decision(self, source, decision):
     self.keep()
 
 
-@answer("12.4", misconception="a list is written once in a transaction", rejected_by="a decision is done once, wholly, and frees the lists")
+@answer("12.4", misconception="a list is written once in a transaction", rejected_by="decides_once")
 def on_decision(self, source, decision):
     if decision.transaction in self.decided:
         return
@@ -147,7 +147,7 @@ def on_decision(self, source, decision):
     self.keep()
 
 
-@answer("12.4", misconception="a list has one value", rejected_by="a decision is done once, wholly, and frees the lists")
+@answer("12.4", misconception="a list has one value", rejected_by="decides_once")
 def on_decision(self, source, decision):
     if decision.transaction in self.decided:
         return
@@ -160,7 +160,7 @@ def on_decision(self, source, decision):
     self.keep()
 
 
-@answer("12.4", misconception="a decision frees whatever is locked", rejected_by="yes only if all lists are free, and no leaves no lock behind")
+@answer("12.4", misconception="a decision frees whatever is locked", rejected_by="locks_all_or_none")
 def on_decision(self, source, decision):
     if decision.transaction in self.decided:
         return
@@ -173,7 +173,7 @@ def on_decision(self, source, decision):
     self.keep()
 
 
-@answer("12.4", misconception="what was never prepared need not be noted", rejected_by="what is decided is never prepared again")
+@answer("12.4", misconception="what was never prepared need not be noted", rejected_by="no_ghosts")
 def on_decision(self, source, decision):
     prepare = self.prepared.pop(decision.transaction, None)
     if prepare is None:
@@ -186,7 +186,7 @@ def on_decision(self, source, decision):
     self.keep()
 
 
-@answer("12.4", misconception="each posting is a step of its own", rejected_by="a crash in the middle of a decision leaves all of it, or nothing")
+@answer("12.4", misconception="each posting is a step of its own", rejected_by="decides_wholly")
 def on_decision(self, source, decision):
     if decision.transaction in self.decided:
         return
@@ -203,7 +203,7 @@ def on_decision(self, source, decision):
 # -- 12.5 ------------------------------------------------------------------------------------------
 
 
-@answer("12.5", misconception="a majority is enough", rejected_by="committed is what all shards have agreed to, and nothing less")
+@answer("12.5", misconception="a majority is enough", rejected_by="needs_all")
 def on_vote(self, source, vote):
     if vote.transaction in self.decided or vote.transaction not in self.running:
         return
@@ -215,7 +215,7 @@ def on_vote(self, source, vote):
         self.decide(vote.transaction, True)
 
 
-@answer("12.5", misconception="who votes twice counts twice", rejected_by="committed is what all shards have agreed to, and nothing less")
+@answer("12.5", misconception="who votes twice counts twice", rejected_by="needs_all")
 def on_vote(self, source, vote):
     if vote.transaction in self.decided or vote.transaction not in self.running:
         return
@@ -227,7 +227,7 @@ def on_vote(self, source, vote):
         self.decide(vote.transaction, True)
 
 
-@answer("12.5", misconception="all shards vote on everything", rejected_by="committed is what all shards have agreed to, and nothing less")
+@answer("12.5", misconception="all shards vote on everything", rejected_by="needs_all")
 def on_vote(self, source, vote):
     if vote.transaction in self.decided or vote.transaction not in self.running:
         return
@@ -239,7 +239,7 @@ def on_vote(self, source, vote):
         self.decide(vote.transaction, True)
 
 
-@answer("12.5", misconception="a no is one vote less", rejected_by="one no is enough, and a decision is for ever")
+@answer("12.5", misconception="a no is one vote less", rejected_by="one_decision")
 def on_vote(self, source, vote):
     if vote.transaction in self.decided or vote.transaction not in self.running:
         return
@@ -249,14 +249,14 @@ def on_vote(self, source, vote):
         self.decide(vote.transaction, True)
 
 
-@answer("12.5", misconception="the last word counts", rejected_by="one no is enough, and a decision is for ever")
+@answer("12.5", misconception="the last word counts", rejected_by="one_decision")
 def decide(self, transaction, is_commit):
     self.decided[transaction] = self.next_time() if is_commit else None
     self.keep()
     self.tell(transaction)
 
 
-@answer("12.5", misconception="a vote is a vote, also of an earlier life", rejected_by="aborted stays aborted, whatever comes after a crash")
+@answer("12.5", misconception="a vote is a vote, also of an earlier life", rejected_by="remembers_aborts")
 def on_vote(self, source, vote):
     if vote.transaction in self.decided:
         return
@@ -268,7 +268,7 @@ def on_vote(self, source, vote):
         self.decide(vote.transaction, True)
 
 
-@answer("12.5", misconception="tell first, note later", rejected_by="nobody is told what is not on the disk")
+@answer("12.5", misconception="tell first, note later", rejected_by="keeps_before_telling")
 def decide(self, transaction, is_commit):
     if transaction not in self.decided:
         self.decided[transaction] = self.next_time() if is_commit else None
@@ -276,7 +276,7 @@ def decide(self, transaction, is_commit):
     self.keep()
 
 
-@answer("12.5", misconception="nothing happened, so there is nothing to note", rejected_by="nobody is told what is not on the disk")
+@answer("12.5", misconception="nothing happened, so there is nothing to note", rejected_by="keeps_before_telling")
 def decide(self, transaction, is_commit):
     if transaction not in self.decided:
         self.decided[transaction] = self.next_time() if is_commit else None
@@ -285,7 +285,7 @@ def decide(self, transaction, is_commit):
     self.tell(transaction)
 
 
-@answer("12.5", misconception="each transaction is committed at time 1", rejected_by="each commit has a time of its own, higher than all before")
+@answer("12.5", misconception="each transaction is committed at time 1", rejected_by="times_rise")
 def decide(self, transaction, is_commit):
     if transaction not in self.decided:
         self.decided[transaction] = 1 if is_commit else None
@@ -293,7 +293,7 @@ def decide(self, transaction, is_commit):
     self.tell(transaction)
 
 
-@answer("12.5", misconception="time is the number of decisions in this life", rejected_by="each commit has a time of its own, higher than all before")
+@answer("12.5", misconception="time is the number of decisions in this life", rejected_by="times_rise")
 def decide(self, transaction, is_commit):
     if transaction not in self.decided:
         self.clock = len(self.running)
@@ -302,7 +302,7 @@ def decide(self, transaction, is_commit):
     self.tell(transaction)
 
 
-@answer("12.5", misconception="who was told once need not be told again", rejected_by="aborted stays aborted, whatever comes after a crash")
+@answer("12.5", misconception="who was told once need not be told again", rejected_by="remembers_aborts")
 def decide(self, transaction, is_commit):
     if transaction not in self.decided:
         self.decided[transaction] = self.next_time() if is_commit else None
@@ -314,14 +314,14 @@ def decide(self, transaction, is_commit):
 # -- 12.6 ------------------------------------------------------------------------------------------
 
 
-@answer("12.6", misconception="no answer means no", rejected_by="whoever said yes never decides alone")
+@answer("12.6", misconception="no answer means no", rejected_by="never_guesses")
 def in_doubt(self, transaction):
     self.send(coordinator_of(transaction), Ask(transaction))
     self.on_decision(self.id, Decision(transaction, None))
     self.set_timer(("ask", transaction), ASK_MS)
 
 
-@answer("12.6", misconception="after five questions it is over", rejected_by="whoever said yes never decides alone")
+@answer("12.6", misconception="after five questions it is over", rejected_by="never_guesses")
 def in_doubt(self, transaction):
     self.tries = getattr(self, "tries", 0) + 1
     if self.tries > 5:
@@ -332,36 +332,36 @@ def in_doubt(self, transaction):
     self.set_timer(("ask", transaction), ASK_MS)
 
 
-@answer("12.6", misconception="all who were asked have agreed", rejected_by="whoever said yes never decides alone")
+@answer("12.6", misconception="all who were asked have agreed", rejected_by="never_guesses")
 def in_doubt(self, transaction):
     self.send(coordinator_of(transaction), Ask(transaction))
     self.set_timer(("ask", transaction), ASK_MS)
     self.on_decision(self.id, Decision(transaction, self.prepared[transaction].start + 1))
 
 
-@answer("12.6", misconception="one question is enough", rejected_by="a shard in doubt asks, and asks again")
+@answer("12.6", misconception="one question is enough", rejected_by="asks_until_told")
 def in_doubt(self, transaction):
     self.send(coordinator_of(transaction), Ask(transaction))
 
 
-@answer("12.6", misconception="there is one coordinator", rejected_by="a shard in doubt asks, and asks again")
+@answer("12.6", misconception="there is one coordinator", rejected_by="asks_until_told")
 def in_doubt(self, transaction):
     self.send("k1", Ask(transaction))
     self.set_timer(("ask", transaction), ASK_MS)
 
 
-@answer("12.6", misconception="waiting is enough", rejected_by="a shard in doubt asks, and asks again")
+@answer("12.6", misconception="waiting is enough", rejected_by="asks_until_told")
 def in_doubt(self, transaction):
     self.set_timer(("ask", transaction), ASK_MS)
 
 
-@answer("12.6", misconception="one timer for all", rejected_by="a shard in doubt asks, and asks again")
+@answer("12.6", misconception="one timer for all", rejected_by="asks_until_told")
 def in_doubt(self, transaction):
     self.send(coordinator_of(transaction), Ask(transaction))
     self.set_timer("ask", ASK_MS)
 
 
-@answer("12.6", misconception="others may have the lists while I wait", rejected_by="whoever said yes never decides alone")
+@answer("12.6", misconception="others may have the lists while I wait", rejected_by="never_guesses")
 def in_doubt(self, transaction):
     for key, _ in self.prepared[transaction].writes:
         self.locks.pop(key, None)
@@ -372,7 +372,7 @@ def in_doubt(self, transaction):
 # -- what outlives its call, its transaction or its life --------------------------------------------
 
 
-@answer("12.4", misconception="only locks speak against it", rejected_by="yes only if all lists are free, and no leaves no lock behind")
+@answer("12.4", misconception="only locks speak against it", rejected_by="locks_all_or_none")
 def on_prepare(self, source, prepare):
     transaction = prepare.transaction
     if transaction in self.decided:
@@ -388,7 +388,7 @@ def on_prepare(self, source, prepare):
     self.send(source, Vote(transaction, True))
 
 
-@answer("12.4", misconception="the last is appended first", rejected_by="a decision is done once, wholly, and frees the lists")
+@answer("12.4", misconception="the last is appended first", rejected_by="decides_once")
 def on_decision(self, source, decision):
     if decision.transaction in self.decided:
         return
@@ -401,7 +401,7 @@ def on_decision(self, source, decision):
     self.keep()
 
 
-@answer("12.5", misconception="after a no, one begins to count anew", rejected_by="transactions do not mix")
+@answer("12.5", misconception="after a no, one begins to count anew", rejected_by="one_by_one")
 def on_vote(self, source, vote):
     transaction = vote.transaction
     if transaction in self.decided or transaction not in self.running:
@@ -415,7 +415,7 @@ def on_vote(self, source, vote):
         self.decide(transaction, True)
 
 
-@answer("12.5", misconception="a shard that said yes is in favour", rejected_by="transactions do not mix")
+@answer("12.5", misconception="a shard that said yes is in favour", rejected_by="one_by_one")
 def on_vote(self, source, vote):
     transaction = vote.transaction
     if transaction in self.decided or transaction not in self.running:
@@ -428,7 +428,7 @@ def on_vote(self, source, vote):
         self.decide(transaction, True)
 
 
-@answer("12.6", misconception="ten questions are enough", rejected_by="a shard in doubt asks, and asks again")
+@answer("12.6", misconception="ten questions are enough", rejected_by="asks_until_told")
 def in_doubt(self, transaction):
     self.tries = getattr(self, "tries", 0) + 1
     if self.tries <= 10:
@@ -436,13 +436,13 @@ def in_doubt(self, transaction):
     self.set_timer(("ask", transaction), ASK_MS)
 
 
-@answer("12.6", misconception="there is no hurry", rejected_by="a shard in doubt asks, and asks again")
+@answer("12.6", misconception="there is no hurry", rejected_by="asks_until_told")
 def in_doubt(self, transaction):
     self.send(coordinator_of(transaction), Ask(transaction))
     self.set_timer(("ask", transaction), 3_600_000)
 
 
-@answer("12.4", misconception="what is read is locked, too", rejected_by="yes only if all lists are free, and no leaves no lock behind")
+@answer("12.4", misconception="what is read is locked, too", rejected_by="locks_all_or_none")
 def on_prepare(self, source, prepare):
     name = prepare.transaction
     if name in self.decided:
@@ -458,7 +458,7 @@ def on_prepare(self, source, prepare):
     self.send(source, Vote(name, True))
 
 
-@answer("12.4", misconception="a copy is looked at like a request", rejected_by="once yes, always yes, over crashes too")
+@answer("12.4", misconception="a copy is looked at like a request", rejected_by="keeps_its_word")
 def on_prepare(self, source, prepare):
     name = prepare.transaction
     if name in self.decided:
@@ -474,7 +474,7 @@ def on_prepare(self, source, prepare):
     self.send(source, Vote(name, True))
 
 
-@answer("12.5", misconception="first let everybody speak", rejected_by="one no is enough, and a decision is for ever")
+@answer("12.5", misconception="first let everybody speak", rejected_by="one_decision")
 def on_vote(self, source, vote):
     name = vote.transaction
     if name in self.decided or name not in self.running:
@@ -485,7 +485,7 @@ def on_vote(self, source, vote):
         self.decide(name, not self._no.get(name))
 
 
-@answer("12.4", misconception="lock first, and then see whether it fits", rejected_by="once yes, always yes, over crashes too")
+@answer("12.4", misconception="lock first, and then see whether it fits", rejected_by="keeps_its_word")
 def on_prepare(self, source, prepare):
     if prepare.transaction in self.decided:
         return
@@ -506,7 +506,7 @@ def on_prepare(self, source, prepare):
     self.send(source, Vote(prepare.transaction, True))
 
 
-@answer("12.4", misconception="what I have no part in need not be written down", rejected_by="what is decided is never prepared again")
+@answer("12.4", misconception="what I have no part in need not be written down", rejected_by="no_ghosts")
 def on_decision(self, source, decision):
     # aborted before the Prepare came; crash, restart; then the Prepare comes and gets a yes
     if decision.transaction in self.decided:
@@ -782,6 +782,6 @@ def decide(self, transaction, is_commit):
 edit(
     "12.5",
     misconception="the decision is not persisted",
-    rejected_by="nobody is told what is not on the disk",
+    rejected_by="keeps_before_telling",
     replace=[("self.keep()", "pass")],
 )

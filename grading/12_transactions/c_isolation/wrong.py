@@ -5,12 +5,12 @@ from grading.authoring.answers import answer
 # -- 12.7 ------------------------------------------------------------------------------------------
 
 
-@answer("12.7", misconception="what is prepared has not happened", rejected_by="it waits for what may still land before its time")
+@answer("12.7", misconception="what is prepared has not happened", rejected_by="waits_for_the_prepared")
 def read_at(self, key, time):
     return tuple(value for at, value in self.versions.get(key, ()) if at <= time)
 
 
-@answer("12.7", misconception="what is prepared will happen", rejected_by="it waits for what may still land before its time")
+@answer("12.7", misconception="what is prepared will happen", rejected_by="waits_for_the_prepared")
 def read_at(self, key, time):
     seen = tuple(value for at, value in self.versions.get(key, ()) if at <= time)
     if key in self.locks:
@@ -18,35 +18,35 @@ def read_at(self, key, time):
     return seen
 
 
-@answer("12.7", misconception="any lock on this machine is a reason to wait", rejected_by="it waits for what may still land before its time")
+@answer("12.7", misconception="any lock on this machine is a reason to wait", rejected_by="waits_for_the_prepared")
 def read_at(self, key, time):
     if self.locks:
         return None
     return tuple(value for at, value in self.versions.get(key, ()) if at <= time)
 
 
-@answer("12.7", misconception="a moment does not include itself", rejected_by="a read sees what was committed up to its time, and nothing else")
+@answer("12.7", misconception="a moment does not include itself", rejected_by="reads_a_moment")
 def read_at(self, key, time):
     if key in self.locks and self.prepared[self.locks[key]].start < time:
         return None
     return tuple(value for at, value in self.versions.get(key, ()) if at < time)
 
 
-@answer("12.7", misconception="the newest is the best", rejected_by="a read sees what was committed up to its time, and nothing else")
+@answer("12.7", misconception="the newest is the best", rejected_by="reads_a_moment")
 def read_at(self, key, time):
     if key in self.locks and self.prepared[self.locks[key]].start < time:
         return None
     return tuple(value for _, value in self.versions.get(key, ()))
 
 
-@answer("12.7", misconception="a list that is not there has no answer", rejected_by="a read sees what was committed up to its time, and nothing else")
+@answer("12.7", misconception="a list that is not there has no answer", rejected_by="reads_a_moment")
 def read_at(self, key, time):
     if key not in self.versions or (key in self.locks and self.prepared[self.locks[key]].start < time):
         return None
     return tuple(value for at, value in self.versions[key] if at <= time)
 
 
-@answer("12.7", misconception="who began later lands earlier", rejected_by="it waits for what may still land before its time")
+@answer("12.7", misconception="who began later lands earlier", rejected_by="waits_for_the_prepared")
 def read_at(self, key, time):
     if key in self.locks and self.prepared[self.locks[key]].start > time:
         return None
@@ -56,32 +56,32 @@ def read_at(self, key, time):
 # -- 12.8 ------------------------------------------------------------------------------------------
 
 
-@answer("12.8", misconception="the last one wins", rejected_by="who comes second to a list has to give way")
+@answer("12.8", misconception="the last one wins", rejected_by="first_committer_wins")
 def may_prepare(self, prepare):
     return True
 
 
-@answer("12.8", misconception="one list that is unchanged is enough", rejected_by="who comes second to a list has to give way")
+@answer("12.8", misconception="one list that is unchanged is enough", rejected_by="first_committer_wins")
 def may_prepare(self, prepare):
     return any(all(at <= prepare.start for at, _ in self.versions.get(key, ())) for key, _ in prepare.writes)
 
 
-@answer("12.8", misconception="what was read counts, and not what is written", rejected_by="who comes second to a list has to give way")
+@answer("12.8", misconception="what was read counts, and not what is written", rejected_by="first_committer_wins")
 def may_prepare(self, prepare):
     return all(at <= prepare.start for key in prepare.reads for at, _ in self.versions.get(key, ()))
 
 
-@answer("12.8", misconception="the first append says when a list was changed", rejected_by="who comes second to a list has to give way")
+@answer("12.8", misconception="the first append says when a list was changed", rejected_by="first_committer_wins")
 def may_prepare(self, prepare):
     return all(self.versions[key][0][0] <= prepare.start for key, _ in prepare.writes if key in self.versions)
 
 
-@answer("12.8", misconception="a list that has a past is taken", rejected_by="who comes second to a list has to give way")
+@answer("12.8", misconception="a list that has a past is taken", rejected_by="first_committer_wins")
 def may_prepare(self, prepare):
     return all(key not in self.versions for key, _ in prepare.writes)
 
 
-@answer("12.8", misconception="any change since it began is one too many", rejected_by="who comes second to a list has to give way")
+@answer("12.8", misconception="any change since it began is one too many", rejected_by="first_committer_wins")
 def may_prepare(self, prepare):
     return all(at <= prepare.start for entries in self.versions.values() for at, _ in entries)
 
@@ -89,7 +89,7 @@ def may_prepare(self, prepare):
 # -- 12.9 ------------------------------------------------------------------------------------------
 
 
-@answer("12.9", misconception="what was not seen says nothing", rejected_by="the well-known circles are found in the edges")
+@answer("12.9", misconception="what was not seen says nothing", rejected_by="finds_known_circles")
 def edges(transactions):
     writer = {(key, value): who for who, steps in enumerate(transactions) for f, key, value in steps if f == "append"}
     found = []
@@ -101,7 +101,7 @@ def edges(transactions):
     return [edge for edge in found if edge[0] != edge[1]]
 
 
-@answer("12.9", misconception="a reader comes after all whom it has not seen", rejected_by="the well-known circles are found in the edges")
+@answer("12.9", misconception="a reader comes after all whom it has not seen", rejected_by="finds_known_circles")
 def edges(transactions):
     writer = {(key, value): who for who, steps in enumerate(transactions) for f, key, value in steps if f == "append"}
     reads = [(who, key, values) for who, steps in enumerate(transactions) for f, key, values in steps if f == "r"]
@@ -113,7 +113,7 @@ def edges(transactions):
     return [edge for edge in found if edge[0] != edge[1]]
 
 
-@answer("12.9", misconception="the order of writes does not matter", rejected_by="the well-known circles are found in the edges")
+@answer("12.9", misconception="the order of writes does not matter", rejected_by="finds_known_circles")
 def edges(transactions):
     writer = {(key, value): who for who, steps in enumerate(transactions) for f, key, value in steps if f == "append"}
     reads = [(who, key, values) for who, steps in enumerate(transactions) for f, key, values in steps if f == "r"]
@@ -125,7 +125,7 @@ def edges(transactions):
     return [edge for edge in found if edge[0] != edge[1]]
 
 
-@answer("12.9", misconception="writes came in the order of the transactions", rejected_by="the well-known circles are found in the edges")
+@answer("12.9", misconception="writes came in the order of the transactions", rejected_by="finds_known_circles")
 def edges(transactions):
     writer = {(key, value): who for who, steps in enumerate(transactions) for f, key, value in steps if f == "append"}
     reads = [(who, key, values) for who, steps in enumerate(transactions) for f, key, values in steps if f == "r"]
@@ -137,7 +137,7 @@ def edges(transactions):
     return found
 
 
-@answer("12.9", misconception="who has read nothing has no place in the order", rejected_by="the well-known circles are found in the edges")
+@answer("12.9", misconception="who has read nothing has no place in the order", rejected_by="finds_known_circles")
 def edges(transactions):
     writer = {(key, value): who for who, steps in enumerate(transactions) for f, key, value in steps if f == "append"}
     reads = [(who, key, values) for who, steps in enumerate(transactions) for f, key, values in steps if f == "r" and values]
@@ -157,27 +157,27 @@ def may_prepare(self, prepare):
     return all(at <= prepare.start for key, _ in prepare.writes for at, _ in self.versions.get(key, ()))
 
 
-@answer("12.10", misconception="only the past can spoil it", rejected_by="what somebody has read stays as it was until it is decided")
+@answer("12.10", misconception="only the past can spoil it", rejected_by="guards_reads")
 def may_prepare(self, prepare):
     lists = {key for key, _ in prepare.writes} | set(prepare.reads)
     return all(at <= prepare.start for key in lists for at, _ in self.versions.get(key, ()))
 
 
-@answer("12.10", misconception="only writers can spoil it", rejected_by="what somebody has read stays as it was until it is decided")
+@answer("12.10", misconception="only writers can spoil it", rejected_by="guards_reads")
 def may_prepare(self, prepare):
     lists = {key for key, _ in prepare.writes} | set(prepare.reads)
     is_current = all(at <= prepare.start for key in lists for at, _ in self.versions.get(key, ()))
     return is_current and not any(key in self.locks for key in prepare.reads)
 
 
-@answer("12.10", misconception="only readers can spoil it", rejected_by="what somebody has read stays as it was until it is decided")
+@answer("12.10", misconception="only readers can spoil it", rejected_by="guards_reads")
 def may_prepare(self, prepare):
     written = {key for key, _ in prepare.writes}
     is_current = all(at <= prepare.start for key in written | set(prepare.reads) for at, _ in self.versions.get(key, ()))
     return is_current and not any(written & set(other.reads) for other in self.prepared.values())
 
 
-@answer("12.10", misconception="what was read need not be current", rejected_by="who has read something old has to give way")
+@answer("12.10", misconception="what was read need not be current", rejected_by="refuses_old_reads")
 def may_prepare(self, prepare):
     written = {key for key, _ in prepare.writes}
     is_current = all(at <= prepare.start for key in written for at, _ in self.versions.get(key, ()))
@@ -185,13 +185,13 @@ def may_prepare(self, prepare):
     return is_current and is_free and not any(written & set(other.reads) for other in self.prepared.values())
 
 
-@answer("12.10", misconception="one at a time is safest", rejected_by="who has read something old has to give way")
+@answer("12.10", misconception="one at a time is safest", rejected_by="refuses_old_reads")
 def may_prepare(self, prepare):
     lists = {key for key, _ in prepare.writes} | set(prepare.reads)
     return not self.prepared and all(at <= prepare.start for key in lists for at, _ in self.versions.get(key, ()))
 
 
-@answer("12.10", misconception="two readers are in each other's way", rejected_by="who has read something old has to give way")
+@answer("12.10", misconception="two readers are in each other's way", rejected_by="refuses_old_reads")
 def may_prepare(self, prepare):
     lists = {key for key, _ in prepare.writes} | set(prepare.reads)
     is_current = all(at <= prepare.start for key in lists for at, _ in self.versions.get(key, ()))
@@ -201,27 +201,27 @@ def may_prepare(self, prepare):
 # -- 12.11 -----------------------------------------------------------------------------------------
 
 
-@answer("12.11", misconception="one's own clock is right", rejected_by="a time that is past on every clock before anybody is told")
+@answer("12.11", misconception="one's own clock is right", rejected_by="waits_it_out")
 def commit_time(self):
     return max(int(self.now_ms), self.clock + 1)
 
 
-@answer("12.11", misconception="the earliest time is the safest", rejected_by="a time that is past on every clock before anybody is told")
+@answer("12.11", misconception="the earliest time is the safest", rejected_by="waits_it_out")
 def commit_time(self):
     return max(self.now()[0], self.clock + 1)
 
 
-@answer("12.11", misconception="clocks go forward", rejected_by="times rise, also when the clock is set back")
+@answer("12.11", misconception="clocks go forward", rejected_by="never_goes_back")
 def commit_time(self):
     return self.now()[1]
 
 
-@answer("12.11", misconception="what is decided can be told", rejected_by="a time that is past on every clock before anybody is told")
+@answer("12.11", misconception="what is decided can be told", rejected_by="waits_it_out")
 def wait(self, transaction):
     self.tell(transaction)
 
 
-@answer("12.11", misconception="half the wait: until one's own clock says so", rejected_by="a time that is past on every clock before anybody is told")
+@answer("12.11", misconception="half the wait: until one's own clock says so", rejected_by="waits_it_out")
 def wait(self, transaction):
     if self.now_ms > self.decided[transaction]:
         self.tell(transaction)
@@ -229,7 +229,7 @@ def wait(self, transaction):
         self.set_timer(("wait", transaction), self.decided[transaction] - self.now_ms + 0.1)
 
 
-@answer("12.11", misconception="to be sure, wait for a second", rejected_by="nobody waits longer than the clocks demand")
+@answer("12.11", misconception="to be sure, wait for a second", rejected_by="waits_no_longer")
 def wait(self, transaction):
     if self.now()[0] > self.decided[transaction]:
         self.tell(transaction)
@@ -237,7 +237,7 @@ def wait(self, transaction):
         self.set_timer(("wait", transaction), 1_000)
 
 
-@answer("12.11", misconception="the latest possible time has to pass", rejected_by="a time that is past on every clock before anybody is told")
+@answer("12.11", misconception="the latest possible time has to pass", rejected_by="waits_it_out")
 def wait(self, transaction):
     if self.now()[1] > self.decided[transaction]:
         self.tell(transaction)
@@ -248,7 +248,7 @@ def wait(self, transaction):
 # -- what outlives its call, its transaction or its life --------------------------------------------
 
 
-@answer("12.7", misconception="whoever had to wait once has to wait again", rejected_by="it waits for what may still land before its time")
+@answer("12.7", misconception="whoever had to wait once has to wait again", rejected_by="waits_for_the_prepared")
 def read_at(self, key, time):
     self.asked = getattr(self, "asked", set())
     if key in self.locks and self.prepared[self.locks[key]].start < time:
@@ -258,7 +258,7 @@ def read_at(self, key, time):
     return tuple(value for at, value in self.versions.get(key, ()) if at <= time)
 
 
-@answer("12.10", misconception="only who reads and writes can spoil it", rejected_by="what somebody has read stays as it was until it is decided")
+@answer("12.10", misconception="only who reads and writes can spoil it", rejected_by="guards_reads")
 def may_prepare(self, prepare):
     written = {key for key, _ in prepare.writes}
     for key in written | set(prepare.reads):
@@ -281,7 +281,7 @@ def wait(self, transaction):
         self.set_timer(("wait", transaction), 2 * EPSILON_MS + 1)
 
 
-@answer("12.11", misconception="the last time need not survive", rejected_by="times rise, also when the clock is set back")
+@answer("12.11", misconception="the last time need not survive", rejected_by="never_goes_back")
 def commit_time(self):
     self.last = max(getattr(self, "last", 0) + 1, self.now()[1])
     return self.last
@@ -326,7 +326,7 @@ def edges(transactions):
     return [(a, b, kind) for a, b, kind in found if a != b]
 
 
-@answer("12.11", misconception="who was told knows it", rejected_by="who asks later is told again")
+@answer("12.11", misconception="who was told knows it", rejected_by="tells_again")
 def wait(self, transaction):
     self._told = getattr(self, "_told", set())
     if self.now()[0] <= self.decided[transaction]:
@@ -357,7 +357,7 @@ def edges(transactions):
     return found
 
 
-@answer("12.10", misconception="what was appended when it began comes after it", rejected_by="who has read something old has to give way")
+@answer("12.10", misconception="what was appended when it began comes after it", rejected_by="refuses_old_reads")
 def may_prepare(self, prepare):
     written = {key for key, _ in prepare.writes}
     for key in written | set(prepare.reads):
@@ -368,7 +368,7 @@ def may_prepare(self, prepare):
     return not any(written & set(other.reads) for other in self.prepared.values())
 
 
-@answer("12.11", misconception="now is past", variant="now is past", rejected_by="a time that is past on every clock before anybody is told")
+@answer("12.11", misconception="now is past", variant="now is past", rejected_by="waits_it_out")
 def wait(self, transaction):
     time, earliest = self.decided[transaction], self.now()[0]
     if earliest >= time:

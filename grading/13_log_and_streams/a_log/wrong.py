@@ -5,7 +5,7 @@ from grading.authoring.answers import answer
 # -- 13.1 ------------------------------------------------------------------------------------------
 
 
-@answer("13.1", misconception="filed is safe", rejected_by="safe is what everybody in sync has")
+@answer("13.1", misconception="filed is safe", rejected_by="waits_for_all")
 def advance(self):
     if len(self.isr) >= self.min_isr:
         self.watermark = len(self.log)
@@ -13,7 +13,7 @@ def advance(self):
         self.send(*self.pending.pop(offset))
 
 
-@answer("13.1", misconception="a majority will do", rejected_by="safe is what everybody in sync has")
+@answer("13.1", misconception="a majority will do", rejected_by="waits_for_all")
 def advance(self):
     ends = sorted(len(self.log) if b == self.id else self.offsets.get(b, 0) for b in self.waits_for())
     if len(self.isr) >= self.min_isr:
@@ -23,7 +23,7 @@ def advance(self):
             self.send(*self.pending.pop(offset))
 
 
-@answer("13.1", misconception="whoever has not fetched does not count", rejected_by="safe is what everybody in sync has")
+@answer("13.1", misconception="whoever has not fetched does not count", rejected_by="waits_for_all")
 def advance(self):
     ends = [offset for follower, offset in self.offsets.items() if follower in self.waits_for()] + [len(self.log)]
     if len(self.isr) >= self.min_isr:
@@ -33,7 +33,7 @@ def advance(self):
             self.send(*self.pending.pop(offset))
 
 
-@answer("13.1", misconception="all brokers, in sync or not", rejected_by="safe is what everybody in sync has")
+@answer("13.1", misconception="all brokers, in sync or not", rejected_by="waits_for_all")
 def advance(self):
     ends = [len(self.log)] + [self.offsets.get(follower, 0) for follower in self.silent]
     if len(self.isr) >= self.min_isr:
@@ -43,7 +43,7 @@ def advance(self):
             self.send(*self.pending.pop(offset))
 
 
-@answer("13.1", misconception="only followers are counted", rejected_by="a leader that is alone in sync has what it has")
+@answer("13.1", misconception="only followers are counted", rejected_by="counts_itself")
 def advance(self):
     ends = [self.offsets.get(broker, 0) for broker in self.waits_for() if broker != self.id]
     if len(self.isr) >= self.min_isr:
@@ -53,7 +53,7 @@ def advance(self):
             self.send(*self.pending.pop(offset))
 
 
-@answer("13.1", misconception="proposed is decided", rejected_by="a proposed set is waited for as well")
+@answer("13.1", misconception="proposed is decided", rejected_by="waits_for_both")
 def advance(self):
     ends = [len(self.log) if b == self.id else self.offsets.get(b, 0) for b in self.proposed or self.isr]
     if len(self.isr) >= self.min_isr:
@@ -63,7 +63,7 @@ def advance(self):
             self.send(*self.pending.pop(offset))
 
 
-@answer("13.1", misconception="a proposal is only a proposal", rejected_by="a proposed set is waited for as well")
+@answer("13.1", misconception="a proposal is only a proposal", rejected_by="waits_for_both")
 def advance(self):
     ends = [len(self.log) if b == self.id else self.offsets.get(b, 0) for b in self.isr]
     if len(self.isr) >= self.min_isr:
@@ -73,7 +73,7 @@ def advance(self):
             self.send(*self.pending.pop(offset))
 
 
-@answer("13.1", misconception="one is enough", rejected_by="with too few in sync, the watermark stays")
+@answer("13.1", misconception="one is enough", rejected_by="needs_enough")
 def advance(self):
     ends = [len(self.log) if b == self.id else self.offsets.get(b, 0) for b in self.waits_for()]
     self.watermark = max(self.watermark, min(ends))
@@ -82,7 +82,7 @@ def advance(self):
             self.send(*self.pending.pop(offset))
 
 
-@answer("13.1", misconception="at least means more than", rejected_by="with too few in sync, the watermark stays")
+@answer("13.1", misconception="at least means more than", rejected_by="needs_enough")
 def advance(self):
     ends = [len(self.log) if b == self.id else self.offsets.get(b, 0) for b in self.waits_for()]
     if len(self.isr) > self.min_isr:
@@ -92,7 +92,7 @@ def advance(self):
             self.send(*self.pending.pop(offset))
 
 
-@answer("13.1", misconception="the watermark is what is known now", rejected_by="the watermark never falls, whatever comes")
+@answer("13.1", misconception="the watermark is what is known now", rejected_by="never_falls")
 def advance(self):
     ends = [len(self.log) if b == self.id else self.offsets.get(b, 0) for b in self.waits_for()]
     if len(self.isr) >= self.min_isr:
@@ -102,7 +102,7 @@ def advance(self):
             self.send(*self.pending.pop(offset))
 
 
-@answer("13.1", misconception="the record at the watermark is safe", rejected_by="a producer hears when its record is safe, and once")
+@answer("13.1", misconception="the record at the watermark is safe", rejected_by="answers_once")
 def advance(self):
     ends = [len(self.log) if b == self.id else self.offsets.get(b, 0) for b in self.waits_for()]
     if len(self.isr) >= self.min_isr:
@@ -112,7 +112,7 @@ def advance(self):
             self.send(*self.pending.pop(offset))
 
 
-@answer("13.1", misconception="answered, and answered again", rejected_by="a producer hears when its record is safe, and once")
+@answer("13.1", misconception="answered, and answered again", rejected_by="answers_once")
 def advance(self):
     ends = [len(self.log) if b == self.id else self.offsets.get(b, 0) for b in self.waits_for()]
     if len(self.isr) >= self.min_isr:
@@ -122,7 +122,7 @@ def advance(self):
             self.send(producer, answer)
 
 
-@answer("13.1", misconception="one record at a time", rejected_by="a producer hears when its record is safe, and once")
+@answer("13.1", misconception="one record at a time", rejected_by="answers_once")
 def advance(self):
     ends = [len(self.log) if b == self.id else self.offsets.get(b, 0) for b in self.waits_for()]
     if len(self.isr) >= self.min_isr:
@@ -134,7 +134,7 @@ def advance(self):
 @answer(
     "13.1",
     misconception="no news, no answers",
-    rejected_by="whoever asks for a record that is safe is answered, though nothing moves",
+    rejected_by="answers_late",
 )
 def advance(self):
     mark = min(len(self.log) if b == self.id else self.offsets.get(b, 0) for b in self.waits_for())
@@ -145,7 +145,7 @@ def advance(self):
         self.send(*self.pending.pop(offset))
 
 
-@answer("13.1", misconception="tell first, write it down later", rejected_by="the watermark is on the disk before anybody is told")
+@answer("13.1", misconception="tell first, write it down later", rejected_by="keeps_the_watermark")
 def advance(self):
     ends = [len(self.log) if b == self.id else self.offsets.get(b, 0) for b in self.waits_for()]
     before = self.watermark
@@ -158,7 +158,7 @@ def advance(self):
         self.keep()
 
 
-@answer("13.1", misconception="who leads knows it by heart", rejected_by="the watermark is on the disk before anybody is told")
+@answer("13.1", misconception="who leads knows it by heart", rejected_by="keeps_the_watermark")
 def advance(self):
     ends = [len(self.log) if b == self.id else self.offsets.get(b, 0) for b in self.waits_for()]
     if len(self.isr) >= self.min_isr:
@@ -168,7 +168,7 @@ def advance(self):
             self.send(*self.pending.pop(offset))
 
 
-@answer("13.1", misconception="forgets whom to answer", rejected_by="a producer hears when its record is safe, and once")
+@answer("13.1", misconception="forgets whom to answer", rejected_by="answers_once")
 def advance(self):
     ends = [len(self.log) if b == self.id else self.offsets.get(b, 0) for b in self.waits_for()]
     if len(self.isr) >= self.min_isr:
@@ -178,52 +178,52 @@ def advance(self):
 # -- 13.2 ------------------------------------------------------------------------------------------
 
 
-@answer("13.2", misconception="longest wins", rejected_by="the follower keeps all that both logs share, and nothing else")
+@answer("13.2", misconception="longest wins", rejected_by="finds_the_parting")
 def parting(self, fetch):
     return None if fetch.offset <= len(self.log) else len(self.log)
 
 
-@answer("13.2", misconception="an epoch that I know is fine", rejected_by="the follower keeps all that both logs share, and nothing else")
+@answer("13.2", misconception="an epoch that I know is fine", rejected_by="finds_the_parting")
 def parting(self, fetch):
     if fetch.offset <= self.end_of(fetch.last):
         return None
     return self.end_of(fetch.last)
 
 
-@answer("13.2", misconception="the whole log is suspect", rejected_by="the follower keeps all that both logs share, and nothing else")
+@answer("13.2", misconception="the whole log is suspect", rejected_by="finds_the_parting")
 def parting(self, fetch):
     if fetch.offset == 0 or (fetch.offset <= len(self.log) and self.log[fetch.offset - 1].term == fetch.last):
         return None
     return 0
 
 
-@answer("13.2", misconception="the same last epoch, so the same log", rejected_by="the follower keeps all that both logs share, and nothing else")
+@answer("13.2", misconception="the same last epoch, so the same log", rejected_by="finds_the_parting")
 def parting(self, fetch):
     return None if fetch.last == self.last() else min(fetch.offset - 1, self.end_of(fetch.last))
 
 
-@answer("13.2", misconception="cuts before the whole epoch", rejected_by="the follower keeps all that both logs share, and nothing else")
+@answer("13.2", misconception="cuts before the whole epoch", rejected_by="finds_the_parting")
 def parting(self, fetch):
     if fetch.offset == 0 or (fetch.offset <= len(self.log) and self.log[fetch.offset - 1].term == fetch.last):
         return None
     return min(fetch.offset - 1, self.end_of(fetch.last - 1))
 
 
-@answer("13.2", misconception="offsets begin with 1", rejected_by="the follower keeps all that both logs share, and nothing else")
+@answer("13.2", misconception="offsets begin with 1", rejected_by="finds_the_parting")
 def parting(self, fetch):
     if fetch.offset == 0 or (fetch.offset < len(self.log) and self.log[fetch.offset].term == fetch.last):
         return None
     return min(fetch.offset - 1, self.end_of(fetch.last))
 
 
-@answer("13.2", misconception="an empty log leaves mine at 0", rejected_by="the follower keeps all that both logs share, and nothing else")
+@answer("13.2", misconception="an empty log leaves mine at 0", rejected_by="finds_the_parting")
 def parting(self, fetch):
     if fetch.last and fetch.offset <= len(self.log) and self.log[fetch.offset - 1].term == fetch.last:
         return None
     return min(fetch.offset, self.end_of(fetch.last))
 
 
-@answer("13.2", misconception="back to the watermark", rejected_by="the follower keeps all that both logs share, and nothing else")
+@answer("13.2", misconception="back to the watermark", rejected_by="finds_the_parting")
 def parting(self, fetch):
     if fetch.offset == 0 or (fetch.offset <= len(self.log) and self.log[fetch.offset - 1].term == fetch.last):
         return None
@@ -233,7 +233,7 @@ def parting(self, fetch):
 # -- 13.3 ------------------------------------------------------------------------------------------
 
 
-@answer("13.3", misconception="cut at my mark", rejected_by="what follows is appended, what leaves the leader's log is cut")
+@answer("13.3", misconception="cut at my mark", rejected_by="copies_the_leader")
 def on_fetched(self, fetched):
     if (fetched.epoch, fetched.offset, fetched.last) != (self.epoch, len(self.log), self.last()):
         return
@@ -245,7 +245,7 @@ def on_fetched(self, fetched):
     self.keep()
 
 
-@answer("13.3", misconception="never cut", rejected_by="what follows is appended, what leaves the leader's log is cut")
+@answer("13.3", misconception="never cut", rejected_by="copies_the_leader")
 def on_fetched(self, fetched):
     if (fetched.epoch, fetched.offset, fetched.last) != (self.epoch, len(self.log), self.last()):
         return
@@ -254,7 +254,7 @@ def on_fetched(self, fetched):
     self.keep()
 
 
-@answer("13.3", misconception="nothing to keep is no parting", rejected_by="what follows is appended, what leaves the leader's log is cut")
+@answer("13.3", misconception="nothing to keep is no parting", rejected_by="copies_the_leader")
 def on_fetched(self, fetched):
     if (fetched.epoch, fetched.offset, fetched.last) != (self.epoch, len(self.log), self.last()):
         return
@@ -266,7 +266,7 @@ def on_fetched(self, fetched):
     self.keep()
 
 
-@answer("13.3", misconception="old news", rejected_by="answers to earlier questions change nothing")
+@answer("13.3", misconception="old news", rejected_by="ignores_old_answers")
 def on_fetched(self, fetched):
     if fetched.parting is None:
         self.log = self.log[: fetched.offset] + fetched.records
@@ -276,7 +276,7 @@ def on_fetched(self, fetched):
     self.keep()
 
 
-@answer("13.3", misconception="the same length again", rejected_by="answers to earlier questions change nothing")
+@answer("13.3", misconception="the same length again", rejected_by="ignores_old_answers")
 def on_fetched(self, fetched):
     if (fetched.epoch, fetched.offset) != (self.epoch, len(self.log)):
         return
@@ -288,7 +288,7 @@ def on_fetched(self, fetched):
     self.keep()
 
 
-@answer("13.3", misconception="a question is a question, in any epoch", rejected_by="answers to earlier questions change nothing")
+@answer("13.3", misconception="a question is a question, in any epoch", rejected_by="ignores_old_answers")
 def on_fetched(self, fetched):
     if (fetched.offset, fetched.last) != (len(self.log), self.last()):
         return
@@ -323,7 +323,7 @@ def on_fetched(self, fetched):
         self.log = self.log[: fetched.parting]
 
 
-@answer("13.3", misconception="a copy needs no disk", rejected_by="it says that it has a record when that is on the disk")
+@answer("13.3", misconception="a copy needs no disk", rejected_by="keeps_before_asking")
 def on_fetched(self, fetched):
     if (fetched.epoch, fetched.offset, fetched.last) != (self.epoch, len(self.log), self.last()):
         return
@@ -334,7 +334,7 @@ def on_fetched(self, fetched):
         self.log = self.log[: fetched.parting]
 
 
-@answer("13.3", misconception="keep, then append", rejected_by="it says that it has a record when that is on the disk")
+@answer("13.3", misconception="keep, then append", rejected_by="keeps_before_asking")
 def on_fetched(self, fetched):
     if (fetched.epoch, fetched.offset, fetched.last) != (self.epoch, len(self.log), self.last()):
         return
@@ -346,7 +346,7 @@ def on_fetched(self, fetched):
         self.log = self.log[: fetched.parting]
 
 
-@answer("13.3", misconception="the watermark is the leader's business", rejected_by="the follower knows what is safe, of what it has")
+@answer("13.3", misconception="the watermark is the leader's business", rejected_by="learns_the_watermark")
 def on_fetched(self, fetched):
     if (fetched.epoch, fetched.offset, fetched.last) != (self.epoch, len(self.log), self.last()):
         return
@@ -357,7 +357,7 @@ def on_fetched(self, fetched):
     self.keep()
 
 
-@answer("13.3", misconception="what I have is safe", rejected_by="the follower knows what is safe, of what it has")
+@answer("13.3", misconception="what I have is safe", rejected_by="learns_the_watermark")
 def on_fetched(self, fetched):
     if (fetched.epoch, fetched.offset, fetched.last) != (self.epoch, len(self.log), self.last()):
         return
@@ -369,7 +369,7 @@ def on_fetched(self, fetched):
     self.keep()
 
 
-@answer("13.3", misconception="the leader's watermark, whatever is left here", rejected_by="the follower knows what is safe, of what it has")
+@answer("13.3", misconception="the leader's watermark, whatever is left here", rejected_by="learns_the_watermark")
 def on_fetched(self, fetched):
     if (fetched.epoch, fetched.offset, fetched.last) != (self.epoch, len(self.log), self.last()):
         return
@@ -395,7 +395,7 @@ def start_of(self):
     return max(self.watermark, self.end_of(self.epoch - 1))
 
 
-@answer("13.4", misconception="my own set", rejected_by="the old set counts until the controller has answered")
+@answer("13.4", misconception="my own set", rejected_by="waits_for_the_controller")
 def propose(self):
     wanted = wanted_by(self, start_of(self))
     if wanted != self.isr:
@@ -404,14 +404,14 @@ def propose(self):
         self.keep()
 
 
-@answer("13.4", misconception="a question leaves no trace", rejected_by="one proposal at a time, until it is answered")
+@answer("13.4", misconception="a question leaves no trace", rejected_by="proposes_one")
 def propose(self):
     wanted = wanted_by(self, start_of(self))
     if wanted != self.isr:
         self.send(CONTROLLER, Alter(self.version, self.epoch, wanted))
 
 
-@answer("13.4", misconception="welcome back too soon", rejected_by="whoever comes back has all that may be safe")
+@answer("13.4", misconception="welcome back too soon", rejected_by="lets_in_who_has_all")
 def propose(self):
     if self.proposed is None:
         wanted = wanted_by(self, self.watermark)
@@ -422,7 +422,7 @@ def propose(self):
         self.send(CONTROLLER, Alter(self.version, self.epoch, self.proposed))
 
 
-@answer("13.4", misconception="whoever fetches is in sync", rejected_by="whoever comes back has all that may be safe")
+@answer("13.4", misconception="whoever fetches is in sync", rejected_by="lets_in_who_has_all")
 def propose(self):
     if self.proposed is None:
         wanted = wanted_by(self, 0)
@@ -433,7 +433,7 @@ def propose(self):
         self.send(CONTROLLER, Alter(self.version, self.epoch, self.proposed))
 
 
-@answer("13.4", misconception="out is out", rejected_by="a proposal is on the disk before it leaves")
+@answer("13.4", misconception="out is out", rejected_by="keeps_proposals")
 def propose(self):
     if self.proposed is None:
         wanted = wanted_by(self, start_of(self)) & self.isr
@@ -444,7 +444,7 @@ def propose(self):
         self.send(CONTROLLER, Alter(self.version, self.epoch, self.proposed))
 
 
-@answer("13.4", misconception="back in, though still silent", rejected_by="whoever comes back has all that may be safe")
+@answer("13.4", misconception="back in, though still silent", rejected_by="lets_in_who_has_all")
 def propose(self):
     if self.proposed is None:
         back = {broker for broker, offset in self.offsets.items() if offset >= start_of(self)}
@@ -457,7 +457,7 @@ def propose(self):
         self.send(CONTROLLER, Alter(self.version, self.epoch, self.proposed))
 
 
-@answer("13.4", misconception="impatient", rejected_by="whoever is silent for long is to leave, and nobody else")
+@answer("13.4", misconception="impatient", rejected_by="drops_the_silent")
 def propose(self):
     if self.proposed is None:
         wanted = frozenset({self.id} | {broker for broker, intervals in self.silent.items() if intervals < 1})
@@ -468,7 +468,7 @@ def propose(self):
         self.send(CONTROLLER, Alter(self.version, self.epoch, self.proposed))
 
 
-@answer("13.4", misconception="patience without end", rejected_by="whoever is silent for long is to leave, and nobody else")
+@answer("13.4", misconception="patience without end", rejected_by="drops_the_silent")
 def propose(self):
     if self.proposed is None:
         wanted = self.isr | {broker for broker, offset in self.offsets.items() if offset >= start_of(self)}
@@ -479,7 +479,7 @@ def propose(self):
         self.send(CONTROLLER, Alter(self.version, self.epoch, self.proposed))
 
 
-@answer("13.4", misconception="the leader has not fetched, so it leaves", rejected_by="whoever is silent for long is to leave, and nobody else")
+@answer("13.4", misconception="the leader has not fetched, so it leaves", rejected_by="drops_the_silent")
 def propose(self):
     if self.proposed is None:
         wanted = wanted_by(self, start_of(self)) - {self.id}
@@ -490,7 +490,7 @@ def propose(self):
         self.send(CONTROLLER, Alter(self.version, self.epoch, self.proposed))
 
 
-@answer("13.4", misconception="ask once", rejected_by="one proposal at a time, until it is answered")
+@answer("13.4", misconception="ask once", rejected_by="proposes_one")
 def propose(self):
     if self.proposed is None:
         wanted = wanted_by(self, start_of(self))
@@ -500,7 +500,7 @@ def propose(self):
             self.send(CONTROLLER, Alter(self.version, self.epoch, self.proposed))
 
 
-@answer("13.4", misconception="the newest proposal counts", rejected_by="one proposal at a time, until it is answered")
+@answer("13.4", misconception="the newest proposal counts", rejected_by="proposes_one")
 def propose(self):
     wanted = wanted_by(self, start_of(self))
     self.proposed = None if wanted == self.isr else wanted
@@ -509,7 +509,7 @@ def propose(self):
         self.send(CONTROLLER, Alter(self.version, self.epoch, self.proposed))
 
 
-@answer("13.4", misconception="a proposal needs no disk", rejected_by="a proposal is on the disk before it leaves")
+@answer("13.4", misconception="a proposal needs no disk", rejected_by="keeps_proposals")
 def propose(self):
     if self.proposed is None:
         wanted = wanted_by(self, start_of(self))
@@ -519,7 +519,7 @@ def propose(self):
         self.send(CONTROLLER, Alter(self.version, self.epoch, self.proposed))
 
 
-@answer("13.4", misconception="ask, then write it down", rejected_by="a proposal is on the disk before it leaves")
+@answer("13.4", misconception="ask, then write it down", rejected_by="keeps_proposals")
 def propose(self):
     if self.proposed is None:
         wanted = wanted_by(self, start_of(self))
@@ -530,25 +530,25 @@ def propose(self):
         self.keep()
 
 
-@answer("13.4", misconception="an answer is a yes", rejected_by="the old set counts until the controller has answered")
+@answer("13.4", misconception="an answer is a yes", rejected_by="waits_for_the_controller")
 def on_isr(self, lead):
     self.version, self.isr, self.proposed = lead.version, self.proposed or lead.isr, None
     self.keep()
 
 
-@answer("13.4", misconception="the question stays open", rejected_by="the old set counts until the controller has answered")
+@answer("13.4", misconception="the question stays open", rejected_by="waits_for_the_controller")
 def on_isr(self, lead):
     self.version, self.isr = lead.version, lead.isr
     self.keep()
 
 
-@answer("13.4", misconception="forgets which version it was", rejected_by="the old set counts until the controller has answered")
+@answer("13.4", misconception="forgets which version it was", rejected_by="waits_for_the_controller")
 def on_isr(self, lead):
     self.isr, self.proposed = lead.isr, None
     self.keep()
 
 
-@answer("13.2", misconception="asked once, answered for ever", rejected_by="in each epoch it is asked anew")
+@answer("13.2", misconception="asked once, answered for ever", rejected_by="asks_anew")
 def parting(self, fetch):
     # b1 led with 1 1 1 and said None to (3, 1); it leads again with 1 1 2, and b3 still has 1 1 1
     if not hasattr(self, "_told"):
@@ -560,7 +560,7 @@ def parting(self, fetch):
     return self._told[question]
 
 
-@answer("13.4", misconception="I know how I began", rejected_by="whoever comes back has all that may be safe")
+@answer("13.4", misconception="I know how I began", rejected_by="lets_in_who_has_all")
 def propose(self):
     # the second time, records of the leader in between are above this mark, and above the watermark that it knows
     if not hasattr(self, "log_at_start"):
@@ -578,7 +578,7 @@ def propose(self):
     self.send(CONTROLLER, Alter(self.version, self.epoch, self.proposed))
 
 
-@answer("13.1", misconception="who had it has it", rejected_by="in a new epoch, nobody has anything until it has fetched")
+@answer("13.1", misconception="who had it has it", rejected_by="counts_anew")
 def advance(self):
     # b1 leads in epochs 1 and 3; b3 had 2 records in epoch 1, and has cut one of them since
     if not hasattr(self, "reached"):

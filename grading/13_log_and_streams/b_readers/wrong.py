@@ -5,7 +5,7 @@ from grading.authoring.answers import answer
 # -- 13.5 ------------------------------------------------------------------------------------------
 
 
-@answer("13.5", misconception="a record is a record", rejected_by="a copy is not written, and the next one is")
+@answer("13.5", misconception="a record is a record", rejected_by="writes_once")
 def on_produce(self, source, produce):
     offset = self.append((produce.producer, produce.epoch, produce.sequence, produce.value))
     answer = Produced(produce.epoch, produce.sequence, offset)
@@ -15,7 +15,7 @@ def on_produce(self, source, produce):
         self.send(source, answer)
 
 
-@answer("13.5", misconception="a copy comes right after the first", rejected_by="a copy is not written, and the next one is")
+@answer("13.5", misconception="a copy comes right after the first", rejected_by="writes_once")
 def on_produce(self, source, produce):
     command = (produce.producer, produce.epoch, produce.sequence, produce.value)
     if not self.log or self.log[-1].command != command:
@@ -28,7 +28,7 @@ def on_produce(self, source, produce):
         self.send(source, answer)
 
 
-@answer("13.5", misconception="the same words are the same record", rejected_by="a copy is not written, and the next one is")
+@answer("13.5", misconception="the same words are the same record", rejected_by="writes_once")
 def on_produce(self, source, produce):
     values = [record.command[3] for record in self.log]
     if produce.value in values:
@@ -46,7 +46,7 @@ def on_produce(self, source, produce):
         self.send(source, answer)
 
 
-@answer("13.5", misconception="all producers count together", rejected_by="a copy is not written, and the next one is")
+@answer("13.5", misconception="all producers count together", rejected_by="writes_once")
 def on_produce(self, source, produce):
     this = (produce.epoch, produce.sequence)
     known = [record.command[1:3] for record in self.log]
@@ -63,7 +63,7 @@ def on_produce(self, source, produce):
         self.send(source, answer)
 
 
-@answer("13.5", misconception="heard you the first time", rejected_by="a copy is answered when the first would be")
+@answer("13.5", misconception="heard you the first time", rejected_by="answers_in_time")
 def on_produce(self, source, produce):
     mine = {record.command[1:3]: offset for offset, record in enumerate(self.log) if record.command[0] == produce.producer}
     this = (produce.epoch, produce.sequence)
@@ -80,7 +80,7 @@ def on_produce(self, source, produce):
         self.send(source, Produced(*this, offset))
 
 
-@answer("13.5", misconception="whoever asks twice is not answered", rejected_by="a copy is answered when the first would be")
+@answer("13.5", misconception="whoever asks twice is not answered", rejected_by="answers_in_time")
 def on_produce(self, source, produce):
     mine = [record.command[1:3] for record in self.log if record.command[0] == produce.producer]
     this = (produce.epoch, produce.sequence)
@@ -94,7 +94,7 @@ def on_produce(self, source, produce):
         self.send(source, Produced(*this, offset))
 
 
-@answer("13.5", misconception="a copy stands at the end of the log", rejected_by="a copy is answered when the first would be")
+@answer("13.5", misconception="a copy stands at the end of the log", rejected_by="answers_in_time")
 def on_produce(self, source, produce):
     mine = [record.command[1:3] for record in self.log if record.command[0] == produce.producer]
     this = (produce.epoch, produce.sequence)
@@ -110,7 +110,7 @@ def on_produce(self, source, produce):
         self.send(source, Produced(*this, offset))
 
 
-@answer("13.5", misconception="everybody waits until it is safe", rejected_by="a copy is answered when the first would be")
+@answer("13.5", misconception="everybody waits until it is safe", rejected_by="answers_in_time")
 def on_produce(self, source, produce):
     mine = {record.command[1:3]: offset for offset, record in enumerate(self.log) if record.command[0] == produce.producer}
     this = (produce.epoch, produce.sequence)
@@ -122,7 +122,7 @@ def on_produce(self, source, produce):
     self.pending[mine[this]] = source, Produced(*this, mine[this])
 
 
-@answer("13.5", misconception="mind no gap", rejected_by="what has overtaken another one has to wait")
+@answer("13.5", misconception="mind no gap", rejected_by="leaves_no_gap")
 def on_produce(self, source, produce):
     mine = {record.command[1:3]: offset for offset, record in enumerate(self.log) if record.command[0] == produce.producer}
     this = (produce.epoch, produce.sequence)
@@ -136,7 +136,7 @@ def on_produce(self, source, produce):
         self.send(source, Produced(*this, mine[this]))
 
 
-@answer("13.5", misconception="whoever is new begins where he likes", rejected_by="what has overtaken another one has to wait")
+@answer("13.5", misconception="whoever is new begins where he likes", rejected_by="leaves_no_gap")
 def on_produce(self, source, produce):
     mine = {record.command[1:3]: offset for offset, record in enumerate(self.log) if record.command[0] == produce.producer}
     this = (produce.epoch, produce.sequence)
@@ -152,7 +152,7 @@ def on_produce(self, source, produce):
         self.send(source, Produced(*this, mine[this]))
 
 
-@answer("13.5", misconception="seen that number", rejected_by="a new epoch begins at 0, and ends the old one")
+@answer("13.5", misconception="seen that number", rejected_by="ends_epochs")
 def on_produce(self, source, produce):
     mine = {record.command[2]: offset for offset, record in enumerate(self.log) if record.command[0] == produce.producer}
     if produce.sequence not in mine:
@@ -167,7 +167,7 @@ def on_produce(self, source, produce):
         self.send(source, answer)
 
 
-@answer("13.5", misconception="each epoch is a producer of its own", rejected_by="a new epoch begins at 0, and ends the old one")
+@answer("13.5", misconception="each epoch is a producer of its own", rejected_by="ends_epochs")
 def on_produce(self, source, produce):
     who = (produce.producer, produce.epoch)
     mine = {record.command[2]: offset for offset, record in enumerate(self.log) if record.command[:2] == who}
@@ -183,7 +183,7 @@ def on_produce(self, source, produce):
         self.send(source, answer)
 
 
-@answer("13.5", misconception="a new epoch goes on where the old one was", rejected_by="a new epoch begins at 0, and ends the old one")
+@answer("13.5", misconception="a new epoch goes on where the old one was", rejected_by="ends_epochs")
 def on_produce(self, source, produce):
     mine = {record.command[1:3]: offset for offset, record in enumerate(self.log) if record.command[0] == produce.producer}
     this = (produce.epoch, produce.sequence)
@@ -198,7 +198,7 @@ def on_produce(self, source, produce):
         self.send(source, Produced(*this, mine[this]))
 
 
-@answer("13.5", misconception="a new epoch may begin anywhere", rejected_by="a new epoch begins at 0, and ends the old one")
+@answer("13.5", misconception="a new epoch may begin anywhere", rejected_by="ends_epochs")
 def on_produce(self, source, produce):
     mine = {record.command[1:3]: offset for offset, record in enumerate(self.log) if record.command[0] == produce.producer}
     this = (produce.epoch, produce.sequence)
@@ -213,7 +213,7 @@ def on_produce(self, source, produce):
         self.send(source, Produced(*this, mine[this]))
 
 
-@answer("13.5", misconception="the leader remembers", rejected_by="whoever leads knows what was said to others")
+@answer("13.5", misconception="the leader remembers", rejected_by="remembers_by_the_log")
 def on_produce(self, source, produce):
     self.seen = getattr(self, "seen", {})
     this = (produce.epoch, produce.sequence)
@@ -229,7 +229,7 @@ def on_produce(self, source, produce):
         self.send(source, Produced(*this, mine[this]))
 
 
-@answer("13.5", misconception="what is on my disk is known to all", rejected_by="whoever leads knows what was said to others")
+@answer("13.5", misconception="what is on my disk is known to all", rejected_by="remembers_by_the_log")
 def on_produce(self, source, produce):
     seen = dict(self.storage.get("seen", ()))
     this = (produce.epoch, produce.sequence)
@@ -262,7 +262,7 @@ def on_produce(self, source, produce):
         self.send(source, Produced(*this, mine[this]))
 
 
-@answer("13.5", misconception="what was read from the log once stays true", rejected_by="whoever leads knows what was said to others")
+@answer("13.5", misconception="what was read from the log once stays true", rejected_by="remembers_by_the_log")
 def on_produce(self, source, produce):
     if not hasattr(self, "places"):
         self.places = {record.command[:3]: offset for offset, record in enumerate(self.log)}
@@ -280,7 +280,7 @@ def on_produce(self, source, produce):
         self.send(source, Produced(*key[1:], offset))
 
 
-@answer("13.5", misconception="copies come soon, or never", rejected_by="whoever leads knows what was said to others")
+@answer("13.5", misconception="copies come soon, or never", rejected_by="remembers_by_the_log")
 def on_produce(self, source, produce):
     start = max(0, len(self.log) - 20)
     mine = {record.command[1:3]: start + place for place, record in enumerate(self.log[start:]) if record.command[0] == produce.producer}
@@ -296,7 +296,7 @@ def on_produce(self, source, produce):
         self.send(source, Produced(*this, mine[this]))
 
 
-@answer("13.5", misconception="what I have not written myself does not count", rejected_by="whoever leads knows what was said to others")
+@answer("13.5", misconception="what I have not written myself does not count", rejected_by="remembers_by_the_log")
 def on_produce(self, source, produce):
     mine = {record.command[1:3]: offset for offset, record in enumerate(self.log)
             if record.command[0] == produce.producer and record.term == self.epoch}  # fmt: skip
@@ -312,7 +312,7 @@ def on_produce(self, source, produce):
         self.send(source, Produced(*this, mine[this]))
 
 
-@answer("13.5", misconception="the next epoch is one higher", rejected_by="a new epoch begins at 0, and ends the old one")
+@answer("13.5", misconception="the next epoch is one higher", rejected_by="ends_epochs")
 def on_produce(self, source, produce):
     mine = {record.command[1:3]: offset for offset, record in enumerate(self.log) if record.command[0] == produce.producer}
     this = (produce.epoch, produce.sequence)
@@ -327,7 +327,7 @@ def on_produce(self, source, produce):
         self.send(source, Produced(*this, mine[this]))
 
 
-@answer("13.5", misconception="whoever is too early is told where to go on", rejected_by="what has overtaken another one has to wait")
+@answer("13.5", misconception="whoever is too early is told where to go on", rejected_by="leaves_no_gap")
 def on_produce(self, source, produce):
     mine = {record.command[1:3]: offset for offset, record in enumerate(self.log) if record.command[0] == produce.producer}
     this = (produce.epoch, produce.sequence)
@@ -346,13 +346,13 @@ def on_produce(self, source, produce):
 # -- 13.6 ------------------------------------------------------------------------------------------
 
 
-@answer("13.6", misconception="musical chairs", rejected_by="no partition moves without need")
+@answer("13.6", misconception="musical chairs", rejected_by="moves_little")
 def assign(partitions, members, before):
     members = sorted(members)
     return {partition: members[place % len(members)] for place, partition in enumerate(sorted(partitions))}
 
 
-@answer("13.6", misconception="what one has, one keeps", rejected_by="each partition has one member, and the shares are fair")
+@answer("13.6", misconception="what one has, one keeps", rejected_by="deals_fairly")
 def assign(partitions, members, before):
     turns = {p: before[p] for p in sorted(partitions) if before.get(p) in members}
     for partition in sorted(partitions):
@@ -361,7 +361,7 @@ def assign(partitions, members, before):
     return turns
 
 
-@answer("13.6", misconception="everybody may have the larger share", rejected_by="each partition has one member, and the shares are fair")
+@answer("13.6", misconception="everybody may have the larger share", rejected_by="deals_fairly")
 def assign(partitions, members, before):
     most = -(-len(partitions) // len(members))
     turns = {}
@@ -375,7 +375,7 @@ def assign(partitions, members, before):
     return turns
 
 
-@answer("13.6", misconception="everybody keeps the smaller share", rejected_by="no partition moves without need")
+@answer("13.6", misconception="everybody keeps the smaller share", rejected_by="moves_little")
 def assign(partitions, members, before):
     least = len(partitions) // len(members)
     turns = {}
@@ -389,7 +389,7 @@ def assign(partitions, members, before):
     return turns
 
 
-@answer("13.6", misconception="the first ones get the larger shares", rejected_by="no partition moves without need")
+@answer("13.6", misconception="the first ones get the larger shares", rejected_by="moves_little")
 def assign(partitions, members, before):
     least, more = divmod(len(partitions), len(members))
     room = {member: least + (place < more) for place, member in enumerate(sorted(members))}
@@ -406,7 +406,7 @@ def assign(partitions, members, before):
     return turns
 
 
-@answer("13.6", misconception="nobody ever leaves", rejected_by="each partition has one member, and the shares are fair")
+@answer("13.6", misconception="nobody ever leaves", rejected_by="deals_fairly")
 def assign(partitions, members, before):
     everybody = sorted({*members, *before.values()})
     least, more = divmod(len(partitions), len(everybody))
@@ -419,7 +419,7 @@ def assign(partitions, members, before):
     return stays | dict(zip([p for p in sorted(partitions) if p not in stays], free))
 
 
-@answer("13.6", misconception="partitions are for ever", rejected_by="each partition has one member, and the shares are fair")
+@answer("13.6", misconception="partitions are for ever", rejected_by="deals_fairly")
 def assign(partitions, members, before):
     every = sorted({*partitions, *before})
     least, more = divmod(len(every), len(members))
@@ -432,7 +432,7 @@ def assign(partitions, members, before):
     return stays | dict(zip([p for p in every if p not in stays], free))
 
 
-@answer("13.6", misconception="first come, first served", rejected_by="the order in which one asks does not matter")
+@answer("13.6", misconception="first come, first served", rejected_by="ignores_order")
 def assign(partitions, members, before):
     least, more = divmod(len(partitions), len(members))
     had = {member: [p for p in partitions if before.get(p) == member] for member in members}
@@ -444,7 +444,7 @@ def assign(partitions, members, before):
     return stays | dict(zip([p for p in partitions if p not in stays], free))
 
 
-@answer("13.6", misconception="only the members need an order", rejected_by="the order in which one asks does not matter")
+@answer("13.6", misconception="only the members need an order", rejected_by="ignores_order")
 def assign(partitions, members, before):
     least, more = divmod(len(partitions), len(members))
     had = {member: [p for p, who in before.items() if who == member and p in partitions] for member in sorted(members)}
@@ -456,13 +456,13 @@ def assign(partitions, members, before):
     return stays | dict(zip([p for p in sorted(partitions) if p not in stays], free))
 
 
-@answer("13.6", misconception="each member has a list", rejected_by="each partition has one member, and the shares are fair")
+@answer("13.6", misconception="each member has a list", rejected_by="deals_fairly")
 def assign(partitions, members, before):
     members = sorted(members)
     return {member: sorted(partitions)[place :: len(members)] for place, member in enumerate(members)}
 
 
-@answer("13.6", misconception="a new member takes one from everybody", rejected_by="each partition has one member, and the shares are fair")
+@answer("13.6", misconception="a new member takes one from everybody", rejected_by="deals_fairly")
 def assign(partitions, members, before):
     turns = {p: before[p] for p in sorted(partitions) if before.get(p) in members}
     free = [p for p in sorted(partitions) if p not in turns]
@@ -479,35 +479,35 @@ def assign(partitions, members, before):
 # -- 13.7, the member --------------------------------------------------------------------------------
 
 
-@answer("13.7", misconception="what comes is what I asked for", rejected_by="only what is its own, and next, is handed in")
+@answer("13.7", misconception="what comes is what I asked for", rejected_by="hands_in_the_next")
 def on_batch(self, partition, offset, records):
     if partition in self.positions and partition not in self.open:
         lines = tuple(line for record in records for line in self.work(record))
         self.open[partition] = Transaction(self.generation, partition, offset + len(records), lines)
 
 
-@answer("13.7", misconception="whoever has read it may do it", rejected_by="only what is its own, and next, is handed in")
+@answer("13.7", misconception="whoever has read it may do it", rejected_by="hands_in_the_next")
 def on_batch(self, partition, offset, records):
     if self.positions.get(partition, offset) == offset and partition not in self.open:
         lines = tuple(line for record in records for line in self.work(record))
         self.open[partition] = Transaction(self.generation, partition, offset + len(records), lines)
 
 
-@answer("13.7", misconception="more has come, so I hand in more", rejected_by="while one transaction is open, there is no other")
+@answer("13.7", misconception="more has come, so I hand in more", rejected_by="waits_for_the_answer")
 def on_batch(self, partition, offset, records):
     if self.positions.get(partition) == offset:
         lines = tuple(line for record in records for line in self.work(record))
         self.open[partition] = Transaction(self.generation, partition, offset + len(records), lines)
 
 
-@answer("13.7", misconception="sent is done", rejected_by="while one transaction is open, there is no other")
+@answer("13.7", misconception="sent is done", rejected_by="waits_for_the_answer")
 def on_batch(self, partition, offset, records):
     if self.positions.get(partition) == offset and partition not in self.open:
         lines = tuple(line for record in records for line in self.work(record))
         self.send(coordinator_of(self.id), Transaction(self.generation, partition, offset + len(records), lines))
 
 
-@answer("13.7", misconception="handed in is done", rejected_by="while one transaction is open, there is no other")
+@answer("13.7", misconception="handed in is done", rejected_by="waits_for_the_answer")
 def on_batch(self, partition, offset, records):
     if self.positions.get(partition) == offset and partition not in self.open:
         lines = tuple(line for record in records for line in self.work(record))
@@ -515,28 +515,28 @@ def on_batch(self, partition, offset, records):
         self.open[partition] = Transaction(self.generation, partition, self.positions[partition], lines)
 
 
-@answer("13.7", misconception="one thing at a time", rejected_by="while one transaction is open, there is no other")
+@answer("13.7", misconception="one thing at a time", rejected_by="waits_for_the_answer")
 def on_batch(self, partition, offset, records):
     if self.positions.get(partition) == offset and not self.open:
         lines = tuple(line for record in records for line in self.work(record))
         self.open[partition] = Transaction(self.generation, partition, offset + len(records), lines)
 
 
-@answer("13.7", misconception="each record has a line", rejected_by="what was read is handed in, with the position behind it")
+@answer("13.7", misconception="each record has a line", rejected_by="hands_in_all")
 def on_batch(self, partition, offset, records):
     if self.positions.get(partition) == offset and partition not in self.open:
         lines = tuple(line for record in records for line in self.work(record))
         self.open[partition] = Transaction(self.generation, partition, offset + len(lines), lines)
 
 
-@answer("13.7", misconception="the position is that of the last record", rejected_by="what was read is handed in, with the position behind it")
+@answer("13.7", misconception="the position is that of the last record", rejected_by="hands_in_all")
 def on_batch(self, partition, offset, records):
     if self.positions.get(partition) == offset and partition not in self.open:
         lines = tuple(line for record in records for line in self.work(record))
         self.open[partition] = Transaction(self.generation, partition, offset + len(records) - 1, lines)
 
 
-@answer("13.7", misconception="nothing to charge, nothing to hand in", rejected_by="what was read is handed in, with the position behind it")
+@answer("13.7", misconception="nothing to charge, nothing to hand in", rejected_by="hands_in_all")
 def on_batch(self, partition, offset, records):
     if self.positions.get(partition) == offset and partition not in self.open:
         lines = tuple(line for record in records for line in self.work(record))
@@ -544,14 +544,14 @@ def on_batch(self, partition, offset, records):
             self.open[partition] = Transaction(self.generation, partition, offset + len(records), lines)
 
 
-@answer("13.7", misconception="what is read is what is charged", rejected_by="what was read is handed in, with the position behind it")
+@answer("13.7", misconception="what is read is what is charged", rejected_by="hands_in_all")
 def on_batch(self, partition, offset, records):
     if self.positions.get(partition) == offset and partition not in self.open:
         lines = tuple(record.command[3] for record in records)
         self.open[partition] = Transaction(self.generation, partition, offset + len(records), lines)
 
 
-@answer("13.7", misconception="one record, one transaction", rejected_by="what was read is handed in, with the position behind it")
+@answer("13.7", misconception="one record, one transaction", rejected_by="hands_in_all")
 def on_batch(self, partition, offset, records):
     if self.positions.get(partition) == offset and partition not in self.open:
         for place, record in enumerate(records, offset + 1):
@@ -561,7 +561,7 @@ def on_batch(self, partition, offset, records):
 # -- 13.7, the coordinator ---------------------------------------------------------------------------
 
 
-@answer("13.7", misconception="the undead", rejected_by="whoever comes back from an old generation is refused")
+@answer("13.7", misconception="the undead", rejected_by="refuses_the_undead")
 def on_transaction(self, source, transaction):
     if transaction.position > self.positions[transaction.partition]:
         self.bill[transaction.partition] += transaction.lines
@@ -569,7 +569,7 @@ def on_transaction(self, source, transaction):
         self.keep()
 
 
-@answer("13.7", misconception="it is this member's turn", rejected_by="whoever comes back from an old generation is refused")
+@answer("13.7", misconception="it is this member's turn", rejected_by="refuses_the_undead")
 def on_transaction(self, source, transaction):
     partition = transaction.partition
     if self.turns.get(partition) == source and transaction.position > self.positions[partition]:
@@ -578,7 +578,7 @@ def on_transaction(self, source, transaction):
         self.keep()
 
 
-@answer("13.7", misconception="whoever is in the group may hand in", rejected_by="whoever comes back from an old generation is refused")
+@answer("13.7", misconception="whoever is in the group may hand in", rejected_by="refuses_the_undead")
 def on_transaction(self, source, transaction):
     if source in self.members and transaction.position > self.positions[transaction.partition]:
         self.bill[transaction.partition] += transaction.lines
@@ -586,7 +586,7 @@ def on_transaction(self, source, transaction):
         self.keep()
 
 
-@answer("13.7", misconception="a message comes once", rejected_by="work counts once, over crashes too")
+@answer("13.7", misconception="a message comes once", rejected_by="counts_once")
 def on_transaction(self, source, transaction):
     if transaction.generation == self.generation:
         self.bill[transaction.partition] += transaction.lines
@@ -594,7 +594,7 @@ def on_transaction(self, source, transaction):
         self.keep()
 
 
-@answer("13.7", misconception="another position is news", rejected_by="work counts once, over crashes too")
+@answer("13.7", misconception="another position is news", rejected_by="counts_once")
 def on_transaction(self, source, transaction):
     if transaction.generation == self.generation and transaction.position != self.positions[transaction.partition]:
         self.bill[transaction.partition] += transaction.lines
@@ -602,7 +602,7 @@ def on_transaction(self, source, transaction):
         self.keep()
 
 
-@answer("13.7", misconception="each line moves the position by one", rejected_by="work counts once, over crashes too")
+@answer("13.7", misconception="each line moves the position by one", rejected_by="counts_once")
 def on_transaction(self, source, transaction):
     partition, lines = transaction.partition, transaction.lines
     if transaction.generation == self.generation and transaction.position == self.positions[partition] + len(lines):
@@ -611,7 +611,7 @@ def on_transaction(self, source, transaction):
         self.keep()
 
 
-@answer("13.7", misconception="no lines, no news", rejected_by="work counts once, over crashes too")
+@answer("13.7", misconception="no lines, no news", rejected_by="counts_once")
 def on_transaction(self, source, transaction):
     partition = transaction.partition
     if transaction.generation == self.generation and transaction.lines and transaction.position > self.positions[partition]:
@@ -620,14 +620,14 @@ def on_transaction(self, source, transaction):
         self.keep()
 
 
-@answer("13.7", misconception="the memory is enough", rejected_by="work counts once, over crashes too")
+@answer("13.7", misconception="the memory is enough", rejected_by="counts_once")
 def on_transaction(self, source, transaction):
     if transaction.generation == self.generation and transaction.position > self.positions[transaction.partition]:
         self.bill[transaction.partition] += transaction.lines
         self.positions[transaction.partition] = transaction.position
 
 
-@answer("13.7", misconception="keep first, then change", rejected_by="work counts once, over crashes too")
+@answer("13.7", misconception="keep first, then change", rejected_by="counts_once")
 def on_transaction(self, source, transaction):
     if transaction.generation == self.generation and transaction.position > self.positions[transaction.partition]:
         self.keep()
@@ -635,7 +635,7 @@ def on_transaction(self, source, transaction):
         self.positions[transaction.partition] = transaction.position
 
 
-@answer("13.7", misconception="sign first, then work", rejected_by="a crash leaves the lines and the position, or neither")
+@answer("13.7", misconception="sign first, then work", rejected_by="counts_wholly")
 def on_transaction(self, source, transaction):
     if transaction.generation == self.generation and transaction.position > self.positions[transaction.partition]:
         self.positions[transaction.partition] = transaction.position
@@ -644,7 +644,7 @@ def on_transaction(self, source, transaction):
         self.keep()
 
 
-@answer("13.7", misconception="work, then sign", rejected_by="a crash leaves the lines and the position, or neither")
+@answer("13.7", misconception="work, then sign", rejected_by="counts_wholly")
 def on_transaction(self, source, transaction):
     if transaction.generation == self.generation and transaction.position > self.positions[transaction.partition]:
         self.bill[transaction.partition] += transaction.lines
@@ -653,7 +653,7 @@ def on_transaction(self, source, transaction):
         self.keep()
 
 
-@answer("13.7", misconception="a line is a step of its own", rejected_by="a crash leaves the lines and the position, or neither")
+@answer("13.7", misconception="a line is a step of its own", rejected_by="counts_wholly")
 def on_transaction(self, source, transaction):
     if transaction.generation == self.generation and transaction.position > self.positions[transaction.partition]:
         self.positions[transaction.partition] = transaction.position
@@ -662,7 +662,7 @@ def on_transaction(self, source, transaction):
             self.keep()
 
 
-@answer("13.7", misconception="the bill of today is the whole bill", rejected_by="work counts once, over crashes too")
+@answer("13.7", misconception="the bill of today is the whole bill", rejected_by="counts_once")
 def on_transaction(self, source, transaction):
     if transaction.generation == self.generation and transaction.position > self.positions[transaction.partition]:
         self.bill[transaction.partition] = transaction.lines
@@ -670,7 +670,7 @@ def on_transaction(self, source, transaction):
         self.keep()
 
 
-@answer("13.7", misconception="a line that is there is a copy", rejected_by="work counts once, over crashes too")
+@answer("13.7", misconception="a line that is there is a copy", rejected_by="counts_once")
 def on_transaction(self, source, transaction):
     bill = self.bill[transaction.partition]
     if transaction.generation == self.generation and not any(line in bill for line in transaction.lines):
@@ -679,7 +679,7 @@ def on_transaction(self, source, transaction):
         self.keep()
 
 
-@answer("13.6", misconception="who had much gets more, though it is gone", rejected_by="no partition moves without need")
+@answer("13.6", misconception="who had much gets more, though it is gone", rejected_by="moves_little")
 def assign(partitions, members, before):
     # ana had p1 and two that are gone, ben has p2 and p3: ana gets the one more, and p3 moves
     least, more = divmod(len(partitions), len(members))
