@@ -66,7 +66,6 @@ windows-test: $(VENV)/dev
 check-all: export SHARD := $(SHARD)
 check-all: export FULL := $(FULL)
 check-all: $(VENV)/site
-	$(if $(BASE),@echo "BASE no longer has an effect. Use SHARD=N or FULL=1 to choose the slow tests.")
 	@shard=$$($(PY) -m tests.testkit.shards) || exit 2; echo "Shard: $$shard"; \
 	failed=0; options=--shard=$$shard; \
 	if [ "$(QUICK)" = 0 ]; then options="$$options --no-quick"; else $(LINT) || failed=1; fi; \

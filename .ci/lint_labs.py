@@ -12,8 +12,6 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-from labkit.released_paths import with_current_imports
-
 FIRST_TYPED_LAB = "14"
 NEWER_FILES = (
     "tours.py",
@@ -71,7 +69,7 @@ def problems_of(lab: Path) -> str:
     folder.mkdir(parents=True)
     for name, path in modules.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        source = with_current_imports(path.read_text(encoding="utf-8"))
+        source = path.read_text(encoding="utf-8")
         (folder / name).write_text(f"{source}\n{NOT_STRICT}", encoding="utf-8")
     report = _failure("mypy", str(folder))
     for name, path in modules.items():
@@ -97,7 +95,7 @@ def _shadow_files(paths: list[Path]) -> Iterator[str]:
     for path in paths:
         copy = Path("build", "typed", path)
         copy.parent.mkdir(parents=True, exist_ok=True)
-        copy.write_text(with_current_imports(path.read_text(encoding="utf-8")), encoding="utf-8")
+        copy.write_text(path.read_text(encoding="utf-8"), encoding="utf-8")
         yield from ("--shadow-file", str(path), str(copy))
 
 

@@ -13,10 +13,6 @@ import sys
 from importlib import import_module
 from importlib.util import find_spec
 
-from grading import released_paths
-
-released_paths.install()
-
 
 def command() -> int:
     """Run the ``labkit-grader`` script. Unlike ``python -m``, it never imports from the current folder."""

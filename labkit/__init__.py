@@ -32,10 +32,8 @@ from __future__ import annotations
 import os
 import sys
 from importlib import import_module
-from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
-from labkit import released_paths
 from labkit.interpreter.garbage_collection import gc_disabled
 
 if TYPE_CHECKING:  # the same names as in _HOME, for type checkers and editors
@@ -53,8 +51,6 @@ if TYPE_CHECKING:  # the same names as in _HOME, for type checkers and editors
     from labkit.judging.directed.driver import Driver as Driver
     from labkit.judging.directed.driver import drive as drive
     from labkit.judging.model_based_testing import model_based_test as model_based_test
-    from labkit.judging.model_based_testing import model_based_test as questions
-    from labkit.judging.node_harness import node_harness as by_hand
     from labkit.judging.node_harness import node_harness as node_harness
     from labkit.judging.rules import linearizable as linearizable
     from labkit.judging.verdicts.assertions import checks as checks
@@ -63,7 +59,6 @@ if TYPE_CHECKING:  # the same names as in _HOME, for type checkers and editors
     from labkit.judging.verdicts.check_types import CheckViolation as CheckViolation
     from labkit.judging.verdicts.check_types import Requirement as Requirement
     from labkit.judging.verdicts.goals import reach as reach
-    from labkit.judging.verdicts.trials import seeded_random as dice
     from labkit.judging.verdicts.trials import seeded_random as seeded_random
     from labkit.nodes.facts import Violation as Violation
     from labkit.nodes.history import History as History
@@ -82,7 +77,6 @@ if TYPE_CHECKING:  # the same names as in _HOME, for type checkers and editors
     from labkit.notebook.checking.verify import verify as verify
     from labkit.notebook.course.lab import load_lab as load_lab
     from labkit.notebook.datasets import dataset as dataset
-    from labkit.notebook.experiments import model_check as all_orders
     from labkit.notebook.experiments import model_check as model_check
     from labkit.notebook.experiments import scenarios as scenarios
     from labkit.notebook.experiments import walks as walks
@@ -129,8 +123,6 @@ _HOME = {
     "Tour": "notebook.tour",
     "Violation": "nodes.facts",
     "Walk": "runs.schedules.explorer",
-    "all_orders": "notebook.experiments",
-    "by_hand": "judging.node_harness",
     "check": "notebook.checking.check",
     "check_isolation": "consistency.isolation",
     "check_linearizable": "consistency.linearizability",
@@ -139,7 +131,6 @@ _HOME = {
     "compare_replicas": "figures",
     "dataset": "notebook.datasets",
     "debug": "notebook.checking.check",
-    "dice": "judging.verdict",
     "drive": "judging.directed.driver",
     "earlier_lab": "notebook.program.earlier",
     "exercise": "notebook.program.decorator",
@@ -160,7 +151,6 @@ _HOME = {
     "practice": "notebook.study.practice",
     "predict": "notebook.study.predictions",
     "progress": "notebook.study.help",
-    "questions": "judging.model_based_testing",
     "reach": "judging.verdicts.goals",
     "replay": "notebook.checking.check",
     "reveal": "notebook.study.predictions",
@@ -194,8 +184,6 @@ _NEED_CELL_HISTORY = (
 
 __all__ = sorted(_HOME)
 
-released_paths.install()  # keeps the import paths of earlier releases working
-
 # NumPy and the chart renderer would each start one thread per core of the host, whatever this user's limits.
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
 os.environ.setdefault("TOKIO_WORKER_THREADS", "1")
@@ -213,21 +201,6 @@ def _draw_charts_offline() -> None:
 
 
 _draw_charts_offline()
-
-
-class _Package(ModuleType):
-    """The package's module class, which keeps submodules from hiding public functions.
-
-    Otherwise ``import labkit.check`` would replace the function ``labkit.check`` with the module.
-    """
-
-    def __setattr__(self, name: str, value: Any) -> None:
-        would_hide_public_name = name in _HOME and isinstance(value, ModuleType)
-        if not would_hide_public_name:
-            super().__setattr__(name, value)
-
-
-sys.modules[__name__].__class__ = _Package
 
 
 def __dir__() -> list[str]:

@@ -27,9 +27,8 @@ from grading.authoring.misleading import misleading
 from grading.authoring.revisions import revisions_text
 from grading.content.backups import keep_backup
 from grading.content.cell_ids import extended_history
-from grading.content.course import ROOT, CourseLab, open_lab
+from grading.content.course import CourseLab
 from grading.content.source_cells import SourceCell
-from grading.content.titles import ORDER_FILE, TITLES_FILE, titles_text
 from labkit.command.update.history import history_text, read_history
 from labkit.command.update.revisions import REVISIONS_FILE
 from labkit.judging.verdicts.check_types import Check
@@ -187,8 +186,6 @@ def generated_files(lab: CourseLab, declared: Mapping[str, Change] | None = None
 
     # These files keep cell ids and gradebook columns the same from one build to the next.
     texts[folder / HISTORY_FILE] = history_text(extended_history(lab.cells_by_notebook, lab.ids, folder))
-    texts[lab.own / TITLES_FILE] = titles_text(lab.first_titles)
-    texts[lab.own / ORDER_FILE] = json.dumps(lab.column_order, indent=1) + "\n"
 
     if lab.exercises:
         texts[folder / REVISIONS_FILE] = revisions_text(lab, declared or {})
@@ -213,19 +210,6 @@ def stale_files(lab: CourseLab) -> list[str]:
         if not path.exists():
             problems.append(f"{path.name} is not recorded; run python -m grading build --record")
     return problems
-
-
-def solved_notebook(id: str, root: Path = ROOT) -> list[Path]:
-    """Write a lab's notebooks with the reference solutions to ``build/solved/``, and return their paths."""
-    lab = open_lab(id, root)
-    folder = root / "build" / "solved" / lab.name
-    folder.mkdir(parents=True, exist_ok=True)
-    paths = []
-    for name, text in lab.notebooks(solved=True).items():
-        path = folder / name
-        path.write_text(text, encoding="utf-8")
-        paths.append(path)
-    return paths
 
 
 def _is_up_to_date(path: Path, text: str) -> bool:

@@ -11,7 +11,6 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from grading.content.course import CourseLab
-from grading.content.titles import ORDER_FILE, TITLES_FILE
 from labkit.command.update.history import read_history
 from labkit.command.update.revisions import REVISIONS_FILE
 from labkit.notebook.course.cell_digests import HISTORY_FILE
@@ -63,8 +62,6 @@ def _resolving_command(lab: CourseLab, path: Path) -> str:
     """
     if path.suffix == ".ipynb" or path.name == HISTORY_FILE:
         return _command_to_restore_notebooks(lab, "HEAD")
-    if path.name in (TITLES_FILE, ORDER_FILE):
-        return f"git checkout HEAD -- {_relative(lab, path)}"
     if path.name == REVISIONS_FILE or path.parent.name == "recorded":
         return f"git checkout --theirs -- {_relative(lab, path)}"
     return ""

@@ -15,7 +15,6 @@ from packaging.utils import canonicalize_name
 
 from grading.content.course import CourseLab
 from labkit.command.update.course_files import UNWANTED
-from labkit.loading.moved import moved_modules
 
 MAGIC = re.compile(r"^([ \t]*)[%!][%a-z].*", re.MULTILINE)
 OPTIONAL_IMPORT = re.compile(r"ImportError|ModuleNotFoundError|TYPE_CHECKING")
@@ -26,7 +25,7 @@ EXTRAS = {"22_capstone": "databases"}
 def import_warnings(lab: CourseLab) -> Iterator[str]:
     """Yield a warning for each package that the lab imports and that labkit does not install."""
     folder = lab.lab.folder
-    known = {"labkit", "__main__", *sys.stdlib_module_names, *moved_modules(folder)}
+    known = {"labkit", "__main__", *sys.stdlib_module_names}
     known.update(path.stem for path in folder.rglob("*") if path.is_dir() or path.suffix == ".py")
     if lab.project:
         known.add(lab.project.file.removesuffix(".py"))

@@ -21,7 +21,6 @@ from typing import Any, Protocol
 
 import labkit
 from labkit.judging.node_harness import NodeHarness
-from labkit.released_paths import current_path
 
 GROUPS = {
     "Write a node": ("message", "Node", "Client"),
@@ -158,27 +157,6 @@ HELPERS = {
 A test fails if a lab imports any other name.
 """
 
-OLD_NAMES = {
-    "by_hand": "node_harness",
-    "ByHand": "NodeHarness",
-    "questions": "model_based_test",
-    "all_orders": "model_check",
-    "dice": "seeded_random",
-    "Broken": "CheckViolation",
-    "retell": "replay_steps",
-}
-"""Maps each old name that labs still use to the current one."""
-OLD_PATHS = (
-    "cluster.idle", "cluster.launchers", "cluster.ray_refusals", "figures.history", "figures.load",
-    "judging.broken_rule", "judging.by_hand", "judging.cases", "judging.driver", "judging.error_attribution",
-    "judging.goals", "judging.portfolio", "judging.series", "judging.sweep_runs", "judging.sweeps",
-    "judging.trials", "judging.uptime", "judging.watchdog", "nodes.background", "nodes.bundle",
-    "nodes.classes", "nodes.counterexample", "nodes.formatting", "nodes.instrumentation", "nodes.plain",
-    "nodes.telling", "notebook.answers", "notebook.exercise", "notebook.lab", "notebook.predictions",
-    "runs.explorer", "runs.frozen", "runs.interception", "runs.nemesis", "runs.search", "runs.shrink",
-    "runs.simulation", "runs.states", "runs.world",
-)  # fmt: skip
-"""The old module paths that current or released labs use."""
 
 HEAD = """\
 # API reference
@@ -198,7 +176,7 @@ Node ids are strings such as `"n1"`, and times are in milliseconds.
 def reference() -> str:
     """Return the API reference page as Markdown."""
     group_lines = (line for title, names in GROUPS.items() for line in _group_section(title, names))
-    return "\n".join([HEAD, *group_lines, *_helper_table(), *_alias_table()])
+    return "\n".join([HEAD, *group_lines, *_helper_table()])
 
 
 def _helper_table() -> Iterator[str]:
@@ -211,14 +189,6 @@ def _helper_table() -> Iterator[str]:
             calls = ", ".join(f"`{name}{_signature(getattr(module, name))}`" for name in group)
             yield f"| {module_column} | {calls} | {summary} |"
             module_column = ""  # only a module's first row names it
-    yield ""
-
-
-def _alias_table() -> Iterator[str]:
-    yield "## Aliases\n\nCurrent and released labs use these names and import paths. They still work.\n"
-    yield "| alias | current name |\n|---|---|"
-    paths = {f"labkit.{old}": current_path(f"labkit.{old}") for old in OLD_PATHS}
-    yield from (f"| `{old}` | `{current}` |" for old, current in (OLD_NAMES | paths).items())
     yield ""
 
 

@@ -43,15 +43,7 @@ __all__ = [
     "question_order",
     "replacing",
     "summary",
-    "write_views",
 ]
-
-
-def write_views(records: Iterable[Record], out: Path, settings: Settings) -> None:
-    """Write ``grades.json`` and the CSV tables, holding only one full record in memory at a time."""
-    with open_tables(out, settings) as tables:
-        for record in records:
-            tables.add(record)
 
 
 @contextmanager

@@ -28,11 +28,9 @@ from grading.content.navigation import with_links
 from grading.content.notebook import notebook_name, notebook_text
 from grading.content.repeated_checks import repetitions
 from grading.content.source_cells import Claim, Part, SourceCell, exercise_functions
-from grading.content.titles import column_order, first_titles
 from labkit.command.update.history import CellHistory
 from labkit.judging.verdicts.check_types import Check
 from labkit.loading.bundle import Bundle
-from labkit.loading.moved import moved_modules
 from labkit.loading.sections import REFERENCE, Section
 from labkit.notebook.course.cell_kinds import Cell, kind_of
 from labkit.notebook.course.cells import program_cells
@@ -313,9 +311,8 @@ class CourseLab:
             )
         public = self.lab.load_checks_modules(given)
         hidden_files = self.files("hidden")
-        moved = moved_modules(self.lab.folder)
         try:
-            hidden = load_modules(hidden_files, given, public, moved)
+            hidden = load_modules(hidden_files, given, public)
         except Exception as error:
             raise CourseError(
                 f"The hidden checks of lab {self.id} cannot be loaded. Correct this, and try again:\n"
@@ -338,31 +335,18 @@ class CourseLab:
         """The points of each question, counting only the public checks."""
         return _points_by_exercise(check for check in self.checks if check.name in self.public)
 
-    @cached_property
-    def first_titles(self) -> dict[str, str]:
-        """Each check's title at its first build, by function name. The gradebook keeps using that title."""
-        return first_titles(self.own, self.checks)
-
     def check_names_matching(self, key: str) -> frozenset[str]:
         """Return the function names of the checks that `key` refers to.
 
         `key` is tried as a function name, as an original title (``first_titles``), then as a current title.
         """
         by_name = [check.name for check in self.checks if check.name == key]
-        by_first_title = [check.name for check in self.checks if self.first_titles[check.name] == key]
         by_title = [check.name for check in self.checks if check.title == key]
-        return frozenset(by_name or by_first_title or by_title)
-
-    checks_called = check_names_matching  # the released name
-
-    @cached_property
-    def column_order(self) -> list[str]:
-        """The names of the checks, in the order of their columns in ``grades.csv``."""
-        return column_order(self.own, self.checks)
+        return frozenset(by_name or by_title)
 
     def column(self, check: Check) -> str:
         """Return the name of a check's column in ``grades.csv``."""
-        return f"{check.exercise} {self.first_titles[check.name]}"
+        return f"{check.exercise} {check.title}"
 
 
 def open_lab(id: str, root: Path = ROOT) -> CourseLab:

@@ -19,7 +19,7 @@ from dataclasses import asdict, dataclass, replace
 from itertools import islice
 from string import ascii_uppercase
 
-from grading.exams.planning import WORKING_PERCENT, Slot, choose_cases, choose_kinds, eligible
+from grading.exams.planning import WORKING_PERCENT, Slot, choose_cases
 from grading.questions.catalog import KINDS, variants
 from grading.questions.drafting import Draw, RuleParagraph
 from grading.questions.kind import Kind
@@ -71,11 +71,6 @@ def duration_for(minutes: int) -> int:
     # Only `WORKING_PERCENT` of an exam is for answering. The rest is for instructions and review.
     duration = minutes * 100 / WORKING_PERCENT
     return 5 * math.ceil(duration / 5)
-
-
-def plan(labs: Sequence[str], duration: int | None) -> list[str]:
-    """Return the name of each question's kind, for an exam with the default options."""
-    return [kind.name for kind in choose_kinds(eligible(labs), labs, duration)]
 
 
 def draw(

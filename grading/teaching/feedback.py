@@ -33,25 +33,14 @@ from labkit.nodes.plain_data.plain_text import counted
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.display.outline import name_of
 
-STEPS_MAX = 60
-"""No longer used: it limited ``Failure.steps``, which now stays empty."""
-
 
 @dataclass(frozen=True, slots=True)
 class Failure:
-    """A check that did not pass, as shown on the feedback page.
-
-    Only `check`, `file` and `views` are filled in. The rest remain for compatibility with earlier releases.
-    """
+    """A check that did not pass, as shown on the feedback page."""
 
     check: CheckResult
-    is_open: bool = False
-    steps: str = ""
-    diagram: str = ""
-    alt: str = ""
     file: str = ""
     """The counterexample as a data URL, for the student to download and replay."""
-    replicas: str = ""
     views: str = ""
     """The counterexample as escaped HTML."""
 

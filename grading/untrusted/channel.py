@@ -90,8 +90,6 @@ class Template:
             self._launched.kill()
             self._launched = self._given = None
 
-    restart = stop  # the name in earlier releases
-
     def output(self) -> str:
         """Return the beginning of the stdout and stderr output of the template and its zygotes."""
         return self._launched.output() if self._launched else ""

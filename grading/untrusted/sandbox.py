@@ -36,8 +36,6 @@ KIT = (
     "labkit",
     "datasets",
     "grading/__init__.py",
-    "grading/released_paths.py",
-    "grading/released_paths.txt",
     "grading/untrusted",
 )
 """The paths under ``ROOT`` that the sandbox can read: the data sets and the code that ``host.py`` imports."""

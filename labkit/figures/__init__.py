@@ -26,7 +26,6 @@ from labkit.interpreter.lazy_exports import export_lazily
 
 if TYPE_CHECKING:
     from labkit.figures import charts, widgets
-    from labkit.figures.cluster_panel.panel import panel
     from labkit.figures.diagrams.history import history_figure
     from labkit.figures.diagrams.spacetime import spacetime
     from labkit.figures.display import Figure
@@ -37,7 +36,6 @@ _MODULE_OF = {
     "Figure": "display",
     "compare_replicas": "replicas",
     "history_figure": "diagrams.history",
-    "panel": "cluster_panel.panel",
     "predict_view": "widgets",
     "spacetime": "diagrams.spacetime",
 }
@@ -48,7 +46,6 @@ __all__ = [
     "charts",
     "compare_replicas",
     "history_figure",
-    "panel",
     "predict_view",
     "spacetime",
     "widgets",

@@ -39,11 +39,6 @@ EVIDENCE_MAX = 6
 
 It is enough for one call of ``randomized_testing.portfolio``, which runs every test method.
 """
-FORMER_NAMES = {
-    "the history must be linearizable": "the history is linearizable",
-    "the run must satisfy its consistency model": "the run satisfies its consistency model",
-}
-"""The names that invariants had in earlier releases. A lab's ``Check.invariants`` may still use them."""
 
 
 def run_and_classify(current: Trial, program: Program) -> Verdict:
@@ -85,8 +80,6 @@ def _with_violated_requirement(check: Check, violation: CheckViolation) -> Check
     """Return the check with the ``title``, ``source`` and ``look_at`` of the violated requirement."""
     invariant_name = violation.counterexample.rule if violation.counterexample else ""
     requirement_for_invariant = check.invariants.get(invariant_name)
-    if not requirement_for_invariant and invariant_name in FORMER_NAMES:
-        requirement_for_invariant = check.invariants.get(FORMER_NAMES[invariant_name])
     violated = requirement_for_invariant or violation.rule or check
     return replace(
         check, title=violated.title, source=violated.source, look_at=violation.look_at or violated.look_at

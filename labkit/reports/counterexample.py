@@ -154,14 +154,6 @@ class Counterexample:
             if number in chosen
         ]
 
-    def position_of(self, step: int | str) -> int | None:
-        """Return the place in ``steps``, from 1, of the step with this number, or None if it is absent."""
-        for number, formatted in enumerate(self.steps, start=1):
-            position_in_run = formatted.number or number
-            if position_in_run == step:
-                return number
-        return None
-
     # -- text --
 
     def text(self, last: int | None = None) -> str:

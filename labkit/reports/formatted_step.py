@@ -219,11 +219,6 @@ class FormattedStep:
         return self.change_texts() + self.effect_texts
 
     @property
-    def news(self) -> list[ChangeText]:
-        """The name of `changes` in earlier versions of the kit."""
-        return list(self.changes)
-
-    @property
     def only_counts(self) -> bool:
         """Whether the step does no more than to change numbers and set timers."""
         if self.note or self.printed or not self.changes:

@@ -25,7 +25,6 @@ from itertools import permutations, product
 from numbers import Real
 from typing import Any
 
-from labkit.interpreter.attribute_alias import attribute_alias
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain import is_message
 from labkit.runs.random_stream import DRAW_BITS, DRAW_RANGE
@@ -310,13 +309,6 @@ class Channel:
             thresholds
         )
         self.is_plain = not self.is_fifo and not any(rates)  # the link does nothing but delay messages
-
-    # Released names.
-    tune = configure
-    loss = attribute_alias("loss_threshold")
-    duplication = attribute_alias("duplication_threshold")
-    corruption = attribute_alias("corruption_threshold")
-    tail = attribute_alias("tail_threshold")
 
 
 @lru_cache(maxsize=256)

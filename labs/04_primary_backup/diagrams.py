@@ -5,7 +5,6 @@ The module also has helpers that prepare a run for drawing.
 
 from __future__ import annotations
 
-from bisect import bisect_left
 from dataclasses import replace
 from types import SimpleNamespace
 from typing import Any
@@ -13,7 +12,7 @@ from typing import Any
 from given import Forward, ForwardReply, Obedient, Reply, Request, Seating, View
 
 from labkit import History, Node, NodeId, history_figure, simulate
-from labkit.nodes.trace import Event, Trace
+from labkit.nodes.trace import Event
 from labkit.runs.simulator.simulation import Simulation
 
 N1, N2 = ("n1", 1), ("n2", 1)

@@ -12,29 +12,31 @@ from __future__ import annotations
 
 import inspect
 import os
-import re
 import statistics
-from collections import Counter
+from collections import Counter  # noqa: F401 (for the answers)
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from importlib.util import find_spec
 from typing import Any, NamedTuple
 
-from labkit import (
+from labkit import (  # noqa: F401 (for the answers)
     Client,
     History,
     Node,
     NodeId,
     Operation,
+    Register,
     check_linearizable,
     earlier_lab,
     message,
     unwritten,
 )
-from labkit.consistency import check_causal, check_convergence, check_sequential, check_sessions
-from labkit.consistency.models import Register
-from labkit.runs.workload import reads_and_writes
-
+from labkit.consistency import (  # noqa: F401 (for the answers)
+    check_causal,
+    check_convergence,
+    check_sequential,
+    check_sessions,
+)
 
 lab04 = earlier_lab("04", quiet=True)  # quiet: each output names the exercise that it lacks
 lab05 = earlier_lab("05", quiet=True)

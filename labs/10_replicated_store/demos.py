@@ -16,7 +16,6 @@ from given import (
     Command,
     CountingStore,
     IndexStore,
-    LateStore,
     LeaseStore,
     LogEntry,
     Ping,
@@ -28,7 +27,6 @@ from given import (
     Store,
     _renumbered,
     lab09,
-    size_of,
 )
 
 from labkit import History, Node, Operation, node_harness

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Any
+from given import Commit, Prepare, PrePrepare
 
-from given import Commit, Prepare, PrePrepare, Reply
-
-from labkit.nodes.trace import Event, Trace
+from labkit.nodes.trace import Event
 
 
 def confirmations(event: Event) -> str | None:

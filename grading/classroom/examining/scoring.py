@@ -69,7 +69,7 @@ class Scorer:
             self._check_result(lab, verdict, rank)
             for rank, verdict in enumerate(safety_first(list(verdicts)))
         ]
-        checks.sort(key=lambda check: lab.column_order.index(check["name"]))
+        checks.sort(key=lambda check: [each.name for each in lab.checks].index(check["name"]))
         for check in checks:
             if check["status"] == "passed" and not earns_points:
                 check.update({"points": 0.0, "what": NO_CREDIT})

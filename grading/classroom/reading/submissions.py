@@ -21,7 +21,7 @@ from grading.content.course import CourseLab
 from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.errors import CourseError
 
-__all__ = ["Location", "Submission", "find_submissions", "locate", "read_submission"]
+__all__ = ["Location", "Submission", "locate", "read_submission"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,16 +52,6 @@ class Location:
     lab: str
     folder: Path
     problem: str = ""
-
-
-def find_submissions(folder: Path, labs: Iterable[CourseLab], only: str = "") -> list[Submission]:
-    """Read every submission under `folder`, sorted by student and lab.
-
-    With `only` (a lab number), return that lab's submission for every student, even if it is missing.
-    """
-    by_id = {lab.id: lab for lab in labs}
-    locations = locate(folder, by_id.values(), only)
-    return [read_submission(location, by_id.get(location.lab)) for location in locations]
 
 
 def locate(folder: Path, labs: Iterable[CourseLab], only: str = "") -> list[Location]:

@@ -60,12 +60,9 @@ class Host:
         self._changes_applied = 0
         self._buffered_changes: dict[int, Change] = {}
 
-    async def ask(self, command: str, args: Sequence[Any] = (), *, given: Sequence[Any] = ()) -> Any:
-        """Run one command from the controller. The result can be serialized with msgpack.
-
-        `given` is a released name for `args`.
-        """
-        result = COMMANDS[command](self, *(args or given))
+    async def ask(self, command: str, args: Sequence[Any] = ()) -> Any:
+        """Run one command from the controller. The result can be serialized with msgpack."""
+        result = COMMANDS[command](self, *args)
         if asyncio.iscoroutine(result):
             return await result
         return result

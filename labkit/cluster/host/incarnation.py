@@ -27,7 +27,6 @@ from labkit.cluster.host.machine import TaggedOutput, send_signal
 from labkit.cluster.host.record import MEGABYTE, log_name
 from labkit.cluster.host.sender import MessageSender
 from labkit.cluster.host.wire import Frame
-from labkit.interpreter.attribute_alias import attribute_alias
 from labkit.nodes.events import Effect
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
@@ -264,11 +263,6 @@ class Incarnation:
         self.running = False
         self._halted = True
         self.time.cancel_all_timers()
-
-    # Released names.
-    ask_for = add_call
-    skew_us = attribute_alias("time.skew_us")
-    drift_ppm = attribute_alias("time.drift_ppm")
 
 
 def _workload_of(system: System, settings: IncarnationConfig) -> Calls:

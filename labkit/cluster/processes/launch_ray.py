@@ -16,14 +16,14 @@ from typing import Any
 from labkit.cluster.host import Host
 from labkit.cluster.host.machine import remove
 from labkit.cluster.processes.footprint import NOTHING, RAY_SERVICES, Footprint, ray_task_count
-from labkit.cluster.processes.process import LOCAL_PLACE, LOOPBACK, ReleasedLauncherNames, Spares, Unreachable
+from labkit.cluster.processes.process import LOCAL_PLACE, LOOPBACK, Spares, Unreachable
 from labkit.cluster.processes.ray_actors import ACTOR_OPTIONS, RayProcess, RemoteMachine, live_nodes
 from labkit.cluster.processes.ray_refusals import WITHOUT, run_preflight_checks
 from labkit.cluster.processes.ray_start import RAY_FOLDER, RETRY_FOLDER, start_or_connect, stop_ray_processes
 from labkit.cluster.processes.session import ClusterSession
 
 
-class RayLauncher(ReleasedLauncherNames):
+class RayLauncher:
     """Implements ``process.Launcher`` with actors in a local Ray, or in the Ray cluster at `address`.
 
     A place is ``LOCAL_PLACE`` for a local Ray, or else "0", "1", ... in order of

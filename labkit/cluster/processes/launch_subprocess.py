@@ -27,8 +27,6 @@ from labkit.cluster.processes.process import (
     LOOPBACK,
     HostError,
     ProcessDied,
-    ReleasedLauncherNames,
-    ReleasedProcessNames,
     Spares,
 )
 from labkit.cluster.processes.session import ClusterSession
@@ -55,7 +53,7 @@ def _start_host(session: ClusterSession, stderr: IO[bytes]) -> subprocess.Popen[
     )
 
 
-class PipedProcess(ReleasedProcessNames):
+class PipedProcess:
     """A ``Process`` that is a child process, controlled through its standard input and output.
 
     ``ask`` writes a numbered request and returns a future. A background thread reads the responses, and
@@ -160,7 +158,7 @@ class PipedProcess(ReleasedProcessNames):
         return f"{KILLED}. Its last output: " + " / ".join(last_lines)
 
 
-class SubprocessLauncher(ReleasedLauncherNames):
+class SubprocessLauncher:
     """A ``Launcher`` that creates child processes."""
 
     def __init__(self, session: ClusterSession) -> None:

@@ -53,18 +53,7 @@ class HostError(Exception):
     """A command raised an exception in the host."""
 
 
-class ReleasedProcessNames(Protocol):
-    """The released names of a ``Process``'s members, which each back end inherits."""
-
-    @property
-    def why(self: Any) -> str:
-        return str(self.exit_reason)
-
-    def strike(self: Any, pid: int, signal_name: str) -> None:
-        self.send_signal(pid, signal_name)
-
-
-class Process(ReleasedProcessNames, Protocol):
+class Process(Protocol):
     """A host in its own process. ``place`` is the launcher's name for its machine.
 
     ``dead`` is set when the process has exited or cannot continue.
@@ -93,20 +82,7 @@ class Process(ReleasedProcessNames, Protocol):
         """Kill the process if it is running, and wait until it has exited."""
 
 
-class ReleasedLauncherNames(Protocol):
-    """The released names of a ``Launcher``'s methods, which each back end inherits."""
-
-    def name_of(self: Any, place: str) -> str:
-        return str(self.address_of(place))
-
-    def adopt(self: Any, place: str, pid: int, since: str) -> None:
-        self.register_process(place, pid, since)
-
-    def forget(self: Any, folder: str) -> None:
-        self.remove_folder(folder)
-
-
-class Launcher(ReleasedLauncherNames, Protocol):
+class Launcher(Protocol):
     """Creates processes on one or more machines."""
 
     def places(self) -> list[str]:

@@ -26,7 +26,6 @@ from labkit.cluster.processes.process import (
     ClusterError,
     HostError,
     ProcessDied,
-    ReleasedProcessNames,
     Unreachable,
     wait_for_responses,
 )
@@ -160,7 +159,7 @@ class RemoteMachine:
         return _call_actor(partial(self._agent.ask.remote, command, list(args)), Future())
 
 
-class RayProcess(ReleasedProcessNames):
+class RayProcess:
     """Implements ``process.Process`` with a Ray actor on `machine`, or a local one if `machine` is None.
 
     `place` is the launcher's id for that machine.

@@ -13,8 +13,6 @@ import re
 from collections.abc import Callable, Iterable, Sequence
 from copy import copy
 from dataclasses import replace
-from importlib import import_module
-from pathlib import Path
 
 from labkit.loading.bundle import Bundle
 from labkit.notebook.checking.runner import Executor, in_process, run_job
@@ -184,11 +182,3 @@ def _with_warnings(report: Report, warnings: Sequence[str]) -> Report:
 
 def _points(report: Report) -> float:
     return sum(verdict.check.points for verdict in report.verdicts if verdict.passed)
-
-
-def check_notebook(path: Path, budget: str) -> int:
-    """Run ``labkit check`` on a saved notebook, and return its exit status. This is a released name."""
-    command = import_module(
-        "labkit.command.saved_work.check"
-    )  # imported late, because it imports this module
-    return int(command.main([str(path), "--budget", budget]))

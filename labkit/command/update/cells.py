@@ -19,11 +19,6 @@ class DigestedCell(NamedTuple):
     raw: dict[str, Any]
 
     @property
-    def mark(self) -> str:
-        """An older name for `digest`, kept for compatibility."""
-        return self.digest
-
-    @property
     def source(self) -> str:
         """The cell's text, normalised."""
         return source_of(self.raw)

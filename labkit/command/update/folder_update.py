@@ -16,7 +16,7 @@ The new release is in the directory `course`, and may be a handout that omits so
 from __future__ import annotations
 
 import errno
-from collections.abc import Callable, Container, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from pathlib import Path, PurePosixPath
 
@@ -33,11 +33,10 @@ from labkit.command.update.notes import lab_of_notes
 from labkit.command.update.notices import Notice
 from labkit.command.update.record import WHOLE_FILE, UpdateRecord, early_digests, is_newer, read_record
 from labkit.command.update.unreleased import lab_of
-from labkit.loading.moved import moved_modules
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.notebook.course.cell_digests import digest_of
 from labkit.notebook.course.folder import RECORD, lab_folders
-from labkit.notebook.course.lab_files import CHECKS, ignored_checks
+from labkit.notebook.course.lab_files import CHECKS
 
 BACKUPS = Path(".labkit", "backups")
 NAMES_MAX = 3
@@ -72,8 +71,6 @@ class FolderUpdate:
         self.record: UpdateRecord = read_record(folder)
         self.early_digests = early_digests()
         """The file digests of early releases, for folders without a record."""
-        self.moves = moved_files(sources)
-        """The new name of each file that the course has moved, by its old name."""
         self._failed_by_cause: dict[str, list[str]] = {}
 
     def run(self) -> Iterator[Notice]:
@@ -99,8 +96,6 @@ class FolderUpdate:
 
         for cause, names in self._failed_by_cause.items():
             yield _failure_notice(names, cause)
-        if not self._failed_by_cause:
-            yield from shadowed_file_notices(self.folder, self.moves.keys() & obsolete)
         self.record.save(self.folder)
 
     @contextmanager
@@ -117,9 +112,6 @@ class FolderUpdate:
     def _record_release(self) -> None:
         """Add the version and the digests of the new release to the record, and save it."""
         self.record.version = self.version
-        # Only recorded files are ever removed, and an early release may have copied these without a record.
-        for name in files_of_old_layout(self.folder, self.moves, self.record.known):
-            self.record.add_known(name, digests={})
         for name, source in self.sources.items():
             if name in self.notebooks:
                 self.record.add_known(name, self.notebooks[name].digests)
@@ -169,7 +161,7 @@ class FolderUpdate:
 
     def _retire(self, name: str) -> Iterator[Notice]:
         """Deal with a file that is no longer part of the course, and take it out of the record."""
-        new_name = self.moves.get(name)
+        new_name = None
         if new_name and not (self.folder / new_name).is_file():
             return  # the new file could not be written, so the next update tries again
         if (self.folder / name).is_file():
@@ -220,23 +212,6 @@ def _lab_ids(directory: Path) -> set[str]:
     return {lab_folder.name[:2] for lab_folder in lab_folders(directory)}  # "09" for "09_raft"
 
 
-def files_of_old_layout(folder: Path, moves: Mapping[str, str], received_names: Container[str]) -> list[str]:
-    """Return the old names of the moved files that `folder` has not yet received under their new names.
-
-    An update removes only files that it has on record, in `received_names`. An early release may have copied
-    these files without recording them, so the caller adds them to the record.
-
-    `moves` maps old names to new ones: "labs/09_raft/checks.py" to "labs/09_raft/checks/__init__.py".
-    A lab has the old layout as long as it has ``checks.py``. In any other lab, a file that happens to have an
-    old name is the learner's own.
-    """
-    return [
-        old
-        for old, new in moves.items()
-        if new not in received_names and (folder / old).with_name("checks.py").is_file()
-    ]
-
-
 def remove_file(
     folder: Path, name: str, new_name: str | None, is_edited: Callable[[str], bool]
 ) -> Iterator[Notice]:
@@ -268,25 +243,6 @@ def remove_file(
 # -- Finding moved files ---------------------------------------------------------------------------
 
 
-def moved_files(sources: Mapping[str, Path]) -> dict[str, str]:
-    """Map the former path of each moved file to its path in `sources`. Paths are relative to the course.
-
-    A release may move files from the top of a lab's folder into ``checks/`` or ``support/``. For example,
-    ``checks.py`` became ``checks/__init__.py``. An update removes the old file, which could otherwise shadow
-    or duplicate the new one.
-    """
-    moves = {}
-    for name, source in sources.items():
-        if not PurePosixPath(name).match("labs/*/lab.toml"):
-            continue
-        lab = PurePosixPath(name).parent
-        modules = moved_modules(source.parent) | {CHECKS: f"{CHECKS}.__init__"}
-        for old_module, new_module in modules.items():
-            new_path = new_module.replace(".", "/")
-            moves[f"{lab}/{old_module}.py"] = f"{lab}/{new_path}.py"
-    return {old: new for old, new in moves.items() if new in sources and old not in sources}
-
-
 def is_loaded_as_checks(name: str) -> bool:
     """Whether a course file is a module in a lab's ``checks/``, all of which are loaded.
 
@@ -294,15 +250,3 @@ def is_loaded_as_checks(name: str) -> bool:
     (True, False)
     """
     return name.endswith(".py") and PurePosixPath(name).parts[2:3] == (CHECKS,)
-
-
-def shadowed_file_notices(folder: Path, moved: Iterable[str]) -> Iterator[Notice]:
-    """Report the learner's own files that the new packages hide, in the labs of the `moved` files."""
-    for lab in sorted({PurePosixPath(name).parent for name in moved}):
-        for path in ignored_checks(folder / lab):
-            yield Notice(
-                f"{lab / path.name} was kept, but the lab's checks are now read from {CHECKS}/. "
-                "If it has checks that you want to run, move it there."
-            )
-        if (folder / lab / "support.py").is_file() and (folder / lab / "support").is_dir():
-            yield Notice(f"{lab}/support.py was kept, but the new support/ hides it. Rename it to import it.")

@@ -6,13 +6,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator
-from pathlib import Path
+from collections.abc import Callable
 from typing import Any
 
 from labkit.consistency.formats.event_fields import BadInput, Entry, short_json
 from labkit.consistency.formats.json_events import INSIDE_STRING, decode
-from labkit.consistency.formats.text import read_text
 
 # For example: {:process 1, :type :ok, :f :get, :key "x", :value "a"}
 PORCUPINE = re.compile(
@@ -33,22 +31,6 @@ SEVERAL_EVENTS = "the line continues after its first event; write one event per 
 MAX_DIGITS = 4000  # by default, int() refuses more than 4300
 
 Reader = Callable[[str], Entry | None]
-
-
-def numbered_lines(path: Path) -> Iterator[tuple[int, str]]:
-    """Return the non-blank lines with their 1-based line numbers."""
-    lines = enumerate(map(str.strip, read_text(path).split("\n")), start=1)
-    return ((number, line) for number, line in lines if line)
-
-
-def reader_for(first_line: str) -> Reader:
-    """Choose the parser for a file from its first line."""
-    if first_line.startswith("{:"):
-        return read_porcupine
-    starts_with_log_level = re.match(r"[A-Z]+\s", first_line)
-    if starts_with_log_level:
-        return read_jepsen
-    return read_json
 
 
 def read_json(line: str) -> Entry:
@@ -73,17 +55,6 @@ def _int(text: str) -> int:
     if len(text) > MAX_DIGITS:
         raise BadInput(f"a number of {len(text)} digits is too large")
     return int(text)
-
-
-def read_porcupine(line: str) -> Entry:
-    """Parse an event from Porcupine's key-value logs."""
-    match = PORCUPINE.fullmatch(line)
-    if match is None and PORCUPINE.match(line):
-        raise BadInput(SEVERAL_EVENTS)
-    if match is None:
-        raise BadInput("expected a Porcupine event such as {:process 1, :type :ok, :f :get, :key ...}")
-    event: Entry = match.groupdict()
-    return {**event, "process": _int(event["process"])}
 
 
 def read_jepsen(line: str) -> Entry | None:

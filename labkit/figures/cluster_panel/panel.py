@@ -16,7 +16,6 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
-from importlib import import_module
 from typing import Any, Protocol, Self
 
 from labkit.figures.cluster_panel.client_form import ClientForm
@@ -269,12 +268,6 @@ class Panel:
 
 
 # Notebooks of earlier releases import ``panel`` from this package.
-
-
-def panel(cluster: Any, *, speed: float = 0.1, tick_s: float = 0.2) -> Panel:
-    """Call ``labkit.panel``, which needs the watchdog and is therefore defined in a higher package."""
-    guarded_panel: Panel = import_module("labkit").panel(cluster, speed=speed, tick_s=tick_s)
-    return guarded_panel
 
 
 # -- Refreshing the widget -------------------------------------------------------------------------

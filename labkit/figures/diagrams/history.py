@@ -217,8 +217,6 @@ class HistoryFigure(Figure):
         """Return a short label for a narrow bar: only the value written or read."""
         return value_label(operation, to_scale=self.places.to_scale)
 
-    gist = short_label  # the released name
-
     def role(self, operation: Operation) -> str:
         """Return "stuck" if the operation cannot be ordered, "core" if it is in the violation, else ""."""
         if operation.id == self.stuck:

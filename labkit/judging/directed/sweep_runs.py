@@ -88,15 +88,6 @@ class SweepRun:
         self.fault_row: int | None = None
         """The length of the trace when the first of the case's faults struck."""
 
-    @property
-    def is_last_kind(self) -> bool:
-        """The opposite of ``has_more_variants``. This is a released name."""
-        return not self.has_more_variants
-
-    @is_last_kind.setter
-    def is_last_kind(self, is_last: bool) -> None:
-        self.has_more_variants = not is_last
-
     def disturb(self, phases: Sequence[Phase]) -> None:
         """Run the phases until the case's moment, and inject its fault."""
         self._run_to_moment(phases)

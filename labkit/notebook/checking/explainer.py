@@ -56,4 +56,4 @@ def load_explainer(lab: Lab, given: ModuleType | None) -> ModuleType:
     """Load the lab's explainer, with the message classes of the module `given`."""
     paths = [path for path in sorted((lab.folder / PACKAGE).glob("*.py")) if path.stem.isidentifier()]
     files = {f"explainer.{path.stem}".removesuffix(".__init__"): path for path in paths}
-    return Importer(files, {"given": given} if given else {}, moved={}).load()["explainer"]
+    return Importer(files, {"given": given} if given else {}).load()["explainer"]

@@ -30,7 +30,6 @@ def load_modules(
     paths: Iterable[Path],
     given: ModuleType | None,
     known: Mapping[str, ModuleType] | None = None,
-    moved: Mapping[str, str] | None = None,
 ) -> dict[str, ModuleType]:
     """Load these files as modules, and return them by name.
 
@@ -41,7 +40,7 @@ def load_modules(
     if given is not None:
         importable["given"] = given
     files = {module_name(path): path for path in paths}
-    return Importer(files, importable, moved or {}).load()
+    return Importer(files, importable).load()
 
 
 def checks_in(modules: Iterable[ModuleType]) -> list[Check]:
@@ -54,39 +53,21 @@ def checks_in(modules: Iterable[ModuleType]) -> list[Check]:
     return checks
 
 
-class Modules(dict[str, ModuleType]):
-    """Modules by name. A former name, which `moved` maps to the current one, works too, but is not a key."""
-
-    def __init__(self, moved: Mapping[str, str]) -> None:
-        super().__init__()
-        self.moved = moved
-
-    def __missing__(self, name: str) -> ModuleType:
-        if self.moved.get(name) not in self:
-            raise KeyError(name)
-        return self[self.moved[name]]
-
-
 class Importer:
     """Loads `files`, which are keyed by module name. They can import each other and the `known` modules.
 
     `moved` maps former module names to current ones. All other imports are left to Python.
     """
 
-    def __init__(
-        self, files: Mapping[str, Path], known: Mapping[str, ModuleType], moved: Mapping[str, str]
-    ) -> None:
+    def __init__(self, files: Mapping[str, Path], known: Mapping[str, ModuleType]) -> None:
         self._files = files
-        self._moved = moved
         self._modules = {name: module for name, module in known.items() if name not in files}
         self._names = {*files, *known}
         self._import_other = program_builtins(known)["__import__"]
 
-    def load(self) -> Modules:
+    def load(self) -> dict[str, ModuleType]:
         """Return a module for each file, in the order of `files`, whichever is imported first."""
-        modules = Modules(self._moved)
-        modules.update({name: self._module(name) for name in self._files})
-        return modules
+        return {name: self._module(name) for name in self._files}
 
     def _module(self, name: str) -> ModuleType:
         """Return the module with this dotted name. Run its file, and those of its packages, on first use."""
@@ -125,10 +106,6 @@ class Importer:
     ) -> Any:
         """Implement ``__import__`` for a file in `package`."""
         name = resolve_name("." * level + name, package)
-        has_moved = name not in self._names and self._moved.get(name) in self._names
-        if has_moved:
-            return self._module(self._moved[name])
-
         top_level = name.partition(".")[0]
         if top_level not in self._names:
             return self._import_other(name, globals, locals, fromlist)

@@ -25,7 +25,6 @@ from pathlib import Path
 from typing import Any
 
 from labkit.judging.verdicts.check_types import Check
-from labkit.loading.moved import moved_modules
 from labkit.notebook.course.check_modules import checks_in, load_modules
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import (
@@ -132,7 +131,7 @@ class Lab:
         """Load the modules that define the public checks, and return them by name."""
         self._require_recent_kit()
         with _reporting_damaged_checks(self.folder, self.remedy):
-            return load_modules(self.files(CHECKS), given, moved=moved_modules(self.folder))
+            return load_modules(self.files(CHECKS), given)
 
     def _require_recent_kit(self) -> None:
         """Raise CourseError if the lab needs a newer kit."""

@@ -25,8 +25,6 @@ class Listing:
     """The prerequisites, each a lab id such as "04", or alternatives such as "04 or 05"."""
     notebooks: list[str] = field(default_factory=list)
     """A label for each notebook, in order."""
-    moved: dict[str, str] = field(default_factory=dict)
-    """Maps the former names of the lab's modules to their current ones."""
 
     @property
     def choices(self) -> list[list[str]]:
@@ -74,8 +72,6 @@ def _validate(listing: Listing) -> None:
     for values in (listing.requires, listing.notebooks):
         if not (isinstance(values, list) and _are_strings(values)):
             raise ValueError('requires and notebooks must be lists of strings, such as ["04"]')
-    if not (isinstance(listing.moved, dict) and _are_strings(listing.moved.values())):
-        raise ValueError('moved must be a table of strings, such as checks_driver = "checks.driver"')
 
 
 def _are_strings(values: Iterable[object]) -> bool:

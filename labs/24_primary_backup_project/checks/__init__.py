@@ -3,6 +3,3 @@
 The `milestone*` files hold the checks. `driver` controls a simulated system, `monitor` and `consistency` hold
 the invariants, and `limits` measures a program's costs.
 """
-
-# Saved notebooks import these names from `checks`.
-from checks.monitor import *  # noqa: F403

@@ -4,6 +4,3 @@ The `milestone*` files hold the checks. `driver` and `faults` control a simulate
 and `histories` hold the invariants. `limits` has the limits of the specification, and `guarantees` decides
 from a trace whether they applied.
 """
-
-# Saved notebooks import these names from `checks`.
-from checks.limits import *  # noqa: F403

@@ -268,7 +268,6 @@ class Driver(labkit.Driver):
 
     # -- faults ------------------------------------------------------------------------------------
 
-    disconnect = labkit.Driver.partition  # released name
 
     def depose(self, group: GroupId) -> NodeId:
         """Cut a leader off from its group only, and wait for its successor. Return the old leader.

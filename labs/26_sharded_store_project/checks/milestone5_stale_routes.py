@@ -82,7 +82,7 @@ def missed_move(driver: Driver, *, bystander: GroupId, to: GroupId) -> None:
     """A group is cut off, or down, while a shard moves between two others. Then transactions need both."""
     keys = start(driver)
     own, moved = keys[driver.groups.index(bystander)], keys[1]
-    for fault, group in (driver.disconnect, to), (driver.crash, "g2"):
+    for fault, group in (driver.partition, to), (driver.crash, "g2"):
         audit(driver, (own, moved))
         driver.wait(QUIET_MS)
         fault(bystander)

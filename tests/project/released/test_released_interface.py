@@ -14,13 +14,13 @@ from importlib.metadata import entry_points
 from pathlib import Path
 
 import pytest
+from tests.testkit.released_interface import PROGRAMS, make_interface, parameters, parser_of, resolve
 
 from labkit.notebook.course.cell_answers import Definition
 from labkit.notebook.course.cell_answers import parameters as parameters_of
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.program.projects.project import project_of
 from tests.testkit.released_data import RELEASED, unpack
-from tests.testkit.released_interface import PROGRAMS, make_interface, parameters, parser_of, resolve
 
 ROOT = Path(__file__).resolve().parents[3]
 

@@ -136,8 +136,6 @@ class Project:
         """Whether a line of `source` begins the definition of a required class."""
         return self.required.has_header_in(source)
 
-    is_named_in = has_class_header  # the released name
-
     def _has_project_work(self, cell: Cell, read: ReadModule) -> bool:
         """Whether a cell contains project work, such as a required class or a method added to one."""
         if self.defining([cell]):

@@ -16,7 +16,6 @@ from labkit.loading.analysis.statement_kinds import IMPORTS
 from labkit.loading.analysis.statements import statements_in
 from labkit.loading.analysis.syntax import find_nodes, last_name, package_of
 from labkit.loading.bundle import Bundle
-from labkit.loading.moved import moved_modules
 from labkit.nodes.tracebacks import is_given
 from labkit.notebook.course.cell_kinds import Cell, kind_of
 from labkit.notebook.course.cells import is_in_program
@@ -68,14 +67,13 @@ def _written_file(call: ast.Call) -> str:
 
 def local_imports(cells: Sequence[Cell], folder: Path) -> dict[str, list[ast.stmt]]:
     """Find the answers' dependencies in `folder`. Return the import statements, grouped by module name."""
-    moved = moved_modules(folder)  # the former names of the lab's own modules
     imports: dict[str, list[ast.stmt]] = {}
     for statement in _needed_imports(cells):
         for name in _imported_packages(statement):
             if name in ("", "labkit") or is_given(name):  # the name is "" in ``from . import x``
                 continue
             is_local = (folder / f"{name}.py").is_file() or (folder / name / "__init__.py").is_file()
-            if is_local or name in moved:
+            if is_local:
                 imports.setdefault(name, []).append(statement)
     return imports
 
