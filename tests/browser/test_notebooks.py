@@ -18,12 +18,12 @@ pytest.importorskip("playwright.sync_api", reason="needs Playwright, which is no
 
 from playwright.sync_api import Browser
 
-from grading.authoring.build import solved_notebook
 from grading.content.course import all_labs, open_lab
 from tests.browser.acts import write_notebook
 from tests.browser.course import copy_course
 from tests.browser.harness import Lab, chromium, jupyterlab, open_notebook
 from tests.testkit.course_files import NOTEBOOKS, ROOT
+from tests.testkit.grader_steps import solved_notebook
 
 pytestmark = [pytest.mark.browser, pytest.mark.usefixtures("offline_module")]
 

@@ -11,11 +11,11 @@ from grading.authoring.execute import execute, executed_path
 from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.configuration.settings import read_adaptation
 from grading.classroom.examining.grade import Grading
-from grading.classroom.reading.submissions import find_submissions
 from grading.content.course import ROOT, open_lab
 from grading.teaching.handouts.handout_settings import summary_lines
 from grading.untrusted import sandbox
 from tests.grading.nbval.class_runs import JUDGE, run
+from tests.testkit.grader_steps import find_submissions
 from tests.testkit.sample_class import cells_of, prefixed, save, save_hand_in, with_answers
 from tests.testkit.tiny import ADD, DOUBLE, copy_course, hand_in
 

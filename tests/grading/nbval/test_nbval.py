@@ -17,8 +17,8 @@ import pytest
 
 from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.examining.grade import Grading
-from grading.classroom.reading.submissions import find_submissions
 from grading.content.course import CourseLab
+from tests.testkit.grader_steps import find_submissions
 from tests.testkit.tiny import ADD, DOUBLE, copy_course, hand_in
 
 ROOT = Path(__file__).resolve().parents[3]

@@ -8,7 +8,6 @@ import pytest
 
 from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.examining.grade import Grading
-from grading.classroom.reading.submissions import find_submissions
 from grading.untrusted import channel, limits
 from grading.untrusted.channel import ControlPipe
 from grading.untrusted.limits import LimitExceeded, Limits, Meter, Usage
@@ -17,6 +16,7 @@ from grading.untrusted.programs import remote_program
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from tests.grading.classroom.graded_records import FULL, lab, points, what  # noqa: F401
+from tests.testkit.grader_steps import find_submissions
 from tests.testkit.tiny import ADD, DOUBLE, hand_in
 
 

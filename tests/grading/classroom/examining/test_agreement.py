@@ -9,9 +9,9 @@ import pytest
 from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.examining.examiner import NO_CREDIT
 from grading.classroom.examining.grade import Grading
-from grading.classroom.reading.submissions import find_submissions
 from grading.content.course import all_labs, open_lab
 from tests.grading.classroom.graded_records import FULL, grade, lab, points  # noqa: F401
+from tests.testkit.grader_steps import find_submissions
 from tests.testkit.sample_class import save, with_answers
 from tests.testkit.tiny import ADD, DOUBLE, hand_in
 

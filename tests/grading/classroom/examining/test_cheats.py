@@ -12,11 +12,11 @@ from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.examining.examiner import Examiner
 from grading.classroom.examining.grade import Grading
 from grading.classroom.examining.work import Work
-from grading.classroom.reading.submissions import find_submissions
 from grading.content.course import open_lab
 from grading.untrusted.judge import judging
 from labkit.notebook.course.cell_kinds import Cell
 from tests.grading.classroom.graded_records import FULL, grade, lab, points, what  # noqa: F401
+from tests.testkit.grader_steps import find_submissions
 from tests.testkit.sample_class import prefixed, save, with_answers
 from tests.testkit.tiny import ADD, DOUBLE, hand_in
 

@@ -5,10 +5,10 @@ import pytest
 from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.examining.flags import flags_for
 from grading.classroom.examining.grade import Grading
-from grading.classroom.reading.submissions import find_submissions
 from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.judging.verdicts.evidence import Cause
 from labkit.loading.sections import REFERENCE
+from tests.testkit.grader_steps import find_submissions
 from tests.testkit.tiny import copy_course, hand_in
 
 LOOP = '@exercise("90.1", into=Counter)\ndef on_add(self, source, request):\n    while True: pass'

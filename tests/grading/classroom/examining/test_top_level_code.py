@@ -11,7 +11,6 @@ from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.examining.grade import Grading
 from grading.classroom.examining.leaks import WITHHELD
 from grading.classroom.examining.work import Work
-from grading.classroom.reading.submissions import find_submissions
 from grading.content.course import open_lab
 from grading.untrusted.pruning import pruned
 from labkit.command.saved_work.saved import SavedNotebook
@@ -20,6 +19,7 @@ from labkit.loading.sections import Section
 from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.notebook_file import read_notebook
 from tests.grading.classroom.graded_records import FULL, grade, points
+from tests.testkit.grader_steps import find_submissions
 from tests.testkit.tiny import ADD, copy_course, hand_in
 from tests.testkit.top_level_cases import (
     BELOW,

@@ -14,12 +14,12 @@ import pytest
 
 from grading.__main__ import main
 from grading.classroom.configuration.weights import Weights
-from grading.classroom.reading.submissions import find_submissions
 from grading.content.course import open_lab
 from labkit.notebook.program.hand_in_file import ArchivedFile, packed
 from tests.grading.lms.collect_runs import SETTINGS
 from tests.grading.lms.untidy_class import c, snapshot, write, zipped  # noqa: F401
 from tests.testkit import mirror
+from tests.testkit.grader_steps import find_submissions
 from tests.testkit.instructor import LAB, instructor  # noqa: F401
 from tests.testkit.mirror_modules import PROGRAM
 from tests.testkit.sample_class import with_answers

@@ -9,11 +9,11 @@ from pathlib import Path
 import pytest
 
 from grading.__main__ import main
-from grading.classroom.reading.submissions import find_submissions
 from grading.content.course import open_lab
 from labkit.notebook.course.cell_kinds import kind_of
 from tests.grading.lms.untidy_class import write
 from tests.testkit import mirror
+from tests.testkit.grader_steps import find_submissions
 from tests.testkit.instructor import instructor  # noqa: F401
 from tests.testkit.mirror_modules import PROGRAM
 from tests.testkit.sample_class import with_answers

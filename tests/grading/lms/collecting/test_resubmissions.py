@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 
 from grading.__main__ import main
-from grading.classroom.reading.submissions import find_submissions
 from grading.content.course import open_lab
 from tests.grading.lms.collect_runs import SETTINGS, graded
 from tests.grading.lms.export_runs import CANVAS, export, saved
+from tests.testkit.grader_steps import find_submissions
 from tests.testkit.instructor import SOLVED, instructor, write_files, write_zip  # noqa: F401
 from tests.testkit.tiny import ADD
 
