@@ -1,7 +1,7 @@
 """Check the types and the formatting of each lab's code: python .ci/lint_labs.py [LAB ...]
 
 Every lab has modules named `given` and `checks`, and every notebook has one named `hidden`, so mypy cannot
-check them in one run. Labs 00 to 13 were released without these checks, so only their newer files get them.
+check them in one run. Labs 00 to 13 are mostly untyped, so only some of their files are checked.
 """
 
 from __future__ import annotations
@@ -9,7 +9,6 @@ from __future__ import annotations
 import shutil
 import subprocess
 import sys
-from collections.abc import Iterator
 from pathlib import Path
 
 FIRST_TYPED_LAB = "14"
@@ -86,17 +85,7 @@ def _newer_files(lab: Path) -> list[str]:
 def _problems_of_newer_files(lab: Path) -> str:
     if not (files := _newer_files(lab)):
         return ""
-    options = ["--follow-imports=silent", *_shadow_files([*lab.rglob("*.py"), *map(Path, files)])]
-    return _failure("mypy", *options, *files) + _failure("ruff", "format", "--check", *files)
-
-
-def _shadow_files(paths: list[Path]) -> Iterator[str]:
-    """Yield the options that make mypy read these files with the kit's current import paths."""
-    for path in paths:
-        copy = Path("build", "typed", path)
-        copy.parent.mkdir(parents=True, exist_ok=True)
-        copy.write_text(path.read_text(encoding="utf-8"), encoding="utf-8")
-        yield from ("--shadow-file", str(path), str(copy))
+    return _failure("mypy", "--follow-imports=silent", *files) + _failure("ruff", "format", "--check", *files)
 
 
 def _failure(*command: str) -> str:

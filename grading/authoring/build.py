@@ -184,7 +184,7 @@ def generated_files(lab: CourseLab, declared: Mapping[str, Change] | None = None
     hints = {name: cell.hints for part in lab.parts for name, cell in part.of_kind("hints").items()}
     texts = {folder / name: text for name, text in lab.notebooks().items()}
 
-    # These files keep cell ids and gradebook columns the same from one build to the next.
+    # This file keeps cell ids the same from one build to the next.
     texts[folder / HISTORY_FILE] = history_text(extended_history(lab.cells_by_notebook, lab.ids, folder))
 
     if lab.exercises:

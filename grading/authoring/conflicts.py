@@ -56,9 +56,9 @@ def _conflicts(lab: CourseLab) -> Iterator[tuple[Path, int]]:
 def _resolving_command(lab: CourseLab, path: Path) -> str:
     """Return the command that resolves a generated file, or "" if the file is not generated.
 
-    Cell ids and gradebook columns come from the current branch, because its students already use them. The
-    log of edits to exercises (REVISIONS_FILE) comes from the other branch, so that the next build asks the
-    author only about their own edits.
+    Cell ids come from the current branch, because its students already use them. The log of edits to
+    exercises (REVISIONS_FILE) comes from the other branch, so that the next build asks the author only about
+    their own edits.
     """
     if path.suffix == ".ipynb" or path.name == HISTORY_FILE:
         return _command_to_restore_notebooks(lab, "HEAD")

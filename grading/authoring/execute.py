@@ -159,7 +159,3 @@ def _cell_result(cell: Any, false_claims: Sequence[str] = ()) -> Executed:
     pieces = ["".join(stdout), *displayed]
     text = "\n".join(piece for piece in pieces if piece)
     return Executed(cell.id, text, "\n".join(errors), "\n".join(stderr), tuple(false_claims))
-
-
-# These names can also be imported from this module.
-__all__ = ["course_copy", "environment"]

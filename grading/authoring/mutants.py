@@ -18,8 +18,7 @@ import math
 from collections.abc import Collection, Iterator
 from pathlib import Path
 
-from grading.authoring.mutant_records import Mutant as Mutant
-from grading.authoring.mutant_records import MutationKind
+from grading.authoring.mutant_records import Mutant, MutationKind
 from grading.authoring.mutation_operators import function_changes
 from grading.authoring.saves_and_sends import only_saves, sender_names
 from grading.authoring.source_spans import SourceText

@@ -63,11 +63,8 @@ class RunDetails:
 
     def write(self, out: Path) -> None:
         """Save the details in a grades folder."""
-        details = asdict(self)
-        if not self.title:  # earlier releases reject a file that has this key
-            del details["title"]
         with replacing(out / DETAILS) as file:
-            json.dump(details, file)
+            json.dump(asdict(self), file)
 
 
 def note_run(

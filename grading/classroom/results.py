@@ -20,8 +20,6 @@ from grading.classroom.records.store import STORE
 from grading.classroom.staleness import outdated_messages, ungraded_messages
 from labkit.notebook.course.errors import CourseError
 
-__all__ = ["RunDetails", "one_student", "read_results", "students_of", "submission_folder"]
-
 NAMES_SHOWN = 20
 NO_POINTS = "The settings leave lab {} no points, so it has no grades, feedback or export."
 

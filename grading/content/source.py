@@ -183,7 +183,3 @@ def _part(name: str, cells_and_claims: list[SourceCell], *, is_optional: bool = 
         if cell.is_code:
             last_code_cell = cell
     return Part(name, tuple(cells), tuple(claims), is_optional)
-
-
-# These names can also be imported from this module.
-__all__ = ["Claim", "Part", "SourceCell"]

@@ -30,8 +30,6 @@ from grading.lms.rosters.times import moment
 from grading.untrusted import sandbox
 from grading.untrusted.limits import Limits
 
-__all__ = ["run"]
-
 STUDENT = "submission"
 """The placeholder for the student's name. Each run grades only one submission."""
 CHECKING_SHARE = 0.8

@@ -29,18 +29,11 @@ from grading.content.course import ROOT
 from grading.content.installation import require_matching_kit
 from grading.lms.attribution.uploads import listed
 from grading.nbval import tables
-from grading.nbval.notebook import CheckCell as CheckCell
-from grading.nbval.notebook import LabCell as LabCell
-from grading.nbval.notebook import LabNotebook as LabNotebook
 from grading.nbval.notebook import collector as notebook_collector
-from grading.nbval.results import AwardedPoints, result_of
-from grading.nbval.results import Points as Points
+from grading.nbval.results import AwardedPoints, Points, result_of
 from grading.nbval.session import Collectors, Plan, argument_path, make_plan
 from grading.nbval.settings import settings_note
 from grading.untrusted.judge import HOSTS
-from labkit.command.nbval_items import Unreadable as Unreadable
-from labkit.command.nbval_plugin import CELL_TIMEOUT_S as CELL_TIMEOUT_S
-from labkit.command.nbval_plugin import NBVAL_TIMEOUT_S as NBVAL_TIMEOUT_S
 from labkit.command.nbval_plugin import PARALLEL_PLUGIN, set_cell_timeout
 from labkit.judging.verdicts.trials import BUDGETS
 from labkit.notebook.course.errors import CourseError

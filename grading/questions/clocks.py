@@ -5,6 +5,4 @@ from __future__ import annotations
 from grading.questions.consistent_cuts import CONSISTENT_CUTS
 from grading.questions.vector_clocks import VECTOR_CLOCKS
 
-__all__ = ["KINDS"]
-
 KINDS = (VECTOR_CLOCKS, CONSISTENT_CUTS)

@@ -5,6 +5,4 @@ from __future__ import annotations
 from grading.questions.counter_merge import COUNTER_MERGE
 from grading.questions.or_set_merge import OR_SET_MERGE
 
-__all__ = ["KINDS"]
-
 KINDS = (COUNTER_MERGE, OR_SET_MERGE)

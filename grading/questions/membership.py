@@ -5,6 +5,4 @@ from __future__ import annotations
 from grading.questions.swim_updates import SWIM_UPDATES
 from grading.questions.view_changes import VIEW_CHANGES
 
-__all__ = ["KINDS"]
-
 KINDS = (SWIM_UPDATES, VIEW_CHANGES)

@@ -5,6 +5,4 @@ from __future__ import annotations
 from grading.questions.client_sessions import CLIENT_SESSIONS
 from grading.questions.rpc_retries import RPC_RETRIES
 
-__all__ = ["KINDS"]
-
 KINDS = (RPC_RETRIES, CLIENT_SESSIONS)

@@ -5,6 +5,4 @@ from __future__ import annotations
 from grading.questions.hash_ring import HASH_RING
 from grading.questions.two_phase_commit import TWO_PHASE_COMMIT
 
-__all__ = ["KINDS"]
-
 KINDS = (HASH_RING, TWO_PHASE_COMMIT)

@@ -6,6 +6,4 @@ from grading.questions.cache_leases import CACHE_LEASES
 from grading.questions.fencing_tokens import FENCING_TOKENS
 from grading.questions.record_append import RECORD_APPEND
 
-__all__ = ["KINDS"]
-
 KINDS = (FENCING_TOKENS, CACHE_LEASES, RECORD_APPEND)

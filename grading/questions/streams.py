@@ -5,6 +5,4 @@ from __future__ import annotations
 from grading.questions.event_time_windows import EVENT_TIME_WINDOWS
 from grading.questions.high_watermark import HIGH_WATERMARK
 
-__all__ = ["KINDS"]
-
 KINDS = (HIGH_WATERMARK, EVENT_TIME_WINDOWS)

@@ -37,10 +37,7 @@ from grading.untrusted.launch import (
     require_fork,
 )
 from grading.untrusted.limits import NOT_LOADED, SAMPLE_S, STOPPED, usage_of
-from grading.untrusted.node_pipe import CALL_S as CALL_S
-from grading.untrusted.node_pipe import READ_S
-from grading.untrusted.node_pipe import Pipe as Pipe
-from grading.untrusted.node_pipe import ProcessGone as ProcessGone
+from grading.untrusted.node_pipe import CALL_S, READ_S, Pipe, ProcessGone
 from labkit.loading.bundle import Bundle
 from labkit.nodes.program import ProgramError
 

@@ -23,9 +23,7 @@ from typing import Any
 
 import msgpack
 
-from grading.untrusted.base_codec import CACHE_BYTES_MAX as CACHE_BYTES_MAX
-from grading.untrusted.base_codec import CACHE_ENTRY_BYTES, BaseCodec
-from grading.untrusted.base_codec import MESSAGE as MESSAGE
+from grading.untrusted.base_codec import CACHE_BYTES_MAX, CACHE_ENTRY_BYTES, MESSAGE, BaseCodec
 from labkit.nodes.plain_data.message_class import restore_unchecked
 from labkit.nodes.plain_data.plain import DECODED_NESTING_MAX, TAGGED_LEVELS
 

@@ -39,8 +39,6 @@ from labkit.loading.precompilation import precompile_files, precompiled  # noqa:
 from labkit.loading.sections import Section, main_file  # noqa: E402
 from labkit.nodes.message import classes_of  # noqa: E402
 
-__all__ = ["PROCESS_CPU_S"]
-
 MEMORY_BYTES = 768 << 20
 FILE_BYTES = 16 << 20
 FILES_MAX = 128

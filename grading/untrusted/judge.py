@@ -18,8 +18,7 @@ from grading.untrusted.limits import Limits
 from grading.untrusted.load_problems import with_load_problems
 from grading.untrusted.programs import TrustedProgram
 from grading.untrusted.remote import RemoteProgram
-from grading.untrusted.remote_judge import RemoteJudge
-from grading.untrusted.remote_judge import Seed as Seed
+from grading.untrusted.remote_judge import RemoteJudge, Seed
 from grading.untrusted.sandbox import require
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Check, Verdict

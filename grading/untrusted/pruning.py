@@ -12,8 +12,8 @@ keeps whatever they need. Every other statement becomes ``pass``::
 This works like the mark phase of a garbage collector. The roots are *live*. A name that a live statement
 reads is *needed*, and a statement that defines or mutates a needed name is live too.
 
-Each top-level statement is wrapped in a ``TopLevelStatement``, which has the global names that the statement defines
-(``defined_names``) and those that it reads when it runs (``read_immediately``).
+Each top-level statement is wrapped in a ``TopLevelStatement``, which has the global names that the statement
+defines (``defined_names``) and those that it reads when it runs (``read_immediately``).
 """
 
 from __future__ import annotations

@@ -216,7 +216,3 @@ class RemoteProgram:
             node_name = node_id or "a node"
             raise ProgramError(f"{node_name} cannot start: the program killed its parent process")
         return channel
-
-
-# These names can also be imported from this module.
-__all__ = ["OPEN_MAX", "NodeFailed", "RemoteHandle", "RemoteNode"]

@@ -65,9 +65,7 @@ class RemoteHandle:
         self._incarnations: list[RemoteNode] = []  # one process per incarnation, never reused within a run
         self._invoked: set[int] = set()  # the ids of the client operations that this node was given
         system = frozenset(fixed["system"])
-        self._expected = reply_validation.Expected(
-            program.classes, system, self._invoked, program.codec.checked
-        )
+        self._expected = reply_validation.Expected(system, self._invoked, program.codec.checked)
         self._replies = program.reply_caches.for_cluster(system)
         self._facts: dict[Any, Any] = {}  # the (key, value) claims that it has made for invariant checking
         self._logs: Logs = {}  # its saved logs, of which an "append" effect has only the new entries
@@ -167,7 +165,7 @@ class RemoteHandle:
         try:
             reply = self._process.ask([request], now_us=None)
             raw = self._process.read(reply, wanted="view", caller=f"{self._id}'s {request}")
-            return reply_validation.read_pairs(raw, self._program.classes, self._program.codec.checked_view)
+            return reply_validation.read_pairs(raw, self._program.codec.checked_view)
         except NodeFailed:
             return {}
         except ValueError as error:

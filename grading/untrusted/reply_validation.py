@@ -3,7 +3,8 @@
 A node answers each event with its effects. The ``read_`` functions validate such untrusted input, or raise
 ValueError:
 
->>> expected = Expected(classes={}, system={"n1", "n2"}, invoked={7})
+>>> from grading.untrusted.codec import Codec
+>>> expected = Expected(system={"n1", "n2"}, invoked={7}, checked=Codec({}).checked)
 >>> read_effects([["ok", 7, "done"]], expected)  # client operation 7 has succeeded
 [('ok', 7, 'done')]
 
@@ -15,13 +16,12 @@ The error messages have no subject, because the caller prefixes the node's id: "
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from typing import Any, NoReturn
 
 from grading.untrusted.enum_stand_ins import printable
 from labkit.nodes.events import Effect
-from labkit.nodes.message import decode
 from labkit.nodes.node import TIMER_MS_MAX
 from labkit.nodes.plain_data.classes import NAME_MAX
 from labkit.nodes.plain_data.message_class import Message
@@ -40,31 +40,21 @@ _ARGUMENT_COUNTS = {
 
 @dataclass(frozen=True, slots=True)
 class Expected:
-    """The classes, nodes and operations that a node's effects may refer to, and how to read their values."""
+    """The nodes and operations that a node's effects may refer to, and how to validate their values."""
 
-    classes: Mapping[str, type]
-    """The program's message and Enum classes, by name."""
     system: Collection[str]
     """The ids of all nodes."""
     invoked: Collection[int]
     """The ids of the client operations that the node was asked to perform."""
-    checked: Callable[[Any], Any] | None = None
-    """A function that returns its argument if that is plain data, and otherwise raises ValueError.
-
-    Pass it if the values are already decoded, as in a running node's msgpack reply. With None, the values
-    must be in their JSON form, such as ``{"message": ["Vote", 3]}``, and decoding validates them.
-    """
-
-    def value(self, raw: Any) -> Any:
-        """Return the plain data in `raw`. Raises ValueError for anything else."""
-        return self.checked(raw) if self.checked else decode(raw, self.classes)
+    checked: Callable[[Any], Any]
+    """A function that returns its argument if that is plain data, and otherwise raises ValueError."""
 
 
 def read_effects(raw: Any, expected: Expected) -> list[Effect]:
     """Validate and return a reply's effects, each of the form [kind, *arguments]."""
     if type(raw) not in _SEQUENCES:
         raise ValueError("answered without a list of effects")
-    read_value = expected.checked or expected.value  # same as ``expected.value``, but saves a call per value
+    read_value = expected.checked
     effects = []
     for item in raw:
         try:
@@ -94,11 +84,11 @@ def _read_effect(raw: Any, expected: Expected, read_value: Callable[[Any], Any])
         case "fact", key, claim:  # the node reports a value for the judge's invariant checks
             return "fact", read_value(key), read_value(claim)
         case "save", fields:  # persist [name, value] pairs
-            return "save", _read_named_values(fields, read_value)
+            return "save", read_pairs(fields, read_value)
         # Like "save", but with only a log's new entries, and the number of old entries that precede them.
         case "append", fields, prefix_lengths:
-            saved = _read_named_values(fields, read_value)
-            return "append", saved, _read_named_values(prefix_lengths, read_value)
+            saved = read_pairs(fields, read_value)
+            return "append", saved, read_pairs(prefix_lengths, read_value)
         # A client operation has succeeded ("ok"), has failed, or has an unknown outcome ("info").
         case "ok", operation, result:
             return "ok", _read_operation_id(operation, expected), read_value(result)
@@ -146,14 +136,8 @@ def _read_operation_id(raw: Any, expected: Expected) -> int:
     return raw
 
 
-def read_pairs(
-    raw: Any, classes: Mapping[str, type], checked: Callable[[Any], Any] | None = None
-) -> dict[str, Any]:
-    """Validate [name, value] pairs of plain data, and return a dict. `checked` is as in ``Expected``."""
-    return _read_named_values(raw, checked or (lambda value: decode(value, classes)))
-
-
-def _read_named_values(raw: Any, read_value: Callable[[Any], Any]) -> dict[str, Any]:
+def read_pairs(raw: Any, read_value: Callable[[Any], Any]) -> dict[str, Any]:
+    """Validate [name, value] pairs, and return a dict. `read_value` is like ``Expected.checked``."""
     if type(raw) not in _SEQUENCES:
         raise ValueError("gave malformed named values")
     values = {}

@@ -21,7 +21,7 @@ from typing import Any, NoReturn
 
 from grading.untrusted import wire
 from grading.untrusted.leftover_state import LeftoverState
-from grading.untrusted.served_node import ServedNode as ServedNode
+from grading.untrusted.served_node import ServedNode
 from labkit.loading.loaded import Loaded
 from labkit.loading.sections import Section
 from labkit.mistakes import blocking

@@ -24,9 +24,7 @@ from typing import IO
 
 import labkit
 from grading.untrusted.sandbox_advice import NO_PYTHON, ON_WINDOWS, advice, read_system
-from grading.untrusted.seccomp import FORBIDDEN as FORBIDDEN
-from grading.untrusted.seccomp import MACHINES as MACHINES
-from grading.untrusted.seccomp import filter_for
+from grading.untrusted.seccomp import FORBIDDEN, MACHINES, filter_for
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.location import SOLUTIONS
 

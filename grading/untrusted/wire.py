@@ -1,25 +1,15 @@
 """The wire format between a student's node and the judge.
 
-This module defines the framing, and the JSON form of client operations and effects. ``PROTOCOL.md`` lists the
+This module defines the framing and its limits. ``codec.py`` encodes the values, and ``PROTOCOL.md`` lists the
 requests and replies.
-
->>> write_effect(("save", {"term": 3}))
-['save', [['term', 3]]]
-
-``reply_validation.read_effects`` reads this form back. The grader's own processes use msgpack (``codec.py``).
 """
 
 from __future__ import annotations
 
 import struct
-from collections.abc import Mapping
-from typing import Any
 
 from grading.untrusted.reply_validation import TEXT_MAX
-from labkit.nodes.message import encode
 from labkit.nodes.plain_data.plain import BYTES_MAX
-
-__all__ = ["TEXT_MAX", "write_pairs"]
 
 LINE_BYTES_MAX = 2 * BYTES_MAX
 """The size limit for a reply. It is twice labkit's limit for one handler, which uses estimated sizes."""
@@ -42,8 +32,3 @@ def encodable(text: str) -> str:
     The extra character makes ``read_text`` append an ellipsis.
     """
     return text[: TEXT_MAX + 1].encode(errors="backslashreplace").decode()
-
-
-def write_pairs(values: Mapping[str, Any]) -> list[list[Any]]:
-    """Encode a mapping of plain values as a JSON list of [name, value] pairs, in order."""
-    return [[name, encode(value)] for name, value in values.items()]

@@ -13,5 +13,5 @@ Each group can be read on its own, in this order:
 - ``labkit-singleuser``, for JupyterHub: ``singleuser`` and ``shared_hub``.
 - pytest: ``pytest_entry``, ``pytest_labs``, ``nbval_plugin``, ``nbval_notebook`` and the other ``nbval_*``.
 
-``interruption`` handles Ctrl-C. ``merge`` and ``tree`` exist only for backward compatibility.
+``interruption`` handles Ctrl-C.
 """

@@ -13,9 +13,10 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, ClassVar
 
-from labkit.figures.assets import NO_MATH, image, module, stylesheet
-
-__all__ = ["PAGE", "Figure", "embedded", "image", "module", "nothing_yet", "script_text", "stylesheet"]
+from labkit.figures.assets import NO_MATH
+from labkit.figures.assets import image as image
+from labkit.figures.assets import module as module
+from labkit.figures.assets import stylesheet as stylesheet
 
 PAGE = '<!doctype html>\n<html lang="en"><meta charset="utf-8"><title>labkit</title>\n<body>\n{}\n'
 

@@ -9,8 +9,6 @@ The notebook and the grader both run their checks through this module:
 
 A check passes by returning. ``classification`` maps each exception that it can raise to a status. An
 ``Inspector`` then looks for a cause outside the protocol.
-
-This module also exports the released names from ``verdicts`` that checks use.
 """
 
 from __future__ import annotations
@@ -30,7 +28,7 @@ from labkit.judging.verdicts.check_types import Undecided as Undecided
 from labkit.judging.verdicts.check_types import Verdict as Verdict
 from labkit.judging.verdicts.inspector import Inspector
 from labkit.judging.verdicts.replayed import base_seed_of
-from labkit.judging.verdicts.trials import Trial as Trial
+from labkit.judging.verdicts.trials import Trial
 from labkit.judging.verdicts.trials import trial as trial
 from labkit.loading.environment.deprecations import recording_deprecations
 from labkit.mistakes import nondeterminism

@@ -26,7 +26,7 @@ from typing import Any
 from labkit.loading.environment.modules import fresh_module, program_builtins
 from labkit.loading.environment.substitutes import Substitutes
 from labkit.loading.environment.system_calls import watched_open
-from labkit.loading.loaded import Loaded as Loaded
+from labkit.loading.loaded import Loaded
 from labkit.loading.loaded import loading as loading
 from labkit.loading.sections import Section as Section
 from labkit.loading.sections import run_text

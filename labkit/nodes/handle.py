@@ -26,10 +26,10 @@ from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Client, Node, make_node, own_attributes
 from labkit.nodes.plain_data.plain import ALWAYS_PLAIN, BYTES_MAX, plain, size_estimate, surely_plain
-from labkit.nodes.tracebacks import explain, is_given, origin
+from labkit.nodes.tracebacks import explain
+from labkit.nodes.tracebacks import is_given as is_given
+from labkit.nodes.tracebacks import origin as origin
 from labkit.nodes.views import view, within_size_limit
-
-__all__ = ["Handle", "LocalHandle", "explain", "hashed", "is_given", "origin", "view"]
 
 MEASURE_EVERY = 128
 """The number of events between two size checks of a node's effects. Checking all would be too slow."""

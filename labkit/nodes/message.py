@@ -26,22 +26,10 @@ from labkit.nodes.plain_data.plain import (
     INT_BITS_MAX,
     NotPlainData,
     check_plain,
-    is_message,
-    plain,
     refusal,
 )
-
-__all__ = [
-    "NodeId",
-    "NotPlainData",
-    "canonical",
-    "classes_of",
-    "decode",
-    "encode",
-    "is_message",
-    "message",
-    "plain",
-]
+from labkit.nodes.plain_data.plain import is_message as is_message
+from labkit.nodes.plain_data.plain import plain as plain
 
 NodeId = str
 """The id of a node or client, such as ``"n1"``."""

@@ -21,7 +21,7 @@ from types import MemberDescriptorType
 from typing import Any, ClassVar
 
 from labkit.interpreter.portable_random import portable
-from labkit.nodes.events import Effect as Effect
+from labkit.nodes.events import Effect
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node_class_rules import refuse_unusable_members

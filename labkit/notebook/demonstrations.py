@@ -12,12 +12,12 @@ from typing import Any
 
 from labkit.nodes import stops
 from labkit.nodes.program import Unwritten
-from labkit.notebook.course.lab_package import lab_package
-from labkit.notebook.scripted_runs import Scripted, Step, scripted
+from labkit.notebook.course.lab_package import lab_package as lab_package
+from labkit.notebook.scripted_runs import Scripted as Scripted
+from labkit.notebook.scripted_runs import Step as Step
+from labkit.notebook.scripted_runs import scripted as scripted
 from labkit.notebook.study.guesses import NotAnOption
 from labkit.notebook.study.predictions import reveal
-
-__all__ = ["Outcome", "Scripted", "Step", "lab_package", "reveal_from", "scripted", "your_code"]
 
 Outcome = tuple[str, str]
 """A demonstration's result: the key of the matching multiple-choice option, and a sentence of evidence."""

@@ -10,7 +10,7 @@ message: give the message a type or a field instead.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from dataclasses import fields
 from typing import Any
 
@@ -19,7 +19,6 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain import is_message
 from labkit.reports.effect_lines import EffectLine
 from labkit.state.text import (
-    brief,
     readable,
     short_form_of,
 )
@@ -66,19 +65,6 @@ class Sending(str):
         sending.peers = peers
         sending.message = message
         return sending
-
-
-def sendings(sent: Iterable[tuple[NodeId, Any]]) -> tuple[Sending, ...]:
-    """Describe (recipient, message) pairs. The kit no longer uses this, but published labs may."""
-    recipients: dict[Any, list[NodeId]] = {}
-    for peer, message in sent:
-        recipients.setdefault(message, []).append(peer)
-
-    descriptions = []
-    for message, peers in recipients.items():
-        message_text = brief(message)
-        descriptions.append(Sending(f"sends {', '.join(peers)} {message_text}", tuple(peers), message_text))
-    return tuple(descriptions)
 
 
 def legacy_line(text: str) -> EffectLine:

@@ -23,7 +23,7 @@ sys.path[:0] = [str(Path(__file__).resolve().parents[2]), str(Path(__file__).res
 import wing_gong  # noqa: E402
 
 from labkit.consistency.linearizability import check, check_linearizable  # noqa: E402
-from labkit.consistency.linearizability.judgement import Contradiction as Violation
+from labkit.consistency.linearizability.judgement import Contradiction  # noqa: E402
 from labkit.consistency.models import (  # noqa: E402
     ANYTHING,
     ILLEGAL,
@@ -164,7 +164,7 @@ def main(largest: int) -> None:
         make, draw = WORKLOADS[name]
         model = make()
         history = Run(model, draw, clients, keys, unanswered).record(count, wrong)
-        explain, check.build_counterexample = check.build_counterexample, lambda *_: Violation("")
+        explain, check.build_counterexample = check.build_counterexample, lambda *_: Contradiction("")
         judgement, ms, mb = measured(check_linearizable, history, model)
         check.build_counterexample = explain
         moves = min(MOVES, 4_000_000_000 * keys // count)

@@ -22,7 +22,7 @@ import nbformat
 from nbformat.sign import NotebookNotary
 from playwright.sync_api import Browser, TimeoutError
 
-from grading.authoring.build import verify_notebooks as both_ways
+from grading.authoring.build import verify_notebooks
 from grading.content.course import open_lab
 from labkit.figures.graph import Graph
 from labkit.figures.vega import EMBEDDED
@@ -119,7 +119,7 @@ def rendering_problems(reader: Notebook, notebook: Path) -> Iterator[str]:
 
 
 def execution_problems(name: str) -> list[str]:
-    return list(both_ways(open_lab(name[:2]), name))
+    return list(verify_notebooks(open_lab(name[:2]), name))
 
 
 def executed(name: str, way: str) -> Path:

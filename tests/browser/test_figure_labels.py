@@ -22,11 +22,11 @@ from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.trace import Trace
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.formatted_step import FormattedStep
-from labkit.reports.legacy_text import sendings
 from tests.browser.elections import Done, Put, cluster
 from tests.browser.harness import chromium
 from tests.labkit.figures.diagrams.untidy_runs import UNTIDY, faulty_run
 from tests.labkit.figures.sample_runs import lost_reply, stale_read
+from tests.testkit.legacy_steps import sendings
 
 pytestmark = pytest.mark.browser
 

@@ -23,7 +23,7 @@ pytestmark = [pytest.mark.browser, pytest.mark.ray]
 SETUP = """
 from elections import Asker, Elected
 from labkit.cluster import Cluster
-from labkit.figures import panel
+from labkit import panel
 from labkit.nodes.system import System
 
 system = System.of(3, "Elected", client="Asker", workload={"c1": [("put", "x", "first")]})

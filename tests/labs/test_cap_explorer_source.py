@@ -12,7 +12,6 @@ import pytest
 from grading.content.course import open_lab
 from grading.untrusted.judge import judging
 from labkit.loading.sections import Section
-from labkit.released_paths import with_current_imports
 from tests.testkit.cap_explorer import LAB
 
 pytestmark = pytest.mark.lab("07")
@@ -78,8 +77,6 @@ def test_the_explorer_does_not_import_the_labs_given_code():
 @pytest.mark.slow
 def test_mypy_accepts_the_explorer(tmp_path):
     copy = shutil.copytree(LAB / "explorer", tmp_path / "explorer")
-    for path in copy.rglob("*.py"):
-        path.write_text(with_current_imports(path.read_text(encoding="utf-8")), encoding="utf-8")
     mypy = [sys.executable, "-m", "mypy", str(copy)]
     checked = subprocess.run(mypy, cwd=ROOT, capture_output=True, text=True, check=False)
     assert checked.returncode == 0, checked.stdout

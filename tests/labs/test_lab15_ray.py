@@ -10,7 +10,8 @@ from grading.content.course import open_lab
 
 NOTEBOOK = "15d_mapreduce.ipynb"
 REFUSE_RAY = """
-from labkit.cluster import ClusterError, launchers, ray_refusals
+from labkit.cluster import ClusterError
+from labkit.cluster.processes import launchers, ray_refusals
 
 def refuse(name, address):
     raise ClusterError(f"Ray cannot start.", alternative=ray_refusals.WITHOUT)

@@ -4,7 +4,7 @@ import pytest
 
 from grading.authoring.edits import apply_edits
 from grading.authoring.programs import Runner, bundle_of, designs, open_project, read_program
-from labkit.loading.bundle import Section
+from labkit.loading.sections import Section
 
 
 @pytest.mark.slow

@@ -11,7 +11,6 @@ from grading.authoring.edits import apply_edits
 from grading.authoring.programs import bundle_of, designs, open_project
 from grading.authoring.variants import Variants
 from labkit.judging.verdicts import watchdog
-from labkit.judging.verdicts.broken_rule import BrokenRule
 from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.judging.verdicts.trials import Trial, activated
 from labkit.loading.sections import Section
@@ -260,13 +259,6 @@ def test_a_card_shows_the_scenario_and_folds_the_run_of_the_check_with_its_debug
     assert re.search(r"Last step\nn\d → n1  RequestVote\(term=7, .*\nOutput\n", screen)
     assert "a stall" not in screen
     assert html.index(CHECK_HEADING) < html.index("<button>")
-
-
-def test_a_card_shows_the_transcript_of_a_lab_that_records_no_calls():
-    report = explained(edited(KEEPS_VOTE))
-    old_rule = BrokenRule(*report.broken_rules[0][:6])
-    screen = text_of(first_screen_of(as_html(replace(report, broken_rules=(old_rule,)))))
-    assert all(line.strip() in screen for line in old_rule.steps)
 
 
 def test_a_step_in_which_the_server_crashed_has_only_the_effects_that_took_place():

@@ -10,7 +10,7 @@ from grading.untrusted.programs import TrustedProgram
 from labkit import Simulation
 from labkit.judging.verdicts.check_types import CheckViolation, NotExercised
 from labkit.judging.verdicts.goals import GoalMissed
-from labkit.loading.bundle import Section
+from labkit.loading.sections import Section
 
 pytestmark = pytest.mark.slow
 

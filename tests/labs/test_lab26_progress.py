@@ -11,7 +11,7 @@ from grading.authoring.programs import Runner, all_checks, bundle_of, designs, o
 from labkit import Simulation
 from labkit.judging.verdicts.check_types import CheckViolation, NotExercised
 from labkit.judging.verdicts.goals import GoalMissed
-from labkit.loading.bundle import Section
+from labkit.loading.sections import Section
 from labkit.nodes.program import LocalProgram
 
 pytestmark = pytest.mark.slow

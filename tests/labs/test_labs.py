@@ -9,8 +9,7 @@ from pathlib import Path
 import pytest
 
 from grading.authoring.attempt import try_answers
-from grading.authoring.kill_matrix import format_matrix as matrix
-from grading.authoring.kill_matrix import witnesses
+from grading.authoring.kill_matrix import format_matrix, witnesses
 from grading.authoring.programs import is_project
 from grading.content.course import all_labs, open_lab
 from grading.untrusted.judge import judging
@@ -60,7 +59,7 @@ def test_check_names_are_unique_within_a_lab(id):
 def test_every_check_rejects_some_wrong_answer(id):
     lab = open_lab(id)
     rejected = witnesses(lab, "small", try_first=KNOWN_WITNESSES.get(id))
-    print(matrix(lab, rejected))
+    print(format_matrix(lab, rejected))
     idle = [c.title for c in lab.checks if not any(c.name in names for names in rejected.values())]
     assert idle == [], "add an answer to wrong.py that each of these checks rejects"
 

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from grading.authoring.build import generated_files as outputs
+from grading.authoring.build import generated_files
 from grading.content.course import ROOT, open_lab
 from tests.project.links import is_valid_link
 
@@ -37,7 +37,9 @@ def marked_as_generated(names: Iterable[str], folder: Path) -> set[str]:
 
 @pytest.mark.parametrize(("id", "root"), [("00", ROOT), ("91", ROOT / "tests/data/project_course")])
 def test_the_files_that_the_build_writes_are_marked_as_generated(id: str, root: Path, tmp_path: Path) -> None:
-    written = {path.relative_to(root).as_posix() for path in outputs(open_lab(id, root))} | {"docs/kit.md"}
+    written = {path.relative_to(root).as_posix() for path in generated_files(open_lab(id, root))} | {
+        "docs/kit.md"
+    }
     assert any(name.endswith(".ipynb") for name in written)
     assert marked_as_generated(written, tmp_path) == written
 

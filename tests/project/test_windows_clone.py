@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from grading.authoring.build import verify_notebooks as both_ways
+from grading.authoring.build import verify_notebooks
 from grading.content.course import ROOT, open_lab
 from labkit.notebook.datasets import dataset
 from tests.testkit.released_data import copy_released
@@ -58,4 +58,4 @@ def test_notebooks_run_in_an_older_clone_that_has_crlf(tmp_path, prefix):
     assert b"\r\n" in (lab.lab.folder / "given.py").read_bytes()
     names = [name for name in lab.cells_by_notebook if name.startswith(prefix)]
     assert names
-    assert [problem for name in names for problem in both_ways(lab, name)] == []
+    assert [problem for name in names for problem in verify_notebooks(lab, name)] == []

@@ -54,9 +54,7 @@ def make_lab(root: Path) -> Lab:
     lab = open_lab("05", root)
     build(lab)
     with (lab.lab.folder / "checks.py").open("a", encoding="utf-8") as file:
-        file.write(
-            f"from labkit import model_check\nfrom labkit.runs.model_checker.search import Bounds\n{MODEL_CHECK}"
-        )
+        file.write(f"from labkit import Bounds, model_check\n{MODEL_CHECK}")
     # Add a client that ignores replies, because the model checker may deliver a reply twice.
     with (lab.lab.folder / "given.py").open("a", encoding="utf-8") as file:
         file.write("\n\nclass Once(Door):\n    def on_message(self, source, message):\n        pass\n")

@@ -48,7 +48,8 @@ def eventually(condition: Callable[[], object], timeout_s: float = 120) -> bool:
 FRESH = """
 import asyncio, sys
 sys.path.insert(0, {root!r})
-from labkit.cluster import Cluster, ClusterError, ray_refusals
+from labkit.cluster import Cluster, ClusterError
+from labkit.cluster.processes import ray_refusals
 from labkit.nodes.system import System
 from tests.testkit.cluster_programs import Beat
 {body}

@@ -28,8 +28,6 @@ from grading.classroom.records.record import (
     without_policy,
 )
 
-__all__ = ["Policy"]
-
 
 class Policy:
     """Applies the settings to grade records, matching each extension and adjustment to one of `students`.

@@ -12,8 +12,6 @@ from grading.classroom.configuration.settings import ASSUMED_UTC
 from grading.classroom.reading.timestamps import is_whole_day, parse_time
 from grading.classroom.records.record import Record, has_grade, lab_of
 
-__all__ = ["due_in_lms", "may_be_late", "submitted_at", "time_flags"]
-
 PLAUSIBLE = timedelta(days=180)
 """The largest plausible gap between submission time and due date. A larger gap suggests a mistyped year."""
 UTC_OFFSETS = (timedelta(hours=-12), timedelta(hours=14))

@@ -33,9 +33,7 @@ from typing import Any
 from zoneinfo import ZoneInfo
 
 from grading.classroom.configuration.adaptation import Adaptation, parse_adaptation
-from grading.classroom.configuration.course_settings import MARKS
-from grading.classroom.configuration.course_settings import NO_SECRET as NO_SECRET
-from grading.classroom.configuration.course_settings import Settings as Settings
+from grading.classroom.configuration.course_settings import MARKS, NO_SECRET, Settings
 from grading.classroom.configuration.hint_policy import SETTING, HintPolicy
 from grading.classroom.configuration.lateness import LatePolicy
 from grading.classroom.configuration.settings_labs import (

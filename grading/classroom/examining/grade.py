@@ -30,8 +30,7 @@ from grading.classroom.examining.work import Work
 from grading.classroom.reading.local_results import LocalResults, read_local_results
 from grading.classroom.reading.submissions import Submission
 from grading.classroom.reading.timestamps import lacks_time_zone
-from grading.classroom.records.record import QuestionResult, checks_of
-from grading.classroom.records.record import Record as Record
+from grading.classroom.records.record import QuestionResult, Record, checks_of
 from grading.content.course import CourseLab
 from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import LabJudge, judging

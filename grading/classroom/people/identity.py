@@ -10,8 +10,6 @@ from typing import Any, NamedTuple
 
 from grading.classroom.people.names import Strength, compare_names, folded, keys
 
-__all__ = ["Directory", "Origin", "identifiers", "keys", "origin_path", "read_origin"]
-
 
 @dataclass(frozen=True, slots=True)
 class EarlierAttempt:

@@ -19,11 +19,7 @@ from dataclasses import dataclass
 from itertools import product
 
 from grading.classroom.people.names import Strength, compare_names, folded, keys, overlap
-from grading.classroom.people.person import KINDS as KINDS
-from grading.classroom.people.person import SERVICE_KINDS as SERVICE_KINDS
-from grading.classroom.people.person import Person as Person
-from grading.classroom.people.person import comparable
-from grading.classroom.people.person import conflict as conflict
+from grading.classroom.people.person import KINDS, SERVICE_KINDS, Person, comparable, conflict
 
 STUDENT_ID = "student"
 GENERIC_ID = "id"

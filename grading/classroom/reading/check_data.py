@@ -14,7 +14,7 @@ from labkit.command.update.course_files import SYSTEM_FILES
 
 NOT_DATA = (
     "*.py", "*.ipynb*", "*.md", "*.png", "*.svg", "*~", "*.bak", "lab??-hand-in.zip",
-    "answers.json", "check_titles.json", "column_order.json", "hints.json", "practice.json",
+    "answers.json", "hints.json", "practice.json",
     "practice_schedules.json", "project.json", "reworded_predictions.json", "witnesses.json",
     "lab.toml", "needs.toml", "oral.toml", "tour_failures.toml",
 )  # fmt: skip

@@ -19,9 +19,7 @@ from grading.classroom.reading.answer_cells import syntax_errors
 from grading.classroom.reading.hand_in_archives import CandidateNotebook, InvalidArchive, extract_archives
 from grading.classroom.reading.optional import is_ungraded
 from grading.classroom.reading.program_files import copy_python_files, python_files
-from grading.classroom.reading.submitted_notebook import Notebook as Notebook
-from grading.classroom.reading.submitted_notebook import handout_name, is_edited, own_work
-from grading.classroom.reading.submitted_notebook import read as read
+from grading.classroom.reading.submitted_notebook import Notebook, handout_name, is_edited, own_work, read
 from grading.classroom.reading.unread_files import NAMES_SHOWN, other_files, unread_files, wrong_format
 from grading.content.course import CourseLab
 from labkit.notebook.course.cell_answers import written_in

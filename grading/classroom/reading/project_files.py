@@ -32,8 +32,6 @@ from labkit.notebook.program.projects.project import Project
 from labkit.notebook.program.projects.project_code import ProjectCode
 from labkit.notebook.program.projects.student_files import FILE_BYTES_MAX, ModuleFiles
 
-__all__ = ["with_project_file"]
-
 
 def with_project_file(
     project: Project, content: Repaired, folder: Path, lab_folder: Path | None = None

@@ -21,8 +21,6 @@ from grading.content.course import CourseLab
 from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.errors import CourseError
 
-__all__ = ["Location", "Submission", "locate", "read_submission"]
-
 
 @dataclass(frozen=True, slots=True)
 class Submission:
@@ -55,7 +53,10 @@ class Location:
 
 
 def locate(folder: Path, labs: Iterable[CourseLab], only: str = "") -> list[Location]:
-    """Return the location of each submission that ``find_submissions`` would read."""
+    """Return the location of each submission under `folder`, sorted by student and lab.
+
+    With `only` (a lab number), return that lab's location for every student, even if it is missing.
+    """
     folder = folder / "submitted" if (folder / "submitted").is_dir() else folder
     if not folder.is_dir():
         raise CourseError(f"there are no submissions: {folder} is not a folder")

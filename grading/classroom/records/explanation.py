@@ -13,8 +13,6 @@ import labkit
 from grading.classroom.people.identity import Origin
 from grading.classroom.records.record import Record, without_policy
 
-__all__ = ["for_student"]
-
 GRADER_FAILED = "The grader could not finish this submission. Your instructor will grade it again."
 
 

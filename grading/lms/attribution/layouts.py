@@ -20,8 +20,7 @@ from grading.lms.attribution.named_folders import NamedFolders
 from grading.lms.attribution.pattern import Pattern
 from grading.lms.attribution.services import Services
 from grading.lms.attribution.submitted_folder import Parts
-from grading.lms.attribution.uploads import Upload as Upload
-from grading.lms.attribution.uploads import listed
+from grading.lms.attribution.uploads import Upload, listed
 from grading.lms.downloads.files import File
 
 

@@ -19,8 +19,7 @@ from enum import Enum, auto
 from grading.classroom.people.identity import Origin
 from grading.classroom.people.names import words
 from grading.lms.attribution.folder_names import SECTION, is_class_folder, may_identify, student_name_in
-from grading.lms.attribution.submitted_folder import Parts as Parts
-from grading.lms.attribution.submitted_folder import SubmittedFolder, folders_at, group_by_part
+from grading.lms.attribution.submitted_folder import Parts, SubmittedFolder, folders_at, group_by_part
 from grading.lms.attribution.uploads import Upload, has_copies, listed
 from grading.lms.downloads.archives import ARCHIVE_SUFFIX
 from grading.lms.downloads.files import File

@@ -21,7 +21,7 @@ from grading.classroom.people.identity import Origin
 from grading.classroom.reading.timestamps import is_whole_day, written_time
 from grading.lms.attribution.folder_names import DATE, is_class_folder, may_identify
 from grading.lms.attribution.gradescope_metadata import read_metadata
-from grading.lms.attribution.submitted_folder import Parts as Parts
+from grading.lms.attribution.submitted_folder import Parts
 from grading.lms.attribution.uploads import Upload
 from grading.lms.downloads.archives import ARCHIVE_SUFFIX
 from grading.lms.downloads.files import File, is_folder_at

@@ -49,8 +49,6 @@ from grading.lms.collecting.resubmission import (
     uploaded_files,
 )
 
-__all__ = ["TIME", "Delivery", "write_origin"]
-
 
 @dataclass(frozen=True, slots=True)
 class Delivery:

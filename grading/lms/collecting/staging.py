@@ -23,9 +23,6 @@ from grading.lms.collecting.ledger import Fate, Ledger
 from grading.lms.collecting.strays import is_in_course_copy
 from grading.lms.collecting.upload_details import content, has_answers, is_in_home, work_in_other_formats
 
-__all__ = ["Choice", "Chooser", "content", "is_in_course_copy"]
-
-
 REJECTION_NOTES_MAX = 3
 """The number of notes about rejected files that a submission keeps. The ledger reports all of them."""
 

@@ -19,8 +19,7 @@ from grading.classroom.people.identity import Directory, Origin, identifiers, re
 from grading.classroom.people.person import KINDS, SERVICE_KINDS, Person, conflict
 from grading.classroom.results import one_student
 from grading.lms.attribution.folder_names import without_versions
-from grading.lms.collecting.safe_names import legacy_safe_name, short_hash
-from grading.lms.collecting.safe_names import safe_name as safe_name
+from grading.lms.collecting.safe_names import legacy_safe_name, safe_name, short_hash
 from grading.lms.downloads.files import normal
 
 STUDENT_ID_KINDS = {"student", "id"}

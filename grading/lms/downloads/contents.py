@@ -40,8 +40,6 @@ from labkit.notebook.program.hand_in_file import MANIFEST, is_manifest
 from labkit.notebook.program.projects.missing_program import may_be_program
 from labkit.notebook.program.projects.student_files import FILE_BYTES_MAX
 
-__all__ = ["ARCHIVE_SUFFIX", "DAMAGE", "START_BYTES", "UNSUPPORTED", "Examiner", "is_one_students"]
-
 NOTEBOOK_SUFFIX = re.compile(r"(?i)\.ipynb(?:\.json|\.txt)?$")
 NOTEBOOK_KEY = re.compile(rb'"(?:cell_type|nbformat)"\s*:')
 

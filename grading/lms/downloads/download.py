@@ -25,9 +25,6 @@ from grading.lms.downloads.folder_listing import (
 from grading.lms.downloads.safe_reading import entry_name, open_entry, read_entry, read_regular_file
 from labkit.notebook.course.errors import CourseError
 
-__all__ = ["TOTAL_BYTES_MAX", "File", "files_in", "in_archive", "notebook_file", "open_download"]
-
-
 TOTAL_BYTES_MAX = 2_000_000_000
 """The limit on a download's notebooks and programs. ``contents.Examiner`` enforces it as it reads them."""
 

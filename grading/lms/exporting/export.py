@@ -24,8 +24,6 @@ from grading.lms.exporting.gradebook_rows import RowMatcher
 from grading.lms.rosters.roster import Roster
 from labkit.notebook.course.errors import CourseError
 
-__all__ = ["Export", "parse_maximum"]
-
 THOUSANDS_SEPARATOR = re.compile(r"(?<=\d)[., ](?=\d{3}[.,]\d)")
 """Matches the first separator in "1,000.00" or "1.000,00"."""
 

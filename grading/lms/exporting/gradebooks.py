@@ -19,8 +19,6 @@ from grading.lms.exporting.moodle_worksheet import MoodleWorksheet
 from grading.lms.rosters.roster import Roster
 from labkit.notebook.course.errors import CourseError
 
-__all__ = ["CANVAS_COLUMNS", "SPLIT_NAME", "Export", "canvas", "is_gradebook", "moodle", "nbgrader"]
-
 
 def canvas(
     records: Sequence[Record], roster: Roster, heading: str = "", export: Export | None = None

@@ -109,7 +109,6 @@ def _parse_bank(raw: dict[str, Any], lab: CourseLab) -> Bank:
     skipped = raw.pop("skipped_checks", [])
     synonyms = raw.pop("synonyms", {})
     clients = _parse_clients(raw.pop("clients", {}))
-    raw.pop("consequences", None)  # accepted for the banks of earlier releases, and not used
 
     if raw:
         raise ValueError(f"it has the unknown key {next(iter(raw))!r}")

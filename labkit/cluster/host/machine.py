@@ -116,10 +116,7 @@ def remove(folder: str) -> None:
     shutil.rmtree(folder, ignore_errors=True)
 
 
-SIGNAL_COMMAND = "strike"
-"""The name of ``send_signal`` in requests to another machine, which may run an earlier release."""
-
-SERVICES: dict[str, Callable[..., object]] = {"read": read, SIGNAL_COMMAND: send_signal, "remove": remove}
+SERVICES: dict[str, Callable[..., object]] = {"read": read, "send_signal": send_signal, "remove": remove}
 """The operations that a ``Cluster`` can request on another machine (see ``cluster.processes.agent``)."""
 
 

@@ -18,7 +18,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from labkit.cluster.host.machine import SIGNAL_COMMAND, send_signal
+from labkit.cluster.host.machine import send_signal
 from labkit.cluster.host.record import read as read_file
 from labkit.cluster.processes.agent import Agent
 from labkit.cluster.processes.process import (
@@ -196,7 +196,7 @@ class RayProcess:
         if self._machine is None:
             send_signal(pid, signal_name)
         else:
-            self._machine.request(SIGNAL_COMMAND, pid, signal_name)
+            self._machine.request("send_signal", pid, signal_name)
 
     def read(self, path: str, offset: int) -> bytes:
         if self._machine is None:

@@ -1,12 +1,8 @@
-"""Single-line parsers for JSON Lines and for the key-value and Jepsen etcd logs that come with Porcupine.
-
-`numbered_lines`, `reader_for` and `read_porcupine` are kept for programs written against earlier releases.
-"""
+"""Parsers and patterns for single lines of JSON Lines, Jepsen's etcd logs and Porcupine's key-value logs."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
 from typing import Any
 
 from labkit.consistency.formats.event_fields import BadInput, Entry, short_json
@@ -29,8 +25,6 @@ OTHER_LOG_LINE = re.compile(r"(?:TRACE|DEBUG|INFO|WARN|ERROR|FATAL)\s+\S+\s+-\s+
 CLIENT_EVENT = re.compile(r"(?<!\S)\w\S*\s+:(?:invoke|ok|fail|info)\s+:\w")
 SEVERAL_EVENTS = "the line continues after its first event; write one event per line"
 MAX_DIGITS = 4000  # by default, int() refuses more than 4300
-
-Reader = Callable[[str], Entry | None]
 
 
 def read_json(line: str) -> Entry:

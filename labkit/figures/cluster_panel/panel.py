@@ -267,9 +267,6 @@ class Panel:
         return ClusterFigure(self.look()).text()
 
 
-# Notebooks of earlier releases import ``panel`` from this package.
-
-
 # -- Refreshing the widget -------------------------------------------------------------------------
 
 

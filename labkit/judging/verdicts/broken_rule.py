@@ -19,5 +19,5 @@ class BrokenRule(NamedTuple):
     """The lines that list the inputs, and the program's reactions."""
     what: str
     expected: str
-    calls: tuple[FormattedStep, ...] = ()
-    """The same steps as records, of which a notebook shows the last few. Without them, it shows `steps`."""
+    calls: tuple[FormattedStep, ...]
+    """The same steps as records, of which a notebook shows the last few."""

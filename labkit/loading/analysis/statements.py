@@ -21,18 +21,6 @@ from labkit.loading.analysis.cell_text import as_python
 from labkit.loading.analysis.def_use import TopLevelStatement, analyse
 from labkit.loading.analysis.statement_kinds import first_line, is_always_loaded
 
-__all__ = [
-    "Parsed",
-    "first_line",
-    "names_defined_by",
-    "names_read_by",
-    "parsed",
-    "rewritten",
-    "statements",
-    "statements_in",
-    "uses",
-]
-
 Located = TypeVar("Located", bound=ast.stmt | ast.expr)
 
 

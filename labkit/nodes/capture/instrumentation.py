@@ -11,8 +11,6 @@ Another is to run one node inside another::
     copy_clock(node, embedded)
     embedded.on_message(source, message)
     add_effects(node, take_effects(embedded))
-
-Published labs also import the functions of ``scorecard`` from here.
 """
 
 from __future__ import annotations

@@ -15,18 +15,6 @@ from labkit.loading.sections import Section
 from labkit.notebook.course.cell_answers import answered_in
 from labkit.notebook.course.cell_kinds import OWN, Cell, exercise_of, kind_of
 
-# Callers and released labs also import the names of the neighbouring modules from here.
-__all__ = [
-    "OWN",
-    "PROGRAM_KINDS",
-    "Cell",
-    "answered_in",
-    "exercise_of",
-    "is_in_program",
-    "kind_of",
-    "program_cells",
-]
-
 PROGRAM_KINDS = ("setup", "given", "ex", OWN)
 
 

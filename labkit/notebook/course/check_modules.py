@@ -33,8 +33,7 @@ def load_modules(
 ) -> dict[str, ModuleType]:
     """Load these files as modules, and return them by name.
 
-    Each file can import `given`, the `known` modules and the other files. `moved` maps the former names of
-    these modules to their current ones.
+    Each file can import `given`, the `known` modules and the other files.
     """
     importable = dict(known or {})
     if given is not None:
@@ -56,7 +55,7 @@ def checks_in(modules: Iterable[ModuleType]) -> list[Check]:
 class Importer:
     """Loads `files`, which are keyed by module name. They can import each other and the `known` modules.
 
-    `moved` maps former module names to current ones. All other imports are left to Python.
+    All other imports are left to Python.
     """
 
     def __init__(self, files: Mapping[str, Path], known: Mapping[str, ModuleType]) -> None:

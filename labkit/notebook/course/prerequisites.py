@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import tomllib
 from collections.abc import Collection, Iterable, Mapping
-from dataclasses import dataclass, field, replace
-from itertools import pairwise
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from labkit.notebook.course.errors import CourseError
@@ -50,18 +49,6 @@ def read_listing(folder: Path) -> Listing:
             f"{path} is invalid ({error}); correct it, or delete it and run labkit lab"
         ) from None
     return listing
-
-
-def read_listings(folders: Mapping[str, Path]) -> dict[str, Listing]:
-    """Read the listing in each folder, and return the listings by lab id.
-
-    Old copies of the course have no ``lab.toml`` files. In that case, each lab requires the previous lab.
-    """
-    listings = {lab_id: read_listing(folder) for lab_id, folder in folders.items()}
-    if not any((folder / LISTING_FILE).exists() for folder in folders.values()):
-        for previous, lab_id in pairwise(sorted(folders)):
-            listings[lab_id] = replace(listings[lab_id], requires=[previous])
-    return listings
 
 
 def _validate(listing: Listing) -> None:

@@ -101,10 +101,8 @@ def _with_failures(report: Outline, button: str) -> Iterator[str]:
     yield from map(_warning, report.first_warnings)
     yield f'<div class="lk-result">{_mark(report.mark)} <b>{escape(report.result)}</b></div>'
     yield _fields(shown)
-    if scenario and scenario.calls:
+    if scenario:
         yield failure.last_steps([("", call) for call in scenario.calls], room)
-    elif scenario:  # from an earlier release of the lab
-        yield _aligned("\n".join(scenario.steps))
     elif report.example:
         yield failure.first_screen(report.example, inf if report.may_scroll else room)
     yield from map(_warning, report.other_warnings)

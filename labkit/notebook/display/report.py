@@ -11,8 +11,6 @@ from labkit.judging.verdicts.explanation import broken_rule
 from labkit.notebook.display.layout import as_text
 from labkit.notebook.display.outline import Outline
 
-__all__ = ["Report", "say", "skipped_milestones"]
-
 
 @dataclass(frozen=True)
 class Report(Outline):

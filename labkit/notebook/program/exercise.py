@@ -8,8 +8,6 @@ Importing ``exercise`` or ``check`` from labkit calls ``record_cells``, which ho
 - So does an experiment that the learner has edited.
 - A type annotation that would raise, such as an undefined name, becomes a string, as it does in a check.
 - Tab and Shift+Tab know the class of ``self`` in an answer.
-
-``current_bundle`` is re-exported for compatibility.
 """
 
 from __future__ import annotations

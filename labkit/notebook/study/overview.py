@@ -17,7 +17,7 @@ from labkit.notebook.course.lab_files import notebooks_of
 from labkit.notebook.course.lab_progress import LabProgress
 from labkit.notebook.course.next_step import suggested_labs
 from labkit.notebook.course.places import Place, places_of
-from labkit.notebook.course.prerequisites import Listing, read_listings
+from labkit.notebook.course.prerequisites import Listing, read_listing
 from labkit.notebook.course.settings import CourseSettings, read_course_settings
 from labkit.notebook.study.progress_record import (
     read_progress_record,
@@ -125,8 +125,7 @@ def read_overview(labs: Sequence[Lab]) -> Overview:
     without_points = {question for question, points in settings.points.items() if not points}
     ungraded = settings.optional_questions | without_points
 
-    listings = read_listings({lab.id: lab.folder for lab in labs})
-    overviews = {lab.id: _read_lab(lab, listings[lab.id], ungraded) for lab in labs}
+    overviews = {lab.id: _read_lab(lab, read_listing(lab.folder), ungraded) for lab in labs}
     progress = {lab_id: overview.progress for lab_id, overview in overviews.items()}
     suggested = [overviews[lab_id] for lab_id in suggested_labs(progress)]
     return Overview(settings, list(overviews.values()), suggested)

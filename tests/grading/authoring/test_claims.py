@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from grading.__main__ import main
-from grading.authoring.build import generated_files as outputs
+from grading.authoring.build import generated_files
 from grading.authoring.claims import FalseClaim, evaluate
 from grading.content.course import CourseLab
 from grading.content.lint import SourceError, read_checked
@@ -30,11 +30,15 @@ def edited(lab: CourseLab, old: str, new: str) -> CourseLab:
 
 
 def test_claims_change_nothing_that_is_built_or_looked_up(lab: CourseLab) -> None:
-    before = outputs(lab), lab.notebooks(solved=True), course_answer(lab.lab, "90.2")
+    before = generated_files(lab), lab.notebooks(solved=True), course_answer(lab.lab, "90.2")
     long_claim = "# %% claim\n" + "assert double\n" * 30
     claimed = edited(lab, "# %% check=90.2", f"{long_claim * 4}\n# %% check=90.2")
     assert len(claimed.parts[0].claims) == 4
-    assert (outputs(claimed), claimed.notebooks(solved=True), course_answer(lab.lab, "90.2")) == before
+    assert (
+        generated_files(claimed),
+        claimed.notebooks(solved=True),
+        course_answer(lab.lab, "90.2"),
+    ) == before
 
 
 CLAIMS = """# %% run

@@ -8,8 +8,7 @@ import pytest
 
 from grading.__main__ import main
 from grading.authoring.attempt import try_answers
-from grading.authoring.build import stale_files as stale
-from grading.authoring.build import verify_notebooks as both_ways
+from grading.authoring.build import stale_files, verify_notebooks
 from grading.authoring.kill_matrix import witnesses
 from grading.content.course import open_lab
 
@@ -24,7 +23,7 @@ def root(tmp_path: Path) -> Path:
 
 def test_a_new_lab_is_built_and_its_checks_classify_its_answers(root: Path) -> None:
     lab = open_lab("05", root)
-    assert stale(lab) == []
+    assert stale_files(lab) == []
     assert list(lab.notebooks()) == ["05_my_museum.ipynb"]
     for name in ("right", "wrong"):
         for path in lab.files(name):
@@ -35,7 +34,7 @@ def test_a_new_lab_is_built_and_its_checks_classify_its_answers(root: Path) -> N
 
 @pytest.mark.slow
 def test_its_notebook_runs_solved_and_as_handed_out(root: Path) -> None:
-    assert list(both_ways(open_lab("05", root))) == []
+    assert list(verify_notebooks(open_lab("05", root))) == []
 
 
 @pytest.mark.parametrize(

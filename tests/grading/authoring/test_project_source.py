@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from grading.authoring.build import stale_files as stale
-from grading.authoring.build import verify_notebooks as both_ways
+from grading.authoring.build import stale_files, verify_notebooks
 from grading.content.course import open_lab
 from grading.content.lint import SourceError
 from grading.teaching.handouts.handout import hand_out
@@ -37,7 +36,11 @@ def test_students_get_the_starter_and_only_the_solved_notebook_has_the_reference
         ["91.1", "91.2"],
     )
     assert project.starter == lab.released["ex-91-1"]
-    assert (lab.points, list(lab.lab.hints()), stale(lab)) == ({"91.1": 4, "91.2": 6}, ["91.1", "91.2"], [])
+    assert (lab.points, list(lab.lab.hints()), stale_files(lab)) == (
+        {"91.1": 4, "91.2": 6},
+        ["91.1", "91.2"],
+        [],
+    )
     assert files_with_the_solution(lab.lab.folder) == []
     assert SECRET in lab.notebooks(solved=True)[f"{NAME}.ipynb"]
     assert course_answer(lab.lab, "91.2") == REFERENCE.strip()
@@ -86,6 +89,6 @@ def test_the_linter_explains_a_mistake_in_the_source(lab, file, old, new, findin
 @pytest.mark.slow
 def test_the_notebook_runs_solved_and_as_handed_out(lab):
     (lab.lab.folder / FILE).write_text("class Server: 'a file that the instructor left here'; x = 1")
-    assert list(both_ways(lab)) == []
+    assert list(verify_notebooks(lab)) == []
     handed_out = (lab.lab.root / "build" / "executed" / "released" / f"{NAME}.ipynb").read_text()
     assert handed_out.count("No result yet: this needs exercise 91.1, which is not written.") == 3

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from grading.authoring.build import stale_files as stale
+from grading.authoring.build import stale_files
 from grading.content.course import open_lab
 from labkit.command.update.revisions import read_revisions
 from labkit.notebook.course.errors import CourseError
@@ -26,7 +26,7 @@ def test_an_unclassified_edit_fails_the_build_and_writes_nothing(edited):
     assert "build 90 --reworded 90.1" in edited.run("build", "90", status=2)
     assert {path: path.read_bytes() for path in before} == before
     with pytest.raises(CourseError, match=r"edited since the last build: 90\.1\n"):
-        stale(open_lab("90", edited.lab.lab.root))
+        stale_files(open_lab("90", edited.lab.lab.root))
 
 
 @pytest.mark.parametrize(("kind", "note"), [("reworded", ""), ("relaxed", ""), ("changed", 'Say "é".')])

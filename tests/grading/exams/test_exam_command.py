@@ -14,8 +14,9 @@ import pytest
 
 from grading.content.course import ROOT
 from grading.exams import paper
+from grading.exams.planning import choose_kinds, eligible
 from grading.exams.printing import marking, pages
-from grading.questions.catalog import KINDS, generate, kinds_of
+from grading.questions.catalog import generate, kinds_of
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.study.question_format import PRACTICE_FILE, Part, read_practice
 from tests.grading.exams.exam_folders import EXAM, SECRET, exam_command, files, seed  # noqa: F401
@@ -122,7 +123,7 @@ def test_practice_questions_are_skipped_until_the_kind_is_exhausted(monkeypatch)
 
 
 def test_versions_have_one_structure_and_only_keys_have_the_answers():
-    versions = paper.draw(paper.plan(CORE, None), 2, seed, [])
+    versions = paper.draw([kind.name for kind in choose_kinds(eligible(CORE), CORE, None)], 2, seed, [])
     shapes = [[(q.kind, q.minutes, [p.points for p in q.parts]) for q in v.questions] for v in versions]
     assert shapes[0] == shapes[1]
     written = pages(versions, "Final", 180)
@@ -146,7 +147,7 @@ def as_html(text):
 
 @pytest.mark.parametrize("duration", [75, 90, 120, 600])
 def test_the_questions_fit_the_duration_and_cover_every_lab(duration):
-    kinds = [KINDS[name] for name in paper.plan(CORE[:7], duration)]
+    kinds = choose_kinds(eligible(CORE[:7]), CORE[:7], duration)
     assert sum(kind.minutes for kind in kinds) <= duration
     assert sorted({kind.lab for kind in kinds}) == CORE[:7]
     assert len(kinds) > 7

@@ -103,7 +103,7 @@ def test_pytest_runs_without_nbval_installed(tmp_path: Path) -> None:
     (tmp_path / "test_one.py").write_text("def test_one(): pass")
     without = "import importlib.util as u, sys; found = u.find_spec; sys.modules['nbval'] = None\n"
     without += "u.find_spec = lambda name, *rest: None if name == 'nbval' else found(name, *rest)\n"
-    without += "import pytest; sys.exit(pytest.main(['-q', '-p', 'grading.pytest_entry', 'test_one.py']))"
+    without += "import pytest; sys.exit(pytest.main(['-q', '-p', 'grading.nbval.entry', 'test_one.py']))"
     done = subprocess.run(
         [sys.executable, "-c", without],
         cwd=tmp_path,

@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from grading.untrusted import codec, wire
+from grading.untrusted import base_codec, codec
 from grading.untrusted.codec import Codec, NodeCodec
 from labkit.nodes.message import encode
 from labkit.nodes.plain_data.plain import DECODED_NESTING_MAX, DEPTH_MAX, NotPlainData
@@ -86,10 +86,10 @@ INVALID = {
     "a timestamp": msgpack.Timestamp(1),
     "an unknown class": extension(codec.MESSAGE, "eval", "1"),
     "an enum as a message": extension(codec.MESSAGE, "Role", "leader"),
-    "a message as an enum": extension(codec.ENUM, "Box", "content"),
+    "a message as an enum": extension(base_codec.ENUM, "Box", "content"),
     "a missing field": extension(codec.MESSAGE, "Box"),
     "a field of the wrong type": extension(codec.MESSAGE, "Count", True),
-    "a huge integer": extension(codec.BIG_INT, "f" * 100_000),
+    "a huge integer": extension(base_codec.BIG_INT, "f" * 100_000),
     "an unknown extension": extension(9, "Box", 1),
     "infinity among tuples": [[1, ["a"]], [[float("inf")]]],
     "a map beside a message": [[extension(codec.MESSAGE, "Count", 1)], [[{}]]],
@@ -105,7 +105,7 @@ def test_invalid_encodings_are_rejected(name):
         received(Codec(CLASSES), msgpack.packb(INVALID[name]))
 
 
-@pytest.mark.parametrize(("core", "levels"), [(0, 0), (1.5, 0), ([], 1), (extension(codec.SET, [1]), 3)])
+@pytest.mark.parametrize(("core", "levels"), [(0, 0), (1.5, 0), ([], 1), (extension(base_codec.SET, [1]), 3)])
 def test_the_depth_limit_is_exact(core, levels):
     value = core
     for _ in range(DECODED_NESTING_MAX - levels):
@@ -127,13 +127,6 @@ def test_depth_cannot_be_built_up_through_the_cache():
 def test_a_subclass_of_a_plain_type_cannot_be_sent():
     with pytest.raises(NotPlainData):
         Codec(CLASSES).pack(type("AlwaysEqual", (int,), {})(3))
-
-
-@given(VALUES)
-def test_the_json_form_of_an_effect_round_trips(value):
-    effects = [("send", "n2", Box(value)), ("save", {"x": value}), ("fact", "key", value)]
-    expected = wire.Expected(CLASSES, {"n2"}, set())
-    assert wire.read_effects(list(map(wire.write_effect, effects)), expected) == effects
 
 
 @pytest.mark.parametrize("text", ["nan", "inf", "-inf"])

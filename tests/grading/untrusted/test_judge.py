@@ -13,6 +13,10 @@ from grading.__main__ import main
 from grading.authoring.answers import AnswersError, read_answers
 from grading.content.course import CourseLab
 from grading.untrusted import wire
+from grading.untrusted.codec import Codec
+from grading.untrusted.json_lines import from_line
+from grading.untrusted.reply_validation import Expected, read_effects
+from grading.untrusted.stand_ins import read_classes
 from labkit.nodes.message import message
 from tests.testkit.tiny import copy_course
 
@@ -22,43 +26,41 @@ class Ping:
     count: int
 
 
-EXPECTED = wire.Expected({"Ping": Ping}, frozenset({"n1", "n2"}), {3})
+EXPECTED = Expected(frozenset({"n1", "n2"}), {3}, Codec({"Ping": Ping}).checked)
 
 VALID_EFFECTS = {
-    "send": (["send", "n2", {"message": ["Ping", 1]}], ("send", "n2", Ping(1))),
-    "save": (["save", [["term", 1], ["log", [1, "x"]]]], ("save", {"term": 1, "log": (1, "x")})),
+    "send": (["send", "n2", Ping(1)], ("send", "n2", Ping(1))),
+    "save": (["save", [["term", 1], ["log", (1, "x")]]], ("save", {"term": 1, "log": (1, "x")})),
     "save under a long name": (["save", [["x" * 200, 1]]], ("save", {"x" * 200: 1})),  # as in a local check
     "set_timer": (["set_timer", "t", 0, 5], ("set_timer", "t", 0, 5)),
     "ok": (["ok", 3, None], ("ok", 3, None)),
-    "fact": (["fact", ["leader of term", 1], "n1"], ("fact", ("leader of term", 1), "n1")),
+    "fact": (["fact", ("leader of term", 1), "n1"], ("fact", ("leader of term", 1), "n1")),
     "print": (["print", "bell \x07, escape \x1b[2J"], ("print", "bell \\x07, escape \\x1b[2J")),
 }
 
 INVALID_EFFECTS = [
     None, "send", {}, [], [["send"]], ["send", "n2"], ["vote", 1], ["sync", 1], [1, 2, 3],
-    ["send", "n9", {"message": ["Ping", 1]}], ["send", "n2", 5], ["send", 2, {"message": []}],
-    ["send", "n2", {"message": ["Ping", "one"]}], ["send", "n2", {"message": ["Ping"]}],
-    ["send", "n2", {"message": ["Pong", 1]}], ["send", "n2", {"message": ["Ping", True]}],
-    ["send", "n2", {"pickle": "gASVAA=="}], ["send", "n2", {"message": [["Ping"], 1]}],
+    ["send", "n9", Ping(1)], ["send", "n2", 5], ["send", 2, Ping(1)],
+    ["send", "n2", {"message": ["Ping", 1]}], ["send", "n2", ("Ping", 1)], ["send", "n2", b"pickle"],
     ["set_timer", "t", -1, 5], ["set_timer", "t", 5, 4], ["set_timer", "t", True, 5],
     ["set_timer", "t", 0, 1 << 60], ["set_timer", "t", 0.5, 1], ["set_timer", {"a": 1}, 0, 1],
     ["ok", 4, None], ["ok", True, None], ["ok", "3", None], ["fail", 3.0], ["info", None],
     ["save", {"term": 1}], ["save", [["term"]]], ["save", [[1, 2]]],
-    ["fact", 1], ["fact", {"float": "nan"}, 1], ["fact", 1.5, 1], ["print", 5], ["error", None],
-    ["fact", {"int": "0x" + "f" * 5000}, 1], ["fact", {"set": [{}]}, 1],
+    ["fact", 1], ["fact", float("nan"), 1], ["fact", [1], 1], ["print", 5], ["error", None],
+    ["fact", 1, ({},)], ["ok", 3, {}], ["save", [["term", {}]]], ["cancel_timer", {}],
 ]  # fmt: skip
 
 
 @pytest.mark.parametrize("name", VALID_EFFECTS)
 def test_a_well_formed_effect_is_accepted(name: str) -> None:
     raw, effect = VALID_EFFECTS[name]
-    assert wire.read_effects([raw], EXPECTED) == [effect]
+    assert read_effects([raw], EXPECTED) == [effect]
 
 
 @pytest.mark.parametrize("raw", INVALID_EFFECTS, ids=repr)
 def test_a_malformed_effect_is_rejected_with_a_one_line_message(raw: Any) -> None:
     with pytest.raises(ValueError, match=r"^(answered|gave) ") as refused:
-        wire.read_effects([raw], EXPECTED)
+        read_effects([raw], EXPECTED)
     assert "\n" not in str(refused.value)
 
 
@@ -70,7 +72,7 @@ def test_a_malformed_effect_is_rejected_with_a_one_line_message(raw: Any) -> Non
 )  # fmt: skip
 def test_a_line_that_is_not_a_json_object_is_rejected(line: bytes) -> None:
     with pytest.raises(ValueError):  # noqa: PT011  whatever json or unicode says
-        wire.from_line(line)
+        from_line(line)
 
 
 @pytest.mark.parametrize(
@@ -83,7 +85,7 @@ def test_a_line_that_is_not_a_json_object_is_rejected(line: bytes) -> None:
 )  # fmt: skip
 def test_invalid_class_descriptions_are_rejected(raw: Any) -> None:
     with pytest.raises(ValueError, match=r"named|described|gave"):
-        wire.read_classes(raw, {})
+        read_classes(raw, {})
 
 
 def test_the_grader_imports_no_pickle_module() -> None:
@@ -188,6 +190,6 @@ def test_a_missing_answers_file_is_rejected(lab: CourseLab, tmp_path: Path) -> N
 
 
 def test_a_message_or_enum_class_may_have_a_private_name():
-    classes = wire.read_classes({"_Ack": ["message", ["term"]], "_Role": ["enum", [["LEADER", 1]]]}, {})
+    classes = read_classes({"_Ack": ["message", ["term"]], "_Role": ["enum", [["LEADER", 1]]]}, {})
     assert repr(classes["_Ack"](3)) == "_Ack(term=3)"
     assert classes["_Role"].LEADER.value == 1

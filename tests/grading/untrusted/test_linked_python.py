@@ -47,7 +47,7 @@ def test_a_link_exposes_neither_its_neighbours_nor_a_hidden_folder(tmp_path, mon
     monkeypatch.setattr(sys, "executable", str(tmp_path / "bin/python"))
     monkeypatch.setattr(sys, "prefix", str(tmp_path / "linked"))
     find = ["/usr/bin/find", "-L", str(tmp_path), "-type", "f", "-printf", "%P "]
-    with sandbox.hiding(tmp_path / "linked/grades"), sandbox.forbidding() as rules:
+    with sandbox.hiding(tmp_path / "linked/grades"), sandbox.open_seccomp_filter() as rules:
         command = sandbox.sandboxed(find, tmp_path / "scratch", rules.fileno())
         found = subprocess.check_output(command, pass_fds=[rules.fileno()], text=True)
     assert sorted(found.split()) == ["bin/python", "linked/library", "venv/library"]

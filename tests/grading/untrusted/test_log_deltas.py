@@ -6,9 +6,10 @@ import random
 
 import pytest
 
-from grading.untrusted import log_deltas, wire
+from grading.untrusted import log_deltas
 from grading.untrusted.codec import Codec, NodeCodec
 from grading.untrusted.log_deltas import compressed, expanded
+from grading.untrusted.reply_validation import Expected, read_effects
 from labkit.nodes.message import encode
 from tests.grading.untrusted.codec_classes import CLASSES, Box
 
@@ -16,7 +17,7 @@ from tests.grading.untrusted.codec_classes import CLASSES, Box
 def received(effects, logs):
     judge = Codec(CLASSES)
     raw = judge.unpack(NodeCodec(CLASSES).pack(effects))
-    return expanded(wire.read_effects(raw, wire.Expected(CLASSES, (), (), judge.checked)), logs)
+    return expanded(read_effects(raw, Expected((), (), judge.checked)), logs)
 
 
 @pytest.mark.parametrize("seed", range(5))

@@ -17,11 +17,11 @@ from pathlib import Path
 
 import pytest
 
+from labkit import panel
 from labkit.cluster import Cluster, ClusterError
 from labkit.cluster.host.machine import start_time
 from labkit.cluster.processes.process import ProcessDied
 from labkit.cluster.processes.session import _is_abandoned, _name, _root, session
-from labkit.figures import panel
 from labkit.notebook.recorded_cluster import Recorded
 from tests.testkit import cluster_programs as p
 from tests.testkit.cluster_runs import heard, make, wait

@@ -10,7 +10,7 @@ from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.trace import Trace
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.formatted_step import FormattedStep
-from labkit.reports.legacy_text import sendings
+from tests.testkit.legacy_steps import sendings
 
 
 @message

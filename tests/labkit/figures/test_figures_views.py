@@ -33,8 +33,8 @@ from labkit.figures.theme import (
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.formatted_step import FormattedStep
-from labkit.reports.legacy_text import sendings
 from tests.browser.elections import Put, cluster
+from tests.testkit.legacy_steps import sendings
 
 needs_node = pytest.mark.skipif(shutil.which("node") is None, reason="needs node")
 VIEWS = {

@@ -9,9 +9,9 @@ from labkit.nodes.schedule_step import ScheduleStep
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.formatted_step import FormattedStep
 from labkit.reports.formatting import as_words, changes
-from labkit.reports.legacy_text import sendings
 from labkit.state.declaration import Snapshot
 from labkit.state.text import brief
+from tests.testkit.legacy_steps import sendings
 
 
 @message
@@ -84,10 +84,6 @@ def test_the_text_shows_each_step_with_its_effects_and_then_its_state():
 def test_only_the_changed_keys_of_a_map_are_listed():
     before, after = Snapshot({"log": {"a": 1, "b": 2}}), Snapshot({"log": {"a": 1, "b": 3, "c": 4}})
     assert changes(before, after) == (("log['b']", "2", "3"), ("log['c']", "None", "4"))
-
-
-def test_identical_messages_are_grouped():
-    assert sendings([("n2", Vote(1, "n1")), ("n3", Vote(1, "n1"))]) == ("sends n2, n3 Vote(1, 'n1')",)
 
 
 def test_a_long_value_is_truncated_in_the_middle():

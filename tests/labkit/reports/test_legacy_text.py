@@ -7,12 +7,13 @@ import pytest
 from labkit.loading.cell_loading import omission_warning
 from labkit.loading.sections import run_text
 from labkit.mistakes import blocking
-from labkit.nodes.exception_text import OMISSION, read_exception
+from labkit.nodes.exception_text import BLOCKED_CALL, OMISSION, read_exception
 from labkit.nodes.node import Node
 from labkit.nodes.system import System
 from labkit.nodes.tracebacks import explain, origin
-from labkit.reports.legacy_text import Sending, read_result, sendings
+from labkit.reports.legacy_text import Sending, read_result
 from labkit.runs.schedules.world import World
+from tests.testkit.legacy_steps import sendings
 
 
 @pytest.mark.parametrize("prefix", ["", "n1 raised ", "n1 failed: ", "cell 3: "])
@@ -31,7 +32,7 @@ def test_a_message_without_a_traceback_has_no_origin() -> None:
 def test_a_blocking_call_is_recognized() -> None:
     with pytest.raises(blocking.BlockingCall) as raised, blocking.forbidden():
         blocking.guarded_time.sleep(0)
-    assert re.findall(blocking.BLOCKED_CALL, explain(raised.value)) == ["sleep()"]
+    assert re.findall(BLOCKED_CALL, explain(raised.value)) == ["sleep()"]
 
 
 def test_a_skipped_statement_is_recognized() -> None:

@@ -13,9 +13,10 @@ from labkit.nodes.program import LocalProgram
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.formatted_step import FormattedStep
-from labkit.reports.legacy_text import Sending, sendings
+from labkit.reports.legacy_text import Sending
 from labkit.runs.simulator.simulation import Simulation
 from labkit.state.text import brief, readable
+from tests.testkit.legacy_steps import sendings
 
 
 @message

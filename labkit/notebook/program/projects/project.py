@@ -33,8 +33,7 @@ from labkit.notebook.course.cell_answers import is_stub
 from labkit.notebook.course.cell_kinds import Cell, kind_of
 from labkit.notebook.course.cells import is_in_program, program_cells
 from labkit.notebook.course.errors import CourseError
-from labkit.notebook.course.lab_contents import PROJECT_FILE as PROJECT_FILE
-from labkit.notebook.course.lab_contents import Lab
+from labkit.notebook.course.lab_contents import PROJECT_FILE, Lab
 from labkit.notebook.program.projects.cell_imports import modules_of_cells
 from labkit.notebook.program.projects.import_statements import imports_in
 from labkit.notebook.program.projects.imports import find_modules

@@ -13,13 +13,11 @@ from dataclasses import replace
 from pathlib import Path
 
 from labkit.notebook.course.cell_kinds import Cell
-from labkit.notebook.program.projects.embedding import embedded_in as embedded_in
-from labkit.notebook.program.projects.embedding import embedded_modules
+from labkit.notebook.program.projects.embedding import embedded_in, embedded_modules
 from labkit.notebook.program.projects.missing_program import explain_missing_program
 from labkit.notebook.program.projects.project import Project
 from labkit.notebook.program.projects.project_code import ProjectCode
-from labkit.notebook.program.projects.student_files import ModuleFiles
-from labkit.notebook.program.projects.student_files import read_file as read_file
+from labkit.notebook.program.projects.student_files import ModuleFiles, read_file
 
 
 def saved_code(

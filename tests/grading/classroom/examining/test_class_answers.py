@@ -5,8 +5,7 @@ from __future__ import annotations
 import pytest
 
 from grading.authoring.attempt import try_answers
-from grading.authoring.build import build
-from grading.authoring.build import verify_notebooks as both_ways
+from grading.authoring.build import build, verify_notebooks
 from grading.authoring.mutants import mutants
 from grading.content.course import open_lab
 from grading.content.lint import SourceError
@@ -135,7 +134,7 @@ def test_a_message_outside_the_solution_block_is_a_lint_error(lab):
 
 @pytest.mark.slow
 def test_the_notebook_runs_solved_and_as_handed_out(lab):
-    assert list(both_ways(lab, "90a_first.ipynb")) == []
+    assert list(verify_notebooks(lab, "90a_first.ipynb")) == []
 
 
 @pytest.mark.slow

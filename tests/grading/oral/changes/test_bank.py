@@ -54,12 +54,6 @@ def test_questions_of_an_earlier_attempt_are_repeated_only_if_no_others_are_left
     assert {*BANK.draw(5, {"92.1"}, "seed", BANK.questions[2:])} > {*BANK.questions[:2]}
 
 
-def test_a_bank_of_an_earlier_release_is_read(tmp_path, capsys):
-    project = CounterProject(tmp_path, capsys)
-    (project.own / "oral.toml").write_text('consequences = { a = "A write is lost." }\n' + VALID)
-    assert len(read_bank(project.open()).questions) == 5
-
-
 @pytest.mark.parametrize(
     ("text", "message"),
     [

@@ -34,7 +34,8 @@ for name in ("http_proxy", "https_proxy", "HTTP_PROXY", "HTTPS_PROXY"):
     os.environ[name] = f"http://127.0.0.1:{{proxy.server_port}}"
 os.environ["no_proxy"] = os.environ["NO_PROXY"] = "127.0.0.1,localhost"
 
-from labkit.cluster import Cluster, ray_start
+from labkit.cluster import Cluster
+from labkit.cluster.processes import ray_start
 from labkit.nodes.system import System
 from tests.testkit.cluster_programs import Beat
 {before}

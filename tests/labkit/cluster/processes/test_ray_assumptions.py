@@ -83,7 +83,7 @@ def test_the_socket_paths_of_ray_have_the_expected_length() -> None:
 
 INHERITED = """
 import os, subprocess, time
-from labkit.cluster import ray_start
+from labkit.cluster.processes import ray_start
 from labkit.cluster.processes.launchers import launcher_for
 from tests.testkit.ray_runs import called, processes
 ray_start.LOCAL_OPTIONS["num_cpus"] = os.cpu_count()
@@ -145,7 +145,7 @@ def test_rays_error_for_a_missing_token_is_explained() -> None:
 
 WITH_A_TPU = """
 import os
-from labkit.cluster import ray_start
+from labkit.cluster.processes import ray_start
 os.environ.update(ray_start.LOCAL_SETTINGS, RAY_AUTH_TOKEN=ray_start.TOKEN)
 from ray._private.accelerators import tpu
 queries = []

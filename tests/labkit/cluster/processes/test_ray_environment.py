@@ -20,7 +20,7 @@ pytestmark = [pytest.mark.ray, pytest.mark.slow]
 UNFINISHED = """
 import os, signal, time
 from pathlib import Path
-from labkit.cluster import ray_start
+from labkit.cluster.processes import ray_start
 from labkit.cluster.host.machine import start_time
 from labkit.cluster.tasks import on_ray
 signal.signal(signal.SIGINT, signal.default_int_handler)

@@ -10,9 +10,9 @@ from labkit.nodes.program import LocalProgram
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.reports.counterexample_summary import SHOWN
 from labkit.reports.formatted_step import FormattedStep
-from labkit.reports.legacy_text import sendings
 from labkit.reports.run_summary import FAULTS
 from labkit.reports.step_listing import listing
+from tests.testkit.legacy_steps import sendings
 
 
 @message

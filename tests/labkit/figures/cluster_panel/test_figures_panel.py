@@ -9,8 +9,9 @@ from xml.etree import ElementTree
 
 import pytest
 
+from labkit import panel
 from labkit.cluster import Cluster
-from labkit.figures import charts, panel
+from labkit.figures import charts
 from labkit.figures.cluster_panel.panel import Panel
 from labkit.figures.theme import INK
 from labkit.figures.vega import V5

@@ -11,7 +11,8 @@ from typing import NamedTuple
 from grading.authoring.edits import apply_edits
 from grading.authoring.source_spans import SourceSpan, SourceText
 from grading.content.course import open_lab
-from labkit.judging.verdict import Trial, run_trial
+from labkit.judging.verdict import run_trial
+from labkit.judging.verdicts.trials import Trial
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.notebook.checking.runner import in_process, run_job
