@@ -42,7 +42,7 @@ Names = str | tuple[str, ...]
 MARK = "answer"
 """The name of the decorator that marks an answer."""
 MARK_MODULES = ("grading.answers", "grading.authoring.answers")
-"""The old and the current import path of this module."""
+"""The paths by which an answers file may name this module. The file is parsed, and never imported."""
 KEYWORDS = {"misconception", "rejected_by", "variant"}
 """The decorator's keyword arguments."""
 
@@ -55,9 +55,9 @@ def answer(
     `misconception` describes a wrong answer's mistake. Definitions with the same `variant` name are combined
     into one answer.
 
-    `rejected_by` names the check that a wrong answer must fail, by its function name or its title. If it is
-    a public check of the exercise, it must be the first failure shown. For an answer that breaks several
-    rules, give a tuple of names: all must fail, and any of them may come first.
+    `rejected_by` names the check that a wrong answer must fail, by its function's name. If it is a public
+    check of the exercise, it must be the first failure shown. For an answer that breaks several rules,
+    give a tuple of names: all must fail, and any of them may come first.
     """
     del exercise, misconception, rejected_by, variant
     return lambda function: function
@@ -102,7 +102,7 @@ class Answer:
     name: str
     exercises: tuple[str, ...]
     rejected_by: str
-    """The first check name or title in the author's ``rejected_by``, or "" for a right answer."""
+    """The first check name in the author's ``rejected_by``, or "" for a right answer."""
     sections: tuple[Section, ...]
     """The source code in named pieces: any shared code, and then one cell for each exercise."""
     rejecting: frozenset[str] = frozenset()
@@ -278,7 +278,7 @@ class _Reader:
 
     def _require_checks(self, call: ast.Call, rejected_by: Names) -> None:
         for name in _names_as_tuple(rejected_by):
-            if not self._lab.check_names_matching(name):
+            if not any(check.name == name for check in self._lab.checks):
                 message = f"no check of lab {self._lab.id} is called {name!r}; use the name of its function"
                 raise self._error(call, message)
 
@@ -298,15 +298,12 @@ class _Reader:
 
         check_names = _names_as_tuple(rejected_by)
         first_check_name = check_names[0] if check_names else ""
-        rejecting = frozenset(
-            check for check_name in check_names for check in self._lab.check_names_matching(check_name)
-        )
         return Answer(
             name,
             exercises=tuple(texts),
             rejected_by=first_check_name,
             sections=tuple(sections),
-            rejecting=rejecting,
+            rejecting=frozenset(check_names),
         )
 
     def _error(self, node: ast.AST, message: str) -> AnswersError:

@@ -3,9 +3,8 @@
 A right answer must pass every check of its exercises. It must also pass the integration checks (such as 9.E),
 which test a notebook's exercises together.
 
-A wrong answer must fail one or more checks, which its author lists by function name or title.
-``answer.rejecting`` has the function names of them all. ``answer.rejected_by`` is only the first entry, as
-the author wrote it, and is "" for a right answer.
+A wrong answer must fail one or more checks, which its author lists by function name.
+``answer.rejecting`` has all of these names. ``answer.rejected_by`` is the first, or "" for a right answer.
 """
 
 from __future__ import annotations

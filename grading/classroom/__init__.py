@@ -16,5 +16,6 @@ Other terms are defined in ``labkit.notebook``, ``labkit.loading``, ``labkit.jud
 Read ``command``, ``class_run`` and ``workers`` first. A submission then passes through ``reading``,
 ``examining`` and ``adjusting``, and ``report`` writes the tables. They build on ``records``,
 ``configuration`` and ``people``. Other commands load the finished grades through ``results``.
+``check_columns`` gives each check its column in ``grades.csv``.
 ``reference_grade`` grades a lab's own solutions.
 """

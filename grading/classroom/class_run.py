@@ -24,7 +24,7 @@ from grading.classroom.adjusting.marks import Marks
 from grading.classroom.adjusting.policy import Policy
 from grading.classroom.examining.grade import Grading
 from grading.classroom.last_run import RunDetails
-from grading.classroom.outcome import Outcome as Outcome
+from grading.classroom.outcome import Outcome
 from grading.classroom.people.identity import Directory, identifiers, read_origin
 from grading.classroom.ray_workers import on_ray
 from grading.classroom.reading import fingerprints
@@ -142,7 +142,7 @@ class ClassRun:
         """Apply the policy to each submission's latest record, and write the grade tables."""
         out = self._worker.grading.out
         template_by_lab: dict[str, Record] = {}  # for the records of students without a submission
-        with open_tables(out, self._settings) as tables:
+        with open_tables(out, self._settings, self._worker.root) as tables:
             for key in sorted(self.store.history):
                 refreshed = self._rescorer.refresh(key)
                 if refreshed is None:

@@ -1,7 +1,7 @@
 """Write the grade tables from the records.
 
 - ``summary.csv`` has a row per record, with a column per question and per item.
-- ``grades.csv`` has a row per record: nbgrader's columns, then one per check. Its headings never change.
+- ``grades.csv`` has a row per record: nbgrader's columns, then one per check. See ``check_columns``.
 - ``checks.csv`` has a row per check.
 - ``grades.json`` has the full records, including failure messages and counterexamples.
 """
@@ -17,11 +17,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Any
 
+from grading.classroom.check_columns import CheckColumns
 from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.records.record import Record
-from grading.classroom.records.record_text import summary
 from grading.classroom.records.safe_output import replacing
-from grading.classroom.records.store import append
 from grading.classroom.table_rows import (
     CHECK_COLUMNS,
     LAST_COLUMNS,
@@ -33,25 +32,16 @@ from grading.classroom.table_rows import (
     summary_row,
 )
 
-__all__ = [
-    "CHECK_COLUMNS",
-    "LAST_COLUMNS",
-    "NBGRADER",
-    "SUMMARY",
-    "append",
-    "open_tables",
-    "question_order",
-    "replacing",
-    "summary",
-]
-
 
 @contextmanager
-def open_tables(out: Path, settings: Settings) -> Iterator[GradeTables]:
-    """Yield tables to add records to. They replace the files in `out` when the block ends normally."""
+def open_tables(out: Path, settings: Settings, root: Path) -> Iterator[GradeTables]:
+    """Yield tables to add records to. They replace the files in `out` when the block ends normally.
+
+    `root` is the course's folder, which has the current titles of the checks.
+    """
     with replacing(out / "grades.json") as json_file, replacing(out / "checks.csv") as checks_file:
         array = _JsonArray(json_file)
-        tables = GradeTables(array, checks_file, settings)
+        tables = GradeTables(array, checks_file, settings, root)
         yield tables
         array.end()
     tables.write_grades(out / "grades.csv")
@@ -61,8 +51,9 @@ def open_tables(out: Path, settings: Settings) -> Iterator[GradeTables]:
 class GradeTables:
     """Streams the two large files, and keeps the rows of the others until all their columns are known."""
 
-    def __init__(self, array: _JsonArray, checks_file: IO[str], settings: Settings) -> None:
+    def __init__(self, array: _JsonArray, checks_file: IO[str], settings: Settings, root: Path) -> None:
         self._settings = settings
+        self._check_columns = CheckColumns(root)
         self._array = array
         self._checks = csv.writer(checks_file)
         self._checks.writerow(CHECK_COLUMNS)
@@ -73,11 +64,12 @@ class GradeTables:
     def add(self, record: Record) -> None:
         """Add a record to all four files."""
         self._array.append(record)
-        self._grades_rows.append(grades_row(record, self._settings))
+        headings = self._check_columns.headings_of(record)
+        self._grades_rows.append(grades_row(record, self._settings, headings))
         items = item_columns(record)
         self._item_headings.update(items)
         self._summary_rows.append(summary_row(record) | items)
-        self._checks.writerows(check_rows(record))
+        self._checks.writerows(check_rows(record, headings))
 
     def write_grades(self, path: Path) -> None:
         rows = self._grades_rows

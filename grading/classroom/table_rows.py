@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from grading.classroom.configuration.course_settings import Settings
@@ -43,10 +43,12 @@ CHECK_COLUMNS = (
 )
 
 
-def grades_row(record: Record, settings: Settings) -> dict[str, Any]:
-    """Return the row for ``grades.csv``: `NBGRADER`, a column per check, and `LAST_COLUMNS`."""
+def grades_row(record: Record, settings: Settings, headings: Sequence[str]) -> dict[str, Any]:
+    """Return the row for ``grades.csv``: `NBGRADER`, the checks under their `headings`, `LAST_COLUMNS`."""
     due = settings.due(lab_of(record))
-    row = nbgrader_row(record, due.isoformat() if due else "") | _points_by_check(record)
+    row = nbgrader_row(record, due.isoformat() if due else "")
+    for heading, (_, check) in zip(headings, checks_of(record), strict=True):
+        row[heading] = check["points"]
     row["adjustment"] = record.get("adjustment", "")
     row["comment"] = "; ".join(comments(record))
     row["flags"] = "; ".join(record["flags"])
@@ -85,15 +87,6 @@ def _split_name(name: str) -> tuple[str, str]:
     return first, last
 
 
-def _points_by_check(record: Record) -> dict[str, float]:
-    """Return the points by column. Checks with the same title share one."""
-    points: dict[str, float] = {}
-    for question, check in checks_of(record):
-        column = check.get("column", f"{question} {check['title']}")
-        points[column] = points.get(column, 0) + check["points"]
-    return points
-
-
 def summary_row(record: Record) -> dict[str, Any]:
     """Return the row for ``summary.csv``: `SUMMARY`, and a column per question."""
     row = {
@@ -122,8 +115,8 @@ def item_columns(record: Record) -> dict[str, Any]:
     return columns
 
 
-def check_rows(record: Record) -> Iterator[list[Any]]:
+def check_rows(record: Record, headings: Sequence[str]) -> Iterator[list[Any]]:
     """Yield a row of ``checks.csv`` for each check, with the `CHECK_COLUMNS`."""
-    for question, check in checks_of(record):
-        result = check["title"], check["status"], check["points"], check["max"], check.get("column", "")
+    for heading, (question, check) in zip(headings, checks_of(record), strict=True):
+        result = check["title"], check["status"], check["points"], check["max"], heading
         yield [as_text(value) for value in (record["student"], record["assignment"], question, *result)]

@@ -335,19 +335,6 @@ class CourseLab:
         """The points of each question, counting only the public checks."""
         return _points_by_exercise(check for check in self.checks if check.name in self.public)
 
-    def check_names_matching(self, key: str) -> frozenset[str]:
-        """Return the function names of the checks that `key` refers to.
-
-        `key` is tried as a function name, as an original title (``first_titles``), then as a current title.
-        """
-        by_name = [check.name for check in self.checks if check.name == key]
-        by_title = [check.name for check in self.checks if check.title == key]
-        return frozenset(by_name or by_title)
-
-    def column(self, check: Check) -> str:
-        """Return the name of a check's column in ``grades.csv``."""
-        return f"{check.exercise} {check.title}"
-
 
 def open_lab(id: str, root: Path = ROOT) -> CourseLab:
     """Return the lab with this number. Raises CourseError if a folder is missing, or two labs have it."""

@@ -22,9 +22,9 @@ def find_submissions(folder: Path, labs: Iterable[CourseLab], only: str = "") ->
     return [read_submission(location, by_id.get(location.lab)) for location in locations]
 
 
-def write_views(records: Iterable[Record], out: Path, settings: Settings) -> None:
+def write_views(records: Iterable[Record], out: Path, settings: Settings, root: Path = ROOT) -> None:
     """Write ``grades.json`` and the CSV tables of `records` to `out`."""
-    with open_tables(out, settings) as tables:
+    with open_tables(out, settings, root) as tables:
         for record in records:
             tables.add(record)
 

@@ -64,12 +64,13 @@ class Scorer:
     def _question_result(
         self, lab: CourseLab, verdicts: Iterable[Verdict], earns_points: bool
     ) -> QuestionResult:
-        # Rank the checks for the student's feedback, but store them in the order of the gradebook's columns.
+        # Rank the checks for the student's feedback, but store them in the order of their definitions.
         checks = [
             self._check_result(lab, verdict, rank)
             for rank, verdict in enumerate(safety_first(list(verdicts)))
         ]
-        checks.sort(key=lambda check: [each.name for each in lab.checks].index(check["name"]))
+        names = [check.name for check in lab.checks]
+        checks.sort(key=lambda check: names.index(check["name"]))
         for check in checks:
             if check["status"] == "passed" and not earns_points:
                 check.update({"points": 0.0, "what": NO_CREDIT})
@@ -91,7 +92,6 @@ class Scorer:
             "source": check.source,  # a citation for the rule that is checked
             "points": maximum if verdict.passed else 0.0,
             "max": maximum,
-            "column": lab.column(check),
         }
 
         if verdict.status == "failed":

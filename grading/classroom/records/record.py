@@ -15,7 +15,9 @@ class CheckResult(TypedDict):
     """The verdict of one check."""
 
     name: str
+    """The name of the check's function, which identifies it within its lab."""
     title: str
+    """The check's title at the time of grading."""
     public: bool
     """Whether students can run the check themselves."""
     status: str
@@ -26,8 +28,6 @@ class CheckResult(TypedDict):
     """A citation for the property that is checked, or ""."""
     points: float
     max: float
-    column: NotRequired[str]
-    """The check's heading in ``grades.csv``."""
     rank: NotRequired[int]
     """A failure's position in the feedback, which shows the most specific failure first."""
     rule: NotRequired[str]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import csv
 import json
 import random
 import shutil
@@ -319,14 +318,6 @@ def test_an_untracked_file_is_left_out_even_if_the_code_quotes_its_folders_name(
 def test_a_handout_prints_the_total_of_a_lab_that_is_not_adapted(course, settings, total):
     (course.folder / "course.toml").write_text(settings)
     assert f"Lab 90 has {total} points." in course.run("handout", "handout")
-
-
-def test_checks_with_one_title_add_up_in_their_column(course):
-    course.append(HIDDEN, PASSING_CHECK.format("doubles_again"))
-    course.submit()
-    course.grade()
-    (row,) = csv.DictReader(course.read("../grades/grades.csv").splitlines())
-    assert float(row["90.2 double is twice"]) == 4
 
 
 @pytest.mark.parametrize(

@@ -132,7 +132,7 @@ def adds(program):
 
 SILENT = """
 
-@answer("90.1", misconception="silence", rejected_by="it adds")
+@answer("90.1", misconception="silence", rejected_by="adds")
 def on_add(self, source, request): ...
 """
 
