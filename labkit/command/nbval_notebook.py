@@ -24,6 +24,7 @@ from nbval.plugin import IPyNbFile, NbCellError, find_comment_markers, find_meta
 from labkit.command.nbval_items import CourseCell, CourseCheck
 from labkit.command.nbval_kernel import KernelDied, run_quietly, start_kernel
 from labkit.command.nbval_outputs import IGNORE_OUTPUT_TAG, varying_cells
+from labkit.loading.renamed import with_current_imports
 from labkit.notebook.course.cell_kinds import OWN, Cell, exercise_of, kind_of
 from labkit.notebook.course.cells import is_in_program
 from labkit.notebook.program.earlier_cells import used_answers
@@ -93,7 +94,8 @@ class CourseNotebook(IPyNbFile):  # type: ignore[misc]  # nbval has no type anno
 
         count = cell_json.get("execution_count")
         outputs = _saved_outputs(cell_json) if count is not None else []
-        node = nbformat.from_dict({"source": cell.source, "execution_count": count, "outputs": outputs})
+        source = with_current_imports(cell.source)
+        node = nbformat.from_dict({"source": source, "execution_count": count, "outputs": outputs})
 
         self._name_counts[name] += 1
         if self._name_counts[name] > 1:  # xdist would run only the first item with a name

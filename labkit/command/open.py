@@ -1,7 +1,7 @@
 """``labkit lab [FOLDER]``: copy or update the course in a folder, and open it in JupyterLab.
 
-The course is copied from `source`, the installed course or a handout, to `folder`. If its labs need a newer
-labkit than the installed one, nothing is copied.
+The course is copied from `source`, the installed course or a handout, to `folder`. If its labs are too old
+or too new for the installed labkit, nothing is copied.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from labkit.notebook.course.lab import lab_around, lab_at
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.lab_files import notebooks_of
 from labkit.notebook.course.location import COURSE, PACKED, course_around, renamed_course
-from labkit.notebook.course.minimum_kit import kit_problem
+from labkit.notebook.course.minimum_kit import kit_problem, lab_problem
 
 ROUTINE_NOTICES_MAX = 10
 """The maximum number of routine update messages to print. The rest are summarized as a count."""
@@ -70,8 +70,9 @@ def _prepare_course(source: Path, folder: Path, *, downgrade: bool) -> None:
         print(f"{folder} has labs from another course, so it is opened without an update.", flush=True)
     else:
         _copy_or_update(source, folder, downgrade=downgrade)
+        return
 
-    if problem := kit_problem(folder):  # the folder may have newer labs than the source
+    if problem := kit_problem(folder):
         print(problem, flush=True)
 
 
@@ -81,7 +82,8 @@ def _copy_only(source: Path, folder: Path, *, downgrade: bool) -> None:
     if is_clone(folder):
         raise CourseError(f"{folder} is a clone. To update it, run: git pull")
     _copy_or_update(source, folder, downgrade=downgrade)
-    print(kit_problem(folder) or f"Open {folder / 'labs'} in your editor, with the kernel {sys.executable}")
+    if not kit_problem(folder):  # otherwise the update has said what to do
+        print(f"Open {folder / 'labs'} in your editor, with the kernel {sys.executable}")
 
 
 def _reset_notebook(source: Path, folder: Path, notebook: Path, *, downgrade: bool) -> None:
@@ -90,6 +92,8 @@ def _reset_notebook(source: Path, folder: Path, notebook: Path, *, downgrade: bo
     if is_clone(folder):
         raise CourseError(f"{folder} is a clone. To reset the notebook, run: git restore {notebook}")
     _copy_or_update(source, folder, downgrade=downgrade)
+    if kit_problem(folder):  # the update has said what to do
+        raise CourseError(f"{notebook.name} was not replaced.")
     print(renew(source, folder, notebook))
 
 
@@ -116,6 +120,8 @@ def _apart_from_handout(folder: Path, source: Path) -> Path:
 
 def _open_standalone(lab: Lab, options: Sequence[str]) -> int:
     print(f"{lab.folder} is a copy of lab {lab.id} outside the course, so it is opened without an update.")
+    if problem := lab_problem(lab.folder, course=None):
+        print(problem, flush=True)
     first_notebook = next((path.name for path in notebooks_of(lab.id, lab.folder)), "")
     return _open(lab.folder, options, first_notebook)
 

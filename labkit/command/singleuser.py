@@ -31,7 +31,6 @@ from labkit.command.update.notices import Notice
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import has_record
 from labkit.notebook.course.location import COURSE
-from labkit.notebook.course.minimum_kit import kit_problem
 
 SHARED_HUB_SETTINGS = Path(__file__).with_name("shared_hub_settings")
 """A Jupyter config directory that only enables the course's server extensions."""
@@ -118,8 +117,6 @@ def update_course(folder: Path) -> list[Notice]:
     try:
         for notice in checked_update(course_source(), folder):
             notices.append(notice)  # one at a time, to keep the notices that precede an error
-        if problem := kit_problem(folder):
-            notices.append(Notice(problem))
     except CourseError as error:
         notices.append(Notice(str(error)))
     except OSError as error:

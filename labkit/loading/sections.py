@@ -16,6 +16,7 @@ from typing import Any
 from labkit.interpreter.source_files import file_name, label_of
 from labkit.loading.analysis.statements import parsed, statements
 from labkit.loading.annotations import compile_statements
+from labkit.loading.renamed import with_current_imports
 
 REFERENCE = "reference solution"
 """The name prefix of sections whose source lines must never appear in a traceback."""
@@ -23,10 +24,13 @@ REFERENCE = "reference solution"
 
 @dataclass(frozen=True, slots=True)
 class Section:
-    """One cell or file of a program. `name` is its file name in tracebacks."""
+    """One cell or file of a program. `name` is its file name in tracebacks. Old imports are migrated."""
 
     name: str
     source: str
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "source", with_current_imports(self.source))
 
     @property
     def is_reference(self) -> bool:

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from pathlib import Path
 
-from grading.teaching.handouts.handout_changes import FileChange
+from grading.teaching.handouts.handout_changes import FileChange, lab_ids
 from grading.teaching.handouts.handout_fingerprints import fingerprint, released_cells
 from grading.teaching.handouts.handout_source import CLONE, PACKAGE_FILE, HandoutSource, stored_source
 from grading.teaching.handouts.withheld_hints import PLACEHOLDER
@@ -19,6 +19,7 @@ from labkit.command.update.record import is_newer, read_record
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import lab_folders
 from labkit.notebook.course.lab_contents import HINTS_FILE
+from labkit.notebook.course.minimum_kit import has_old_labs
 
 PUBLISHED = Path(__file__).with_name("published_files.txt")
 """Early releases recorded no source. This lists the digests of their files, to recognize unedited ones."""
@@ -55,6 +56,21 @@ def require_no_conflict(
     elif previous_source == PACKAGE_FILE and replaced:
         _require_new_version(folder, previous_version, version, replaced)
         _require_known_cells(stage, folder, replaced)
+
+
+def require_current_labs(stage: Path, folder: Path) -> None:
+    """Raise HandoutConflict if the handout would keep a lab that is too old for the kit that it declares.
+
+    An update replaces every lab that the course has, so this concerns only labs from another source.
+    """
+    staged = lab_ids(stage)
+    kept = [f"labs/{path.name}" for path in lab_folders(folder) if path.name[:2] not in staged]
+    if kept and has_old_labs(folder):
+        raise HandoutConflict(
+            f"The handout in {folder} has labs for an older labkit that this course lacks: "
+            f"{', '.join(kept)}. Nothing was changed. Run the command from a course that has their "
+            "current version, or move them out of the handout."
+        )
 
 
 def _require_same_source(

@@ -1,7 +1,7 @@
 """Build the next version of a handout in `stage`, and update the handout from there.
 
-Each version has a *declaration*: the file that states the oldest labkit that it works with. The instructor is
-told when students must upgrade.
+Each version has a *declaration*: the file that states the interface version of the kit that built it. The
+instructor is told when students must upgrade.
 """
 
 from __future__ import annotations
@@ -17,17 +17,21 @@ from grading.classroom.configuration.hint_policy import HintPolicy
 from grading.content.course import CourseLab
 from grading.teaching.handouts import handout_settings, withheld_hints
 from grading.teaching.handouts.handout_changes import find_changes, lab_ids
-from grading.teaching.handouts.handout_conflicts import require_no_conflict
+from grading.teaching.handouts.handout_conflicts import require_current_labs, require_no_conflict
 from grading.teaching.handouts.handout_pages import adapt_pages, link_warnings
 from grading.teaching.handouts.handout_setting_notes import add_setting_notes
 from grading.teaching.handouts.handout_solutions import write_solutions
 from grading.teaching.handouts.handout_source import HandoutSource, source_of, store_source, stored_source
-from labkit.command.update import files
-from labkit.command.update.folder import installed_version, require_kit_for, update
-from labkit.command.update.record import is_newer, read_record
+from labkit.command.update.folder import installed_version, update
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import HANDOUT, lab_folders
-from labkit.notebook.course.minimum_kit import ALL_LABS, DECLARATION, minimum_kit
+from labkit.notebook.course.minimum_kit import (
+    DECLARATION,
+    INTERFACE_VERSION,
+    DamagedDeclaration,
+    declaration_text,
+    minimum_kit,
+)
 
 MARKER_TEXT = "This course comes from an instructor's handout, and only a newer handout updates it.\n"
 """The content of the file ``HANDOUT``, whose presence identifies a folder as a handout."""
@@ -83,6 +87,7 @@ def _fill_stage(stage: Path, plan: HandoutPlan) -> None:
         if plan.solutions[lab_id]:
             write_solutions(lab, plan.solutions[lab_id], stage)
     (stage / HANDOUT).write_text(MARKER_TEXT, encoding="utf-8")
+    (stage / DECLARATION).write_text(declaration_text(), encoding="utf-8")
 
 
 def _publish(
@@ -92,11 +97,10 @@ def _publish(
 
     `source` identifies the clone or package that the labs come from.
     """
-    declare(stage, folder)  # the oldest version of labkit that students may use
+    require_current_labs(stage, folder)
     changes = list(find_changes(stage, folder))
     if not replace:
         require_no_conflict(stage, folder, source, installed_version(), changes)
-    require_kit_for(stage)
 
     # Report and save these before updating the files, so that an interrupted update cannot lose them.
     if stored_source(folder) not in (None, source):
@@ -104,62 +108,33 @@ def _publish(
     if changes:
         yield "Changes to labs that were already handed out:"
         yield from map(str, changes)
-    yield from report(stage, folder)
+    yield _required_kit_notice(folder)
     withheld_hints.store_policy(folder, hints)
     store_source(folder, source)
     is_existing_handout = bool(lab_folders(folder))
-    if is_existing_handout:
-        store(stage, folder)
-        if handout_settings.copy_if_changed(stage, folder):
-            yield handout_settings.CHANGED_NOTICE
+    if is_existing_handout and handout_settings.copy_if_changed(stage, folder):
+        yield handout_settings.CHANGED_NOTICE
 
     notices = list(update(stage, folder, installed_version(), downgrade=replace))
     yield from (notice.text for notice in notices if not notice.routine)
 
 
-# -- The minimum version of labkit -----------------------------------------------------------------
-
-
-def declare(stage: Path, folder: Path) -> None:
-    """Reduce the course's declaration in `stage` to one version, for the labs that the handout will have."""
-    try:
-        minimum = minimum_kit(stage)
-    except ValueError as error:
-        raise CourseError(f"The course's {DECLARATION} is damaged. Restore it from Git.") from error
-    keeps_other_labs = bool(lab_ids(folder) - lab_ids(stage))
-    if keeps_other_labs:
-        minimum = max(minimum, _declared_version(folder))  # fixed-width versions sort correctly as text
-    if minimum:
-        (stage / DECLARATION).write_text(f'{ALL_LABS} = "{minimum}"\n', encoding="utf-8")
-
-
-def store(stage: Path, folder: Path) -> None:
-    """Write the declaration to the handout. An update would keep a damaged one, as if it were an edit."""
-    if (stage / DECLARATION).exists():
-        files.write(folder / DECLARATION, (stage / DECLARATION).read_bytes())
-
-
-def report(stage: Path, folder: Path) -> Iterator[str]:
-    """Name the kit that `stage` needs, and warn if an older one was enough for the handout in `folder`."""
-    minimum = minimum_kit(stage)
-    if not minimum:
-        return
-    previous = _declared_version(folder) or read_record(folder).version
-    may_have_risen = not previous or is_newer(minimum, previous)
+def _required_kit_notice(folder: Path) -> str:
+    """Name the kit that students need, and warn if an older one was enough for the handout in `folder`."""
     is_existing_handout = bool(lab_ids(folder))
-    if is_existing_handout and may_have_risen:
-        yield (
-            f"Warning: students must upgrade to labkit {minimum} or newer before they use this handout. "
-            "Tell them, and give them the Git URL or labkit wheel of this version: an older kit may copy the "
-            "labs without a warning, and then fail to check them. On the course's hub, hub start upgrades it."
+    if is_existing_handout and _declared_version(folder) < INTERFACE_VERSION:
+        return (
+            f"Warning: students must upgrade to labkit {INTERFACE_VERSION} or newer before they use this "
+            "handout. Tell them, and give them the Git URL or labkit wheel of this version: an older kit may "
+            "copy the labs without a warning, and then fail to check them. On the course's hub, hub start "
+            "upgrades it."
         )
-    else:
-        yield f"Students need labkit {minimum} or newer."
+    return f"Students need labkit {INTERFACE_VERSION} or newer."
 
 
 def _declared_version(folder: Path) -> str:
     """Return the handout's minimum version, or "" if its declaration is missing or damaged."""
     try:
         return minimum_kit(folder)
-    except ValueError:
+    except DamagedDeclaration:
         return ""

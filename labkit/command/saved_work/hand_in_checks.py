@@ -34,6 +34,7 @@ from labkit.command.saved_work.saved import SavedNotebook, should_fail_by_questi
 from labkit.judging.verdicts.causes import main_cause
 from labkit.loading.analysis.selection import select
 from labkit.loading.analysis.statements import parsed, rewritten
+from labkit.loading.renamed import with_current_imports
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.notebook.checking import workers
 from labkit.notebook.checking.runner import every_check
@@ -189,7 +190,7 @@ def _question_warnings(checked: _CheckedQuestion, stored_answers: Mapping[str, A
     is_project = bool(file.program)
     if checked.counts_as_pass or is_project or question not in stored_answers:
         return warnings
-    if stored_answers[question]["source"].strip() != file.answers.get(question):
+    if stored_answers[question]["source"].strip() != with_current_imports(file.answers.get(question, "")):
         warnings.append(f"A different answer to {question} passed earlier. Is {file.path.name} saved?")
     return warnings
 

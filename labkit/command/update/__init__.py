@@ -17,4 +17,5 @@ Reading order:
 3. ``merge`` is the three-way merge. ``origins`` recognises the released cells, and ``placement`` positions
    the cells that the learner added.
 4. ``outdated`` and ``revisions`` decide which changes the learner needs to know about.
+5. ``old_imports`` migrates the imports in the learner's cells and files.
 """

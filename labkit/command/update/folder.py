@@ -28,7 +28,7 @@ from labkit.command.update.unreleased import files_to_restore, lab_of
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import RECORD
 from labkit.notebook.course.location import installed_course
-from labkit.notebook.course.minimum_kit import kit_problem
+from labkit.notebook.course.minimum_kit import has_old_labs, kit_problem
 from labkit.notebook.program.progress_file import locked
 
 
@@ -49,10 +49,19 @@ def require_kit_for(course: Path) -> None:
 def update(course: Path, folder: Path, version: str, *, downgrade: bool = False) -> Iterator[Notice]:
     """Create or update the learner's copy of `course` in `folder`, yielding notices as the work proceeds.
 
-    `version` is the version of `course`. A full disk, or too old a labkit, raises CourseError. Any other
-    write error raises OSError during the first copy; during an update, it is reported and the file skipped.
+    `version` is the version of `course`. A full disk, or a `course` that this kit cannot run, raises
+    CourseError. Any other write error raises OSError during the first copy; during an update, it is reported
+    and the file skipped. If the kit still cannot run the labs in `folder`, the last notice says so.
     """
     require_kit_for(course)
+    needs_new_handout = must_keep_handout(course, folder) and has_old_labs(folder)
+    if not needs_new_handout:
+        yield from _update_files(course, folder, version, downgrade)
+    if problem := kit_problem(folder):
+        yield Notice(problem)
+
+
+def _update_files(course: Path, folder: Path, version: str, downgrade: bool) -> Iterator[Notice]:
     is_new = not (folder / "labs").exists()
     sources = _files_to_copy(course, folder)
     if must_keep_handout(course, folder):
@@ -114,9 +123,8 @@ def renew(course: Path, folder: Path, notebook: Path) -> str:
 def _files_to_copy(course: Path, folder: Path) -> dict[str, Path]:
     """Return the files to copy, by relative path.
 
-    These are the course's files for learners (``learners_files``), plus *repairs*. When a learner switched to
-    a handout, older versions of labkit deleted the code of the labs that it omits, and left their notebooks.
-    A repair restores that code from the installed course.
+    These are the course's files for learners (``learners_files``), plus *repairs*: the labs that a handout
+    omits come from the installed course if the learner's copies of them are incomplete or too old.
     """
     if must_keep_handout(course, folder):  # only repair: `folder` is from a handout, and `course` is not
         delivered_labs = {lab_of(name) for name in read_record(folder).delivered}
@@ -124,6 +132,8 @@ def _files_to_copy(course: Path, folder: Path) -> dict[str, Path]:
     sources = learners_files(course)
     if is_handout(course):
         handout_labs = set(map(lab_of, sources))
-        repairs = files_to_restore(learners_files(installed_course()), folder, apart_from=handout_labs)
+        repairs = files_to_restore(
+            learners_files(installed_course()), folder, apart_from=handout_labs, are_old=has_old_labs(folder)
+        )
         sources |= {name: path for name, path in repairs.items() if name not in sources}
     return sources

@@ -4,6 +4,7 @@
 - Any other file is replaced by its new version. If the learner has edited it, it is first saved as, for
   example, ``checks.py.old``.
 - A file that the course no longer has is deleted, unless it is a notebook or was edited.
+- In the learner's own Python files, old imports are replaced after a backup.
 
 A file that matches none of its digests in the update record was edited by the learner. These digests,
 computed by ``digest_of``, are in ``record.known``. ``record.delivered`` has only the digest of each file's
@@ -16,7 +17,8 @@ The new release is in the directory `course`, and may be a handout that omits so
 from __future__ import annotations
 
 import errno
-from collections.abc import Callable, Iterable, Iterator, Mapping
+import os
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from pathlib import Path, PurePosixPath
 
@@ -28,15 +30,17 @@ from labkit.command.update.course_files import (
     must_keep_handout,
 )
 from labkit.command.update.notebook_plan import ReleasedNotebook
-from labkit.command.update.notebooks import update_notebook
+from labkit.command.update.notebooks import back_up, update_notebook
 from labkit.command.update.notes import lab_of_notes
 from labkit.command.update.notices import Notice
+from labkit.command.update.old_imports import migrated_file, python_files, renames_for
 from labkit.command.update.record import WHOLE_FILE, UpdateRecord, early_digests, is_newer, read_record
 from labkit.command.update.unreleased import lab_of
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.notebook.course.cell_digests import digest_of
 from labkit.notebook.course.folder import RECORD, lab_folders
 from labkit.notebook.course.lab_files import CHECKS
+from labkit.notebook.course.minimum_kit import DECLARATION
 
 BACKUPS = Path(".labkit", "backups")
 NAMES_MAX = 3
@@ -71,6 +75,8 @@ class FolderUpdate:
         self.record: UpdateRecord = read_record(folder)
         self.early_digests = early_digests()
         """The file digests of early releases, for folders without a record."""
+        self.obsolete = obsolete_files(course, folder, self._received_names() - sources.keys(), sources)
+        """The names of the files that the course no longer has."""
         self._failed_by_cause: dict[str, list[str]] = {}
 
     def run(self) -> Iterator[Notice]:
@@ -85,18 +91,33 @@ class FolderUpdate:
         # Save the new digests first, so that after a crash, updated files are not mistaken for edited ones.
         self._record_release()
 
-        obsolete = obsolete_files(self.course, self.folder, self.record.known.keys() - self.sources.keys())
-
+        declaration = DECLARATION.as_posix()
         for name in self.sources:
-            with self._collecting_failure(name):
-                yield from self._deliver(name)
-        for name in obsolete:
+            if name != declaration:
+                with self._collecting_failure(name):
+                    yield from self._deliver(name)
+        for name in self.obsolete:
             with self._collecting_failure(name):
                 yield from self._retire(name)
+        yield from self._migrate_own_files()
+        # The declaration vouches for the labs, so it is written only after all of them have been updated.
+        if declaration in self.sources and not self._failed_by_cause:
+            with self._collecting_failure(declaration):
+                self._declare(declaration)
 
         for cause, names in self._failed_by_cause.items():
             yield _failure_notice(names, cause)
         self.record.save(self.folder)
+
+    def _received_names(self) -> set[str]:
+        """Return the files on record, and the unedited modules that an early release copied without one."""
+        unrecorded = [
+            name for name in self.early_digests.keys() - self.record.known.keys() if name.endswith(".py")
+        ]
+        readable = [
+            name for name in unrecorded if name not in self.sources and os.access(self.folder / name, os.R_OK)
+        ]
+        return {*self.record.known, *(name for name in readable if not self._is_edited(name))}
 
     @contextmanager
     def _collecting_failure(self, name: str) -> Iterator[None]:
@@ -141,7 +162,10 @@ class FolderUpdate:
             backup = self.folder / BACKUPS / name
             files.remove_leftovers(backup)
             recorded = self.record.known[name]
-            yield from update_notebook(notebook, target, backup.parent, recorded, downgrade=self.downgrade)
+            renames = self._renames(str(PurePosixPath(name).parent))
+            yield from update_notebook(
+                notebook, target, backup.parent, recorded, renames, downgrade=self.downgrade
+            )
         elif target.read_bytes() != content:
             yield from self._replace_file(name, content)
         self.record.delivered[name] = digest_of(content)
@@ -159,15 +183,70 @@ class FolderUpdate:
             )
         files.write(target, content)
 
+    def _declare(self, name: str) -> None:
+        """Copy the course's declaration. It is never the learner's work, so a damaged one is replaced."""
+        content = self.sources[name].read_bytes()
+        target = self.folder / name
+        files.remove_leftovers(target)
+        if not target.is_file() or target.read_bytes() != content:
+            files.write(target, content)
+        self.record.delivered[name] = digest_of(content)
+
     def _retire(self, name: str) -> Iterator[Notice]:
         """Deal with a file that is no longer part of the course, and take it out of the record."""
-        new_name = None
-        if new_name and not (self.folder / new_name).is_file():
-            return  # the new file could not be written, so the next update tries again
         if (self.folder / name).is_file():
-            yield from remove_file(self.folder, name, new_name, self._is_edited)
-        del self.record.known[name]
+            yield from self._remove(name)
+        self.record.known.pop(name, None)
         self.record.delivered.pop(name, None)
+
+    def _remove(self, name: str) -> Iterator[Notice]:
+        """Remove an obsolete file without losing the learner's work.
+
+        - An edited file that would still be loaded as checks is saved under another name.
+        - Any other edited file, and any notebook, stays in place.
+        - Everything else is deleted.
+        """
+        target = self.folder / name
+        if is_loaded_as_checks(name) and self._is_edited(name):
+            copy = files.copy_aside(target)
+            yield Notice(
+                f"{name} is no longer part of the course. Yours is saved as {copy.name}; "
+                "copy over any changes that you still need."
+            )
+            target.unlink()
+        elif name.endswith(".ipynb") or self._is_edited(name):
+            yield Notice(f"{name} is no longer part of the course. It was kept; delete it when you like.")
+        else:
+            target.unlink()
+            with suppress(OSError):  # rmdir fails unless the folder is now empty
+                target.parent.rmdir()
+
+    def _migrate_own_files(self) -> Iterator[Notice]:
+        """Replace the old imports in the learner's own Python files, in the labs that are being updated."""
+        labs = {"/".join(name.split("/")[:2]) for name in self.sources if lab_of(name)}
+        for lab in sorted(labs):
+            renames = self._renames(lab)
+            for path in python_files(self.folder / lab):
+                name = path.relative_to(self.folder).as_posix()
+                if name not in self.sources and os.access(path, os.R_OK):
+                    with self._collecting_failure(name):
+                        yield from self._migrate_file(name, renames)
+
+    def _migrate_file(self, name: str, renames: Mapping[str, str]) -> Iterator[Notice]:
+        target = self.folder / name
+        content = target.read_bytes()
+        migrated = migrated_file(content, renames)
+        if migrated != content:
+            backups = (self.folder / BACKUPS / name).parent
+            back_up(target, content, backups)
+            files.write(target, migrated)
+            yield Notice(f"{name}: old imports were replaced. The previous version is in {backups}.")
+
+    def _renames(self, lab: str) -> dict[str, str]:
+        """Return the old imports to migrate in the folder `lab`, such as "labs/09_raft"."""
+        return renames_for(
+            lab, self.sources, lambda name: name not in self.obsolete and os.path.exists(self.folder / name)
+        )
 
     def _is_edited(self, name: str) -> bool:
         """Whether a file differs from every released version, in more than its line endings."""
@@ -188,59 +267,40 @@ def _failure_notice(names: list[str], cause: str) -> Notice:
     )
 
 
-# -- Removing files that the course has dropped or moved -------------------------------------------
+# -- Removing files that the course has dropped ----------------------------------------------------
 
 
-def obsolete_files(course: Path, folder: Path, absent_names: Iterable[str]) -> list[str]:
-    """Return the files to remove among `absent_names`, which `folder` once received but `course` lacks."""
+def obsolete_files(
+    course: Path, folder: Path, absent_names: Iterable[str], sources: Collection[str]
+) -> list[str]:
+    """Return the files to remove among `absent_names`, which `folder` once received but `sources` lacks."""
     if must_keep_handout(course, folder):  # the full course must not replace a class's handout
         return []
     absent = [name for name in sorted(absent_names) if not SYSTEM_FILES.search(name)]
-    return _without_omitted_labs(absent, course, folder) if is_handout(course) else absent
+    return _without_omitted_labs(absent, course, folder, sources) if is_handout(course) else absent
 
 
-def _without_omitted_labs(names: list[str], handout: Path, folder: Path) -> list[str]:
-    """Filter out the files of the labs that the handout omits, so that the learner keeps those labs."""
+def _without_omitted_labs(
+    names: list[str], handout: Path, folder: Path, sources: Collection[str]
+) -> list[str]:
+    """Filter out the files of the labs that the handout omits, so that the learner keeps those labs.
+
+    If such a lab is updated from the installed course, only its obsolete modules are removed.
+    """
     handout_labs = _lab_ids(handout)
     omitted_labs = _lab_ids(folder) - handout_labs
-    updated = [name for name in names if lab_of(name) in handout_labs or lab_of(name) == _NO_LAB]
+    copied_labs = set(map(lab_of, sources))
+    updated = [
+        name
+        for name in names
+        if lab_of(name) in {*handout_labs, _NO_LAB} or (lab_of(name) in copied_labs and name.endswith(".py"))
+    ]
     # A lab's notes, such as "labs/notes/09_raft.md", are outside its folder, so they need their own test.
     return [name for name in updated if lab_of_notes(name) not in omitted_labs]
 
 
 def _lab_ids(directory: Path) -> set[str]:
     return {lab_folder.name[:2] for lab_folder in lab_folders(directory)}  # "09" for "09_raft"
-
-
-def remove_file(
-    folder: Path, name: str, new_name: str | None, is_edited: Callable[[str], bool]
-) -> Iterator[Notice]:
-    """Remove an obsolete file without losing the learner's work, and yield any notice for the learner.
-
-    - An edited file that would shadow or duplicate the new code is saved under another name.
-    - Any other edited file, and any notebook, stays in place.
-    - Everything else is deleted.
-
-    `new_name` is None unless the file has moved. ``is_edited(name)`` says whether the learner changed it.
-    """
-    target = folder / name
-    would_interfere = bool(new_name) or is_loaded_as_checks(name)  # every module in checks/ is loaded
-    if would_interfere and is_edited(name):
-        copy = files.copy_aside(target)
-        reason = f"has moved to {new_name}" if new_name else "is no longer part of the course"
-        yield Notice(
-            f"{name} {reason}. Yours is saved as {copy.name}; copy over any changes that you still need."
-        )
-        target.unlink()
-    elif name.endswith(".ipynb") or is_edited(name):
-        yield Notice(f"{name} is no longer part of the course. It was kept; delete it when you like.")
-    else:
-        target.unlink()
-        with suppress(OSError):  # rmdir fails unless the folder is now empty
-            target.parent.rmdir()
-
-
-# -- Finding moved files ---------------------------------------------------------------------------
 
 
 def is_loaded_as_checks(name: str) -> bool:

@@ -54,12 +54,19 @@ SENTENCES = {
 
 
 def update_notebook(
-    release: ReleasedNotebook, target: Path, backups: Path, recorded: Digests, *, downgrade: bool
+    release: ReleasedNotebook,
+    target: Path,
+    backups: Path,
+    recorded: Digests,
+    renames: Mapping[str, str],
+    *,
+    downgrade: bool,
 ) -> Iterator[Notice]:
     """Merge `release` into the learner's file `target`, after copying that into the folder `backups`.
 
-    `recorded` has the digests of the cell versions that updates may have written to this notebook. With
-    `downgrade`, the release may be older than the notebook. `target` is written only if it must change.
+    `recorded` has the digests of the cell versions that updates may have written to this notebook.
+    `renames` has the old imports to migrate. With `downgrade`, the release may be older than the notebook.
+    `target` is written only if it must change.
     """
     modified_ns = target.stat().st_mtime_ns
     try:
@@ -70,14 +77,14 @@ def update_notebook(
     content = target.read_bytes()
     notebook = json.loads(content)
 
-    plan = plan_update(target, old_cells, read_stamp(notebook), release, recorded)
+    plan = plan_update(target, old_cells, read_stamp(notebook), release, recorded, renames)
     if not plan.is_needed():
         return
     if refusal := plan.reason_not_to_write(downgrade=downgrade):
         yield Notice(refusal)
         return
 
-    _back_up(target, content, backups)
+    back_up(target, content, backups)
     if plan.outdated.cells or plan.stamp.outdated:  # outdated now, or after the previous update
         write_changes(target, backups, plan.outdated.cells, plan.outdated.changes)
     updated = _updated_content(notebook, release, plan.merged, plan.outdated)
@@ -91,7 +98,7 @@ def update_notebook(
 def _describe_update(plan: NotebookPlan) -> Iterator[Notice]:
     target = plan.target
     release = plan.release
-    yield summary_notice(target, plan.merged, plan.outdated.to_report)
+    yield summary_notice(target, plan.merged, plan.outdated.to_report, plan.migrated_count)
     yield from conflict_notices(target, plan.outdated.to_report)
     yield from unmatched_cell_notices(target.name, plan.old_cells, plan.merged)
     exercises = answered_elsewhere(
@@ -101,7 +108,7 @@ def _describe_update(plan: NotebookPlan) -> Iterator[Notice]:
         yield replaced_stub_notice(target.name, exercises)
 
 
-def _back_up(path: Path, content: bytes, backups: Path) -> None:
+def back_up(path: Path, content: bytes, backups: Path) -> None:
     """Save a file's `content` in the folder `backups`, under a name that depends on the content."""
     short_digest = digest_of(content)[:8]
     files.write(backups / f"{path.stem}-{short_digest}{path.suffix}", content, like=path)
@@ -127,7 +134,7 @@ def write_changes(
     content = changes_text(target.name, {cell.id: cell.source for cell in outdated}, changes).encode()
     old = page.read_bytes() if page.is_file() else None
     if old is not None and old != content:
-        _back_up(page, old, backups)
+        back_up(page, old, backups)
     if not outdated:
         page.unlink(missing_ok=True)
     elif old != content:
@@ -137,10 +144,12 @@ def write_changes(
 # -- Notices for the learner -----------------------------------------------------------------------
 
 
-def summary_notice(target: Path, merged: Merged, conflicts: Mapping[str, str]) -> Notice:
+def summary_notice(target: Path, merged: Merged, conflicts: Mapping[str, str], migrated_count: int) -> Notice:
     """Count the changed cells, and name the exercises that were only reworded."""
     ids_by_action = {"updated": merged.updated, "added": merged.added, "removed": merged.removed}
     counts = [f"{counted(len(ids), 'cell')} {action}" for action, ids in ids_by_action.items() if ids]
+    if migrated_count:
+        counts.append(f"old imports replaced in {counted(migrated_count, 'cell')}")
     summary = ", ".join(counts) or "updated"
     if reworded := _exercises_with_change(conflicts, REWORDED):
         summary += (

@@ -1,8 +1,8 @@
-"""Restore missing files of labs that are in a student's folder but not in the instructor's handout.
+"""Keep the labs working that are in a student's folder but not in the instructor's handout.
 
-A student who ran ``labkit lab`` before switching to a handout still has those labs. Earlier versions of the
-updater deleted their code and kept only the notebooks, so an update copies the code from the installed course
-again.
+A student who ran ``labkit lab`` before switching to a handout still has those labs. An update copies them
+from the installed course again if they are too old for the kit, or if files are missing: earlier versions of
+the updater deleted their code and kept only the notebooks.
 """
 
 from __future__ import annotations
@@ -27,11 +27,12 @@ def lab_of(name: str) -> str:
 
 
 def files_to_restore(
-    installed: Mapping[str, Path], folder: Path, *, apart_from: Collection[str]
+    installed: Mapping[str, Path], folder: Path, *, apart_from: Collection[str], are_old: bool = False
 ) -> dict[str, Path]:
     """Return the entries of `installed` that belong to labs with missing files in `folder`.
 
-    `installed` maps names such as "labs/09_raft/given.py" to their paths in the installed course.
+    `installed` maps names such as "labs/09_raft/given.py" to their paths in the installed course. If the
+    folder's labs `are_old`, each of them counts as incomplete, and gets its current notes too.
 
     Missing notebooks do not count, and the lab ids in `apart_from` are skipped. If an incomplete lab builds
     on an earlier lab that also has missing files, the earlier lab is included too. So are the missing
@@ -45,13 +46,13 @@ def files_to_restore(
     while pending:
         lab_id = pending.pop()
         lab_files = unvisited_labs.pop(lab_id, {})
-        if _is_incomplete(folder, lab_files):
+        if are_old or _is_incomplete(folder, lab_files):
             to_copy |= lab_files
             pending.extend(_prerequisite_labs(lab_files.values()))
 
     notebooks = [path.read_text(encoding="utf-8") for path in to_copy.values() if path.suffix == ".ipynb"]
     for name in notes_for(notebooks, installed):
-        if not os.path.lexists(folder / name):
+        if are_old or not os.path.lexists(folder / name):
             to_copy[name] = installed[name]
     return dict(sorted(to_copy.items()))
 

@@ -39,7 +39,7 @@ from labkit.notebook.course.location import (
     is_in_package,
 )
 from labkit.notebook.course.merge_conflicts import first_marker
-from labkit.notebook.course.minimum_kit import upgrade_message
+from labkit.notebook.course.minimum_kit import KitMismatch, lab_problem
 from labkit.notebook.course.state_folder import create_state_folder
 
 PROJECT_FILE = "project.json"
@@ -62,7 +62,7 @@ class Lab:
 
         This is ``given.py``, followed by the files of later notebooks, such as ``given_b_log.py``.
         """
-        self._require_recent_kit()
+        self.require_matching_kit()
         texts = {path.name: path.read_text(encoding="utf-8") for path in self.files("given")}
         for name, text in texts.items():
             conflict_line = first_marker(text)
@@ -129,15 +129,14 @@ class Lab:
 
     def load_checks_modules(self, given: types.ModuleType | None) -> dict[str, types.ModuleType]:
         """Load the modules that define the public checks, and return them by name."""
-        self._require_recent_kit()
+        self.require_matching_kit()
         with _reporting_damaged_checks(self.folder, self.remedy):
             return load_modules(self.files(CHECKS), given)
 
-    def _require_recent_kit(self) -> None:
-        """Raise CourseError if the lab needs a newer kit."""
-        with suppress(ValueError):  # ``labkit lab`` reports a damaged version file; the checks may still work
-            if problem := upgrade_message(self.root, self.id):
-                raise CourseError(problem)
+    def require_matching_kit(self) -> None:
+        """Raise KitMismatch if the lab is too old or too new for this kit."""
+        if problem := lab_problem(self.folder, None if self.is_standalone else self.root):
+            raise KitMismatch(problem)
 
     def files(self, name: str) -> list[Path]:
         """Return the lab's files of one kind: for "given", ``given.py``, ``given_b_log.py`` and so on."""

@@ -1,72 +1,149 @@
-"""Read the oldest kit that a copy of the course declares that it needs, and compare it with this kit.
+"""Decide whether this kit can run a copy of the labs, and say what to do if it cannot.
 
-A student may receive newer labs without having upgraded the kit.
+A course *declares* the interface version that its labs were written for. A handout declares that of the kit
+that built it. The kit runs the versions from ``OLDEST_INTERFACE`` to ``INTERFACE_VERSION``.
+
+A declaration says nothing about a lab that was copied out of its course, or that an update could not replace.
+Such a lab runs if the kit has everything that its code imports.
 """
 
 from __future__ import annotations
 
+import ast
 import os
 import re
+import shlex
 import tomllib
+from collections.abc import Iterable
+from contextlib import suppress
+from functools import lru_cache
+from importlib import import_module
+from importlib.util import find_spec
 from pathlib import Path
 
-from labkit.notebook.course.folder import lab_folders
+from labkit.notebook.course.errors import CourseError
+from labkit.notebook.course.folder import HANDOUT, has_record, lab_folders
+from labkit.notebook.course.lab_files import CHECKS, files_of
+from labkit.notebook.course.location import installed_course
 
-DECLARATION = Path("labs", ".minimum_kit.toml")
-ALL_LABS = "all"
-SUPPORTED = "2027.01.03.0922"
-"""The highest minimum that this kit meets. docs/releasing.md says when to raise it.
+INTERFACE_VERSION = "2027.01.04.2300"
+"""The version of the interface that this kit offers to labs. docs/releasing.md says when to raise it.
 
 The package's version cannot replace it. That version is stale in a clone after ``git pull``, and too high in
 a fork with later commits or in a copy without Git history.
 """
+OLDEST_INTERFACE = "2027.01.04.2300"
+"""The first interface version. Earlier labs import names that the kit no longer has."""
+DECLARATION = Path("labs", ".minimum_kit.toml")
 VERSION = re.compile(r"[0-9]{4}\.[0-9]{2}\.[0-9]{2}\.[0-9]{4}")
-"""Every part has a fixed width, so that versions can be compared as strings."""
+"""Every part has a fixed width, so that versions can be compared as strings. Installed kits require this."""
 
 
-def minimum_kit(course: Path, lab: str = "") -> str:
-    """Return the minimum kit of one lab, or of all the labs in `course`, or "" if none is declared.
+class DamagedDeclaration(CourseError):
+    """Raised if a course's declaration cannot be read."""
 
-    Raise ValueError if the declaration is damaged.
-    """
+
+class KitMismatch(CourseError):
+    """Raised if a lab is too old or too new for this kit."""
+
+    def _render_traceback_(self) -> list[str]:
+        """Make IPython show only the message, because the learner's code is not at fault."""
+        return [str(self)]
+
+
+def declaration_text() -> str:
+    """Return the content of the file ``DECLARATION`` for labs that this kit has built."""
+    return f'all = "{INTERFACE_VERSION}"\n'
+
+
+def minimum_kit(course: Path) -> str:
+    """Return the interface version that `course` declares, or "" if it has no declaration."""
     path = course / DECLARATION
     if not os.path.exists(path):
         return ""
     try:
-        declared = tomllib.loads(path.read_text(encoding="utf-8-sig"))
+        version = str(tomllib.loads(path.read_text(encoding="utf-8-sig")).get("all"))
     except (OSError, ValueError, RecursionError) as error:
-        raise ValueError(f"{path} is damaged or unreadable ({error}).") from error
+        raise DamagedDeclaration(f"{path} is damaged or unreadable ({error}).") from error
+    if not VERSION.fullmatch(version):
+        raise DamagedDeclaration(f'{path} is damaged: expected the line all = "YYYY.MM.DD.HHMM".')
+    return version
 
-    labs = [lab] if lab else [folder.name[:2] for folder in lab_folders(course)]
-    versions = [str(declared.get(ALL_LABS))]
-    versions += [str(declared[lab_id]) for lab_id in labs if lab_id in declared]
-    if not all(map(VERSION.fullmatch, versions)):
-        raise ValueError(f'{path} is damaged: expected lines of the form {ALL_LABS} = "YYYY.MM.DD.HHMM".')
-    return max(versions)
+
+def has_old_labs(course: Path) -> bool:
+    """Whether the labs in `course` were written before ``OLDEST_INTERFACE``."""
+    try:
+        declared = minimum_kit(course)
+    except DamagedDeclaration:
+        return False
+    if declared:
+        return declared < OLDEST_INTERFACE
+    if os.path.exists(course / HANDOUT):  # every later handout has a declaration
+        return True
+    return any(map(missing_import, lab_folders(course)))
 
 
 def kit_problem(course: Path) -> str:
-    """Return why this kit may not run the labs in `course` and what to do, or "" if it runs them."""
+    """Return why this kit cannot run the labs in `course` and what to do, or "" if it can."""
     try:
-        return upgrade_message(course)
-    except ValueError as error:
+        return _version_problem(course)
+    except DamagedDeclaration as error:
         return (
             f"{error} It says which labkit the labs need. If it is in a handout, ask your instructor for a "
-            "new one. If it is in your own course folder, delete it."
+            "new one. If it is in your own course folder, an update restores it."
         )
 
 
-def upgrade_message(course: Path, lab: str = "") -> str:
-    """Return how to upgrade if this kit is older than ``minimum_kit(course, lab)``, or else ""."""
-    minimum = minimum_kit(course, lab)
-    if minimum <= SUPPORTED:
+def lab_problem(folder: Path, course: Path | None) -> str:
+    """Like ``kit_problem``, for the lab in `folder`. `course` is None if the lab is standalone."""
+    if course:
+        with suppress(DamagedDeclaration):  # ``labkit lab`` reports it, and the checks may still work
+            if problem := _version_problem(course):
+                return problem
+        if (installed_course() / "labs" / folder.name).is_dir():  # every update replaces these labs
+            return ""
+    missing = missing_import(folder)
+    if not missing:
         return ""
-    problem = f"The labs in {course} need labkit {minimum} or newer, and your labkit has older code."
-    return f"{problem} {_how_to_upgrade()}"
+    problem = f"The lab in {folder} was written for another version of labkit ({missing}). Your work is safe."
+    if course:
+        return f"{problem} {_how_to_get_a_handout()}"
+    return (
+        f"{problem} Run labkit lab outside this folder, with --from HANDOUT if your class has a handout. "
+        "Copy your notebooks and own files to this lab's folder in that course, and repeat the command."
+    )
+
+
+def _version_problem(course: Path) -> str:
+    if has_old_labs(course):
+        problem = f"The labs in {course} were written for an older labkit, and cannot run on this one."
+        return f"{problem} Your work is safe. {_how_to_update(course)}"
+    minimum = minimum_kit(course)
+    if minimum > INTERFACE_VERSION:
+        problem = f"The labs in {course} need labkit {minimum} or newer, and your labkit has older code."
+        return f"{problem} {_how_to_upgrade()}"
+    return ""
+
+
+# -- What to do ------------------------------------------------------------------------------------
+
+
+def _how_to_update(course: Path) -> str:
+    if os.path.exists(course / HANDOUT):
+        return _how_to_get_a_handout()
+    if os.path.exists(course / "grading" / "__main__.py") and not has_record(course):
+        return "To update them, run git pull in that folder."
+    return f"To update them, run: labkit lab {shlex.quote(str(course))}"
+
+
+def _how_to_get_a_handout() -> str:
+    if _is_on_hub():
+        return "Ask your instructor for a new handout on this hub, then restart your server."
+    return "Ask your instructor for a new handout, then run: labkit lab --from HANDOUT"
 
 
 def _how_to_upgrade() -> str:
-    if "JUPYTERHUB_API_URL" in os.environ:
+    if _is_on_hub():
         return "Ask your instructor to upgrade labkit on this hub, then restart your server."
     clone = Path(__file__).resolve().parents[3]
     if (clone / ".git").exists():
@@ -76,3 +153,42 @@ def _how_to_upgrade() -> str:
         "unrelated). Run pip install SOURCE, uv tool install --reinstall SOURCE or "
         "pipx install --force SOURCE, whichever you used before. Then repeat this command."
     )
+
+
+def _is_on_hub() -> bool:
+    return "JUPYTERHUB_API_URL" in os.environ
+
+
+# -- Labs that no declaration covers ---------------------------------------------------------------
+
+
+def missing_import(lab_folder: Path) -> str:
+    """Describe the first import from the kit that fails in a lab's given code or checks, or return ""."""
+    for path in [*files_of(lab_folder, "given"), *files_of(lab_folder, CHECKS)]:
+        with suppress(OSError, SyntaxError, ValueError):  # loading the lab reports a damaged file
+            for module, name in _kit_imports(path.read_bytes()):
+                if not _kit_has(module, name):
+                    return f"{path.relative_to(lab_folder).as_posix()} imports {module}.{name}"
+    return ""
+
+
+@lru_cache(maxsize=512)
+def _kit_imports(source: bytes) -> Iterable[tuple[str, str]]:
+    """Return the module and the name of each top-level ``from labkit... import`` in a file."""
+    return tuple(
+        (statement.module, alias.name)
+        for statement in ast.parse(source).body
+        if isinstance(statement, ast.ImportFrom) and statement.module and not statement.level
+        if statement.module.partition(".")[0] == "labkit"
+        for alias in statement.names
+    )
+
+
+def _kit_has(module_name: str, name: str) -> bool:
+    try:
+        module = import_module(module_name)
+        # ``dir`` lists a package's lazy exports without importing them.
+        is_defined = name == "*" or name in dir(module) or hasattr(module, name)
+        return is_defined or find_spec(f"{module_name}.{name}") is not None
+    except ModuleNotFoundError as error:
+        return not (error.name or "").startswith("labkit")  # a missing dependency is another problem

@@ -21,7 +21,7 @@ from labkit.loading.annotations import with_safe_annotations
 from labkit.nodes import stops
 from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.errors import CourseError
-from labkit.notebook.course.lab import lab_of
+from labkit.notebook.course.lab import current_lab_id, lab_of, load_lab
 from labkit.notebook.display.shell import GivenFinder, cell_id, notebook_file, notebook_shell
 from labkit.notebook.program.cell_recorder import recorder
 from labkit.notebook.program.current import current_bundle as current_bundle
@@ -37,6 +37,7 @@ def record_cells() -> None:
     shell = notebook_shell()
     if shell is None or getattr(shell, "_labkit_records", False):
         return
+    _require_matching_kit()
     shell._labkit_records = True
     sys.meta_path.append(GivenFinder())
     shell.ast_transformers.append(_SafeAnnotations(shell))
@@ -52,6 +53,15 @@ def record_cells() -> None:
     stops.cell = stops.CellFailures()  # for the cell that is running now
     shell.events.register("pre_run_cell", lambda info: _before_cell(info, shell, pending))
     shell.events.register("post_run_cell", lambda result: _after_cell(result, shell, pending))
+
+
+def _require_matching_kit() -> None:
+    """Stop the first cell if this kit cannot run the notebook's lab, before it fails in ``given.py``."""
+    try:
+        lab = load_lab(current_lab_id())
+    except CourseError:  # the notebook is not in a lab's folder
+        return
+    lab.require_matching_kit()
 
 
 def _is_not_run(exercise_id: str) -> bool:

@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from labkit.interpreter.atomic_file import open_atomic
+from labkit.loading.renamed import with_current_imports
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.location import folder_in_home
 from labkit.notebook.course.strict import is_under_nbgrader
@@ -148,6 +149,10 @@ def _parse(lab: Lab, path: Path) -> tuple[dict[str, Any], list[str]]:
             f"Part of {path} is damaged, so it is ignored: {', '.join(damaged)}. "
             "Everything else is kept. If a result or an answer is missing, run its check again."
         )
+    for answer in stored.get("answers", {}).values():  # so that they match the migrated cells
+        answer["source"] = with_current_imports(answer["source"])
+        if "own" in answer:
+            answer["own"] = [with_current_imports(helper) for helper in answer["own"]]
     return EMPTY | stored, notices
 
 

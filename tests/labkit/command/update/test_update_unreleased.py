@@ -10,6 +10,7 @@ import pytest
 from labkit.command.update import folder as updater
 from labkit.command.update.folder import lay
 from labkit.command.update.record import read_record
+from labkit.notebook.course.minimum_kit import DECLARATION, declaration_text
 from tests.testkit.instructor import write_files
 
 CELL = {"cell_type": "markdown", "id": "text-1", "metadata": {}, "source": "Hello"}
@@ -31,6 +32,8 @@ def folders(tmp_path, monkeypatch):
     labs = lab("01") | lab("02") | lab("03", 'earlier = earlier_lab("02")') | lab("04")
     course = write_files(tmp_path / "course", labs)
     handout = write_files(tmp_path / "handout", lab("01", "# the instructor's") | {"labs/.handout": ""})
+    for source in (course, handout):
+        write_files(source, {DECLARATION: declaration_text()})
     monkeypatch.setattr(updater, "installed_course", lambda: course)
     lay(course, tmp_path / "mine")
     notebook = tmp_path / "mine/labs/03_x/lab.ipynb"

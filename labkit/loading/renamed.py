@@ -1,0 +1,162 @@
+"""Migrate the old imports in a learner's stored code: cells, saved answers, hand-in files and own files.
+
+The kit has no aliases. Instead, ``Section`` applies this migration when code is loaded, and a course update
+writes it into the learner's notebooks and files. A renamed function is imported under its old name, so the
+code that calls it stays as it is, and every line keeps its number.
+
+>>> with_current_imports("from labkit import check, dice  # not from labkit import dice")
+'from labkit import check, seeded_random as dice  # not from labkit import dice'
+
+The source is scanned rather than parsed, because a cell may contain IPython's magics or a syntax error.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
+
+RENAMED = {
+    "labkit.all_orders": "labkit.model_check",
+    "labkit.by_hand": "labkit.node_harness",
+    "labkit.dice": "labkit.seeded_random",
+    "labkit.questions": "labkit.model_based_test",
+    "labkit.explorer": "labkit.runs.schedules.explorer",
+    "labkit.facts": "labkit.nodes.facts",
+    "labkit.models": "labkit.consistency.models",
+    "labkit.nemesis": "labkit.runs.simulator.nemesis",
+    "labkit.network": "labkit.runs.network",
+    "labkit.search": "labkit.runs.model_checker.search",
+    "labkit.workload": "labkit.runs.workload",
+    "labkit.judging.by_hand": "labkit.judging.node_harness",
+    "labkit.judging.by_hand.ByHand": "labkit.judging.node_harness.NodeHarness",
+    "labkit.judging.driver": "labkit.judging.directed.driver",
+    "labkit.judging.goals": "labkit.judging.verdicts.goals",
+    "labkit.judging.sweeps": "labkit.judging.directed.sweeps",
+    "labkit.judging.verdict.Broken": "labkit.CheckViolation",
+    "labkit.runs.explorer": "labkit.runs.schedules.explorer",
+    "labkit.runs.interception": "labkit.runs.simulator.interception",
+    "labkit.runs.nemesis": "labkit.runs.simulator.nemesis",
+    "labkit.runs.search": "labkit.runs.model_checker.search",
+    "labkit.runs.simulation": "labkit.runs.simulator.simulation",
+}
+"""The current dotted name of each module or function that learners may have copied into their own code.
+
+It covers the imports that a released notebook showed, and those that a learner needed to write tests like the
+labs' checks. A current name must never be an old one.
+"""
+STAR_IMPORTED = ("all_orders", "by_hand", "dice", "questions")
+"""The old names that ``from labkit import *`` defined."""
+
+_NOT_CODE = re.compile(
+    r"""
+      \#[^\r\n]*
+    | ^[ \t]*!(?!=)[^\r\n]*                                   # a shell command in a cell
+    | (?P<triple>\"{3}|'{3}) (?:\\.|.)*? (?:(?P=triple)|\Z)
+    | (?P<quote>["']) (?:\\\r\n|\\.|[^\r\n])*? (?:(?P=quote)|(?=[\r\n])|\Z)
+    """,
+    re.VERBOSE | re.DOTALL | re.MULTILINE,
+)
+_SPACE = r"(?:[ \t]|\\\r?\n)"
+_ENTRY = re.compile(r"(?P<name>\w[\w.]*)(?P<alias>[\s\\]+as[\s\\]+\w+)?")
+"""One entry of an import statement, such as ``dice`` or ``dice as rng``."""
+_PLAIN_ENTRY = rf"\w[\w.]*(?:{_SPACE}+as{_SPACE}+\w+)?"
+_ENTRIES = rf"{_PLAIN_ENTRY}(?:{_SPACE}*,{_SPACE}*{_PLAIN_ENTRY})*"
+_IMPORT_OR_DOTTED_NAME = re.compile(
+    rf"""
+      \b(?:from{_SPACE}+(?P<module>[\w.]+){_SPACE}+)?import\b{_SPACE}*
+      (?P<entries>\*|\([\w\s,]*\)|{_ENTRIES})
+    | (?<![\w.])labkit(?:\.\w+)+
+    """,
+    re.VERBOSE,
+)
+
+
+class _Edit(NamedTuple):
+    start: int
+    end: int
+    text: str
+
+
+def with_current_imports(source: str, renamed: Mapping[str, str] = RENAMED) -> str:
+    """Return `source` with the current names in its imports, and in references such as ``labkit.dice``.
+
+    Strings and comments are never changed. `renamed` maps old dotted names to current ones.
+    """
+    if not any(old.partition(".")[0] in source and old.rpartition(".")[2] in source for old in renamed):
+        return source
+    code = _NOT_CODE.sub(lambda text: _blanked(text[0]), source)
+    edits = [
+        edit for found in _IMPORT_OR_DOTTED_NAME.finditer(code) for edit in _edits(found, source, renamed)
+    ]
+    for start, end, text in sorted(edits, reverse=True):
+        source = source[:start] + text + source[end:]
+    return source
+
+
+def _blanked(text: str) -> str:
+    """Replace a comment by spaces, and a string by quotes, so that the code around it keeps its position."""
+    return (" " if text.startswith("#") else '"') * len(text)
+
+
+def _current(dotted: str, renamed: Mapping[str, str]) -> str:
+    """Replace the longest prefix of a dotted name that has been renamed."""
+    prefix = dotted
+    while prefix and prefix not in renamed:
+        prefix = prefix.rpartition(".")[0]
+    return renamed[prefix] + dotted.removeprefix(prefix) if prefix else dotted
+
+
+def _edits(found: re.Match[str], source: str, renamed: Mapping[str, str]) -> Iterator[_Edit]:
+    if not found["entries"]:
+        yield _Edit(*found.span(), _current(found[0], renamed))
+    elif not found["module"]:
+        for entry in _ENTRY.finditer(found.string, *found.span("entries")):
+            old, new = entry["name"], _current(entry["name"], renamed)
+            # ``import labkit.nemesis`` binds ``labkit``, and the references to it are migrated too.
+            needs_alias = new != old and "." not in old and not entry["alias"]
+            yield _Edit(*entry.span("name"), f"{new} as {old}" if needs_alias else new)
+    elif found["entries"] == "*":
+        yield from _star_import_edits(found, renamed)
+    else:
+        yield from _from_import_edits(found, source, renamed)
+
+
+def _star_import_edits(statement: re.Match[str], renamed: Mapping[str, str]) -> Iterator[_Edit]:
+    """Migrate the module. After ``from labkit import *``, import the old functions that the source calls."""
+    yield _Edit(*statement.span("module"), _current(statement["module"], renamed))
+    if statement["module"] != "labkit":
+        return
+    code = statement.string
+    entries = [
+        f"{renamed[f'labkit.{old}'].removeprefix('labkit.')} as {old}"
+        for old in STAR_IMPORTED
+        if re.search(rf"(?<![\w.]){old}\(", code) and not re.search(rf"\b(?:def|as)\s+{old}\b", code)
+    ]
+    if entries:
+        yield _Edit(statement.end(), statement.end(), f"; from labkit import {', '.join(entries)}")
+
+
+def _from_import_edits(statement: re.Match[str], source: str, renamed: Mapping[str, str]) -> Iterator[_Edit]:
+    """Migrate ``from module import a, b``. It is split if its names are now in different modules."""
+    edits = []
+    entries_by_module: dict[str, list[str]] = {}
+    for entry in _ENTRY.finditer(statement.string, *statement.span("entries")):
+        old = entry["name"]
+        module, _, new = _current(f"{statement['module']}.{old}", renamed).rpartition(".")
+        bound = re.findall(r"\w+", entry[0])[-1]
+        entries_by_module.setdefault(module, []).append(new if new == bound else f"{new} as {bound}")
+        if new != old:
+            edits.append(_Edit(*entry.span("name"), new if entry["alias"] else f"{new} as {old}"))
+
+    if len(entries_by_module) <= 1:
+        yield from edits
+        yield from (_Edit(*statement.span("module"), module) for module in entries_by_module)
+        return
+    # The last statement takes over the comments and line breaks, in parentheses.
+    layout = "".join(re.findall(r"[ \t]*#[^\r\n]*|\r?\n", source[statement.start() : statement.end()]))
+    *others, (last_module, last_entries) = (
+        (name, ", ".join(each)) for name, each in entries_by_module.items()
+    )
+    others.append((last_module, f"({last_entries}{layout})" if layout else last_entries))
+    yield _Edit(*statement.span(), "; ".join(f"from {name} import {entries}" for name, entries in others))
