@@ -32,6 +32,7 @@ from labkit.command.nbval_items import CourseCell, CourseCheck, Unreadable, Unre
 from labkit.command.nbval_notebook import CourseNotebook
 from labkit.command.nbval_outputs import names_read
 from labkit.loading.analysis.statements import parsed
+from labkit.loading.renamed import with_current_imports
 from labkit.notebook.course.cell_digests import cell_digest
 from labkit.notebook.course.cell_kinds import Cell, kind_of, lab_in
 from labkit.notebook.course.cells import PROGRAM_KINDS, is_in_program
@@ -247,7 +248,7 @@ def _extract_project_files(folder: Path, cells: Sequence[Cell], main_file: str) 
         files[main_file] = program
     # The byte order mark makes labkit read each file as UTF-8 even if it declares another encoding.
     for name, text in files.items():
-        (folder / name).write_text(text, encoding="utf-8-sig", errors="replace")
+        (folder / name).write_text(with_current_imports(text), encoding="utf-8-sig", errors="replace")
 
 
 def _save_demonstrations(folder: Path, cells: Sequence[Cell]) -> None:

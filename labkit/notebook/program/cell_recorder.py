@@ -16,6 +16,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
+from labkit.loading.renamed import with_current_imports
 from labkit.loading.sections import Section
 from labkit.notebook.course.cell_answers import answered_in
 from labkit.notebook.course.cell_kinds import OWN, Cell, kind_of
@@ -94,7 +95,7 @@ class Recorder:
         if not self._released:
             for path in Path.cwd().glob("*.ipynb"):
                 self._released |= _original_ids_in(path)
-        return self._released.get(source.strip())
+        return self._released.get(_comparable(source))
 
 
 def _notebook_file() -> Path | None:
@@ -127,10 +128,15 @@ def _exercise_cell_id(source: str) -> str:
     return f"ex-{int(lab):02d}-{number}"
 
 
+def _comparable(source: str) -> str:
+    """Return a cell's text as nbval executes it, which is with current imports."""
+    return with_current_imports(source).strip()
+
+
 def _original_ids_in(path: Path) -> dict[str, str]:
     """Map the source of each cell that came with a notebook to the cell's id."""
     try:
-        return {cell.source.strip(): cell.id for cell in read_notebook(path) if kind_of(cell.id) != OWN}
+        return {_comparable(cell.source): cell.id for cell in read_notebook(path) if kind_of(cell.id) != OWN}
     except (OSError, ValueError):
         return {}
 

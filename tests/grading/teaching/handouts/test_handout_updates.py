@@ -16,7 +16,7 @@ from grading.hub import command as hub
 from grading.teaching.handouts import handout_source, handout_writing
 from grading.teaching.handouts.handout_source import PACKAGE_FILE, SOURCE_FILE, source_of
 from labkit.notebook.course.location import PACKED
-from labkit.notebook.course.minimum_kit import DECLARATION, SUPPORTED, minimum_kit
+from labkit.notebook.course.minimum_kit import DECLARATION, INTERFACE_VERSION, minimum_kit
 from tests.testkit.instructor import LAB, Instructor, instructor, write_files  # noqa: F401
 from tests.testkit.released_data import RELEASED, unpack
 from tests.testkit.updates import snapshot
@@ -164,26 +164,38 @@ def test_a_hub_starts_with_the_labs_of_another_source(instructor, root, colleagu
 
 
 @pytest.mark.slow
-def test_the_minimum_rises_only_with_the_labs_in_the_handout(instructor, root, monkeypatch):
-    write_files(root, {DECLARATION: f'all = "{OLD}"\n91 = "{SUPPORTED}"'})
-    assert f"Students need labkit {OLD}" in instructor.run("handout", HANDOUT)
+def test_students_must_upgrade_only_when_the_interface_version_rises(instructor, monkeypatch):
+    assert f"Students need labkit {INTERFACE_VERSION}" in instructor.run("handout", HANDOUT)
     set_version(monkeypatch, "9999")
     assert "must upgrade" not in instructor.run("handout", HANDOUT)
-    append(root / DECLARATION, f'\n90 = "{SUPPORTED}"')
-    assert f"must upgrade to labkit {SUPPORTED}" in instructor.run("handout", HANDOUT)
+    write_files(HANDOUT, {DECLARATION: f'all = "{OLD}"'})
+    assert f"must upgrade to labkit {INTERFACE_VERSION}" in instructor.run("handout", HANDOUT)
     assert "must upgrade" not in instructor.run("handout", HANDOUT)
-    assert minimum_kit(HANDOUT) == SUPPORTED
+    assert minimum_kit(HANDOUT) == INTERFACE_VERSION
 
 
 @pytest.mark.slow
-def test_a_damaged_declaration_is_repaired_in_the_handout_and_refused_in_the_course(instructor, root):
-    write_files(root, {DECLARATION: f'all = "{OLD}"'})
+def test_a_damaged_declaration_is_repaired(instructor, root):
     instructor.run("handout", HANDOUT)
-    write_files(HANDOUT, {DECLARATION: "["})
+    for folder in (HANDOUT, root):
+        write_files(folder, {DECLARATION: "["})
+        instructor.run("handout", HANDOUT)
+        assert minimum_kit(HANDOUT) == INTERFACE_VERSION
+
+
+@pytest.mark.slow
+def test_an_old_lab_that_the_course_lacks_is_not_declared_as_new(instructor):
     instructor.run("handout", HANDOUT)
-    write_files(root, {DECLARATION: "["})
-    assert "is damaged" in instructor.run("handout", HANDOUT, status=2)
-    assert minimum_kit(HANDOUT) == OLD
+    write_files(HANDOUT, {"labs/40_own/given.py": "import labkit"})
+    instructor.run("handout", HANDOUT)  # a current lab from another source may stay
+    write_files(HANDOUT, {DECLARATION: f'all = "{OLD}"'})
+    before = snapshot(HANDOUT)
+    for options in ([], ["--replace"]):
+        assert "this course lacks: labs/40_own" in instructor.run("handout", HANDOUT, *options, status=2)
+    assert snapshot(HANDOUT) == before
+    shutil.rmtree(HANDOUT / "labs/40_own")
+    instructor.run("handout", HANDOUT)
+    assert minimum_kit(HANDOUT) == INTERFACE_VERSION
 
 
 @pytest.mark.slow

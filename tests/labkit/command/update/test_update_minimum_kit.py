@@ -12,7 +12,7 @@ from labkit.command import singleuser
 from labkit.command.update.folder import lay
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import load_lab
-from labkit.notebook.course.minimum_kit import DECLARATION, SUPPORTED
+from labkit.notebook.course.minimum_kit import DECLARATION, declaration_text
 from tests.testkit.instructor import LAB, instructor, write_files  # noqa: F401
 from tests.testkit.updates import snapshot
 
@@ -67,15 +67,15 @@ def test_a_damaged_declaration_stops_the_update_but_not_the_checks(content, open
 def test_the_package_version_does_not_decide(version, monkeypatch):
     monkeypatch.setattr(opening, "installed_version", lambda: version)
     assert main(["lab", "new", "--from", "handout"]) == 2
-    write_files(HANDOUT, {DECLARATION: f'all = "{SUPPORTED}"'})
+    write_files(HANDOUT, {DECLARATION: declaration_text()})
     assert main(["lab", "new", "--from", "handout"]) == 0
 
 
-@pytest.mark.slow
-def test_a_handout_without_a_declaration_is_copied():
-    (HANDOUT / DECLARATION).unlink()
-    assert main(["lab", "mine", "--from", "handout"]) == 0
-    assert (MINE / "labs/new.md").exists()
+def test_an_update_restores_a_damaged_declaration_in_the_folder():
+    write_files(HANDOUT, {DECLARATION: declaration_text()})
+    write_files(MINE, {DECLARATION: "["})
+    assert lay(HANDOUT, MINE) == []
+    assert (MINE / DECLARATION).read_text() == declaration_text()
 
 
 @pytest.mark.parametrize("folder", ["mine", "new"])
