@@ -35,6 +35,9 @@ NEWER_FILES = (
     "explorer/stages.py",
     "explorer/worlds.py",
     "serving.py",
+    "checks_adversary.py",
+    "checks_cycles.py",
+    "dependency_graph.py",
 )
 NOT_STRICT = (
     "# mypy: allow-any-generics, allow-subclassing-any, allow-untyped-calls, allow-untyped-decorators\n"

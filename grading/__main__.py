@@ -152,7 +152,8 @@ def _write_pages(root: Path) -> None:
     write_map(root)
     write_counts(root)
     if root == ROOT:
-        (ROOT / "docs" / "kit.md").write_text(reference(), encoding="utf-8")
+        for name, page in reference().items():
+            (ROOT / "docs" / name).write_text(page, encoding="utf-8")
 
 
 def _declared_edits(args: argparse.Namespace, labs: Sequence[CourseLab]) -> dict[str, Change]:

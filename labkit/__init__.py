@@ -23,150 +23,110 @@ Each subpackage imports only from those below it::
     state       interpreter                 snapshots and tables of node state; workarounds for Python
 
 To read the source of this package (the *kit*), start with ``nodes`` and ``runs``. Each subpackage's docstring
-defines its terms and gives a reading order. ``__main__`` starts the command line, and ``released_paths``
-keeps old import paths working.
-"""
+defines its terms and gives a reading order. ``__main__`` starts the command line.
 
-from __future__ import annotations
+Only the names of ``labkit``, ``labkit.testing``, ``labkit.figures`` and ``labkit.consistency`` are public.
+"""
 
 import os
 import sys
 from importlib import import_module
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from labkit.interpreter.garbage_collection import gc_disabled
+from labkit.interpreter.lazy_exports import export_lazily
 
-if TYPE_CHECKING:  # the same names as in _HOME, for type checkers and editors
-    from labkit.cluster import Cluster as Cluster
-    from labkit.command.saved_work.hand_in import hand_in as hand_in
-    from labkit.consistency.isolation import check_isolation as check_isolation
-    from labkit.consistency.linearizability import check_linearizable as check_linearizable
-    from labkit.consistency.models import ILLEGAL as ILLEGAL
-    from labkit.consistency.models import KeyValue as KeyValue
-    from labkit.consistency.models import Model as Model
-    from labkit.consistency.models import Register as Register
-    from labkit.figures import compare_replicas as compare_replicas
-    from labkit.figures import history_figure as history_figure
-    from labkit.figures.diagrams.spacetime import spacetime as spacetime
-    from labkit.judging.directed.driver import Driver as Driver
-    from labkit.judging.directed.driver import drive as drive
-    from labkit.judging.model_based_testing import model_based_test as model_based_test
-    from labkit.judging.node_harness import node_harness as node_harness
-    from labkit.judging.rules import linearizable as linearizable
-    from labkit.judging.verdicts.assertions import checks as checks
-    from labkit.judging.verdicts.assertions import expect as expect
-    from labkit.judging.verdicts.assertions import expect_equal as expect_equal
-    from labkit.judging.verdicts.check_types import CheckViolation as CheckViolation
-    from labkit.judging.verdicts.check_types import Requirement as Requirement
-    from labkit.judging.verdicts.goals import reach as reach
-    from labkit.judging.verdicts.trials import seeded_random as seeded_random
-    from labkit.nodes.facts import Violation as Violation
-    from labkit.nodes.history import History as History
-    from labkit.nodes.history import Operation as Operation
-    from labkit.nodes.message import NodeId as NodeId
+# ruff: noqa: I001
+if TYPE_CHECKING:
+    # Write a node
     from labkit.nodes.message import message as message
-    from labkit.nodes.node import Client as Client
+    from labkit.nodes.message import NodeId as NodeId
+    from labkit.nodes.plain_data.plain import is_message as is_message
     from labkit.nodes.node import Node as Node
-    from labkit.nodes.system import System as System
-    from labkit.notebook.checking.check import CheckFailed as CheckFailed
-    from labkit.notebook.checking.check import check as check
-    from labkit.notebook.checking.check import debug as debug
-    from labkit.notebook.checking.check import replay as replay
-    from labkit.notebook.checking.milestones import check_project as check_project
-    from labkit.notebook.checking.milestones import load_project as load_project
-    from labkit.notebook.checking.verify import verify as verify
-    from labkit.notebook.course.lab import load_lab as load_lab
-    from labkit.notebook.datasets import dataset as dataset
-    from labkit.notebook.experiments import model_check as model_check
-    from labkit.notebook.experiments import scenarios as scenarios
-    from labkit.notebook.experiments import walks as walks
-    from labkit.notebook.live_panel import panel as panel
-    from labkit.notebook.program.decorator import exercise as exercise
-    from labkit.notebook.program.decorator import unwritten as unwritten
-    from labkit.notebook.program.earlier import earlier_lab as earlier_lab
-    from labkit.notebook.program.earlier import use_answers as use_answers
-    from labkit.notebook.program.source_listing import show_source as show_source
+    from labkit.nodes.node import Client as Client
+    from labkit.nodes.node import Storage as Storage
+
+    # Run it in the simulator
     from labkit.notebook.simulate import simulate as simulate
+    from labkit.runs.simulator.simulation import Simulation as Simulation
+    from labkit.runs.network import Link as Link
+
+    # Workloads and random faults
+    from labkit.runs.workload import writes as writes
+    from labkit.runs.workload import reads_and_writes as reads_and_writes
+    from labkit.runs.simulator.nemesis import Nemesis as Nemesis
+    from labkit.runs.simulator.nemesis import swarm as swarm
+    from labkit.runs.simulator.nemesis import calm as calm
+    from labkit.runs.simulator.nemesis import recovers as recovers
+
+    # Run it as real processes
     from labkit.notebook.start_cluster import start_cluster as start_cluster
+    from labkit.cluster.cluster import Cluster as Cluster
+
+    # Inspect a run
+    from labkit.notebook.checking.check import debug as debug
+    from labkit.figures.diagrams.spacetime import spacetime as spacetime
+    from labkit.figures.diagrams.history import history_figure as history_figure
+    from labkit.figures.replicas import compare_replicas as compare_replicas
+    from labkit.notebook.live_panel import panel as panel
+    from labkit.notebook.program.source_listing import show_source as show_source
+
+    # Exercises, checks and hints
+    from labkit.notebook.program.decorator import exercise as exercise
+    from labkit.notebook.checking.check import check as check
+    from labkit.notebook.checking.check import replay as replay
     from labkit.notebook.study.help import hint as hint
-    from labkit.notebook.study.help import progress as progress
     from labkit.notebook.study.help import solution as solution
-    from labkit.notebook.study.practice import practice as practice
+    from labkit.notebook.study.help import progress as progress
     from labkit.notebook.study.predictions import predict as predict
     from labkit.notebook.study.predictions import reveal as reveal
-    from labkit.notebook.tour import Tour as Tour
+    from labkit.notebook.demonstrations import your_code as your_code
+    from labkit.notebook.program.earlier import use_answers as use_answers
+    from labkit.notebook.study.practice import practice as practice
+    from labkit.command.saved_work.hand_in import hand_in as hand_in
+    from labkit.notebook.checking.milestones import check_project as check_project
+    from labkit.notebook.checking.milestones import load_project as load_project
+
+    # Histories and data
+    from labkit.nodes.history import History as History
+    from labkit.nodes.history import Operation as Operation
+    from labkit.consistency.linearizability.check import check_linearizable as check_linearizable
+    from labkit.consistency.models import Register as Register
+    from labkit.consistency.models import KeyValue as KeyValue
+    from labkit.consistency.models import Model as Model
+    from labkit.consistency.models import ILLEGAL as ILLEGAL
+    from labkit.consistency.isolation import check_isolation as check_isolation
+    from labkit.notebook.datasets import dataset as dataset
+
+    # Test your own protocol
+    from labkit.notebook.checking.verify import verify as verify
+    from labkit.nodes.system import System as System
+    from labkit.judging.verdicts.assertions import expect as expect
+    from labkit.judging.verdicts.assertions import expect_equal as expect_equal
+    from labkit.judging.node_harness import node_harness as node_harness
+    from labkit.judging.model_based_testing import model_based_test as model_based_test
+    from labkit.judging.directed.driver import drive as drive
+    from labkit.judging.directed.driver import Driver as Driver
+    from labkit.judging.verdicts.goals import reach as reach
+    from labkit.judging.verdicts.goals import GoalMissed as GoalMissed
+    from labkit.notebook.experiments import scenarios as scenarios
+    from labkit.notebook.experiments import walks as walks
+    from labkit.runs.schedules.explorer import Walk as Walk
+    from labkit.notebook.experiments import model_check as model_check
     from labkit.runs.model_checker.search import Bounds as Bounds
     from labkit.runs.model_checker.search import Stage as Stage
-    from labkit.runs.network import Link as Link
-    from labkit.runs.schedules.explorer import Walk as Walk
-    from labkit.runs.simulator.simulation import Simulation as Simulation
+    from labkit.judging.rules import linearizable as linearizable
+    from labkit.nodes.facts import Violation as Violation
+    from labkit.judging.verdicts.trials import seeded_random as seeded_random
+    from labkit.judging.verdicts.check_types import CheckViolation as CheckViolation
+    from labkit.notebook.checking.check import CheckFailed as CheckFailed
 
-_HOME = {
-    "Bounds": "runs.model_checker.search",
-    "CheckFailed": "notebook.checking.check",
-    "CheckViolation": "judging.verdicts.check_types",
-    "Client": "nodes.node",
-    "Cluster": "cluster",
-    "Driver": "judging.directed.driver",
-    "History": "nodes.history",
-    "ILLEGAL": "consistency.models",
-    "KeyValue": "consistency.models",
-    "Link": "runs.network",
-    "Model": "consistency.models",
-    "Node": "nodes.node",
-    "NodeId": "nodes.message",
-    "Operation": "nodes.history",
-    "Register": "consistency.models",
-    "Simulation": "runs.simulator.simulation",
-    "Stage": "runs.model_checker.search",
-    "System": "nodes.system",
-    "Tour": "notebook.tour",
-    "Violation": "nodes.facts",
-    "Walk": "runs.schedules.explorer",
-    "check": "notebook.checking.check",
-    "check_isolation": "consistency.isolation",
-    "check_linearizable": "consistency.linearizability",
-    "check_project": "notebook.checking.milestones",
-    "checks": "judging.verdicts.assertions",
-    "compare_replicas": "figures",
-    "dataset": "notebook.datasets",
-    "debug": "notebook.checking.check",
-    "drive": "judging.directed.driver",
-    "earlier_lab": "notebook.program.earlier",
-    "exercise": "notebook.program.decorator",
-    "expect": "judging.verdicts.assertions",
-    "expect_equal": "judging.verdicts.assertions",
-    "Requirement": "judging.verdicts.check_types",
-    "hand_in": "command.saved_work.hand_in",
-    "hint": "notebook.study.help",
-    "history_figure": "figures",
-    "linearizable": "judging.rules",
-    "load_lab": "notebook.course.lab",
-    "load_project": "notebook.checking.milestones",
-    "message": "nodes.message",
-    "model_based_test": "judging.model_based_testing",
-    "model_check": "notebook.experiments",
-    "node_harness": "judging.node_harness",
-    "panel": "notebook.live_panel",
-    "practice": "notebook.study.practice",
-    "predict": "notebook.study.predictions",
-    "progress": "notebook.study.help",
-    "reach": "judging.verdicts.goals",
-    "replay": "notebook.checking.check",
-    "reveal": "notebook.study.predictions",
-    "scenarios": "notebook.experiments",
-    "seeded_random": "judging.verdicts.trials",
-    "show_source": "notebook.program.source_listing",
-    "simulate": "notebook.simulate",
-    "solution": "notebook.study.help",
-    "spacetime": "figures.diagrams.spacetime",
-    "start_cluster": "notebook.start_cluster",
-    "unwritten": "notebook.program.decorator",
-    "use_answers": "notebook.program.earlier",
-    "verify": "notebook.checking.verify",
-    "walks": "notebook.experiments",
-}
-"""The module that exports each public name, relative to ``labkit``. ``__getattr__`` imports it lazily."""
+    # Write a lab
+    from labkit.notebook.program.decorator import unwritten as unwritten
+    from labkit.notebook.program.earlier import earlier_lab as earlier_lab
+    from labkit.notebook.course.lab import load_lab as load_lab
+    from labkit.judging.verdicts.assertions import checks as checks
+    from labkit.judging.verdicts.check_types import Requirement as Requirement
+    from labkit.notebook.tour.start import Tour as Tour
 
 _NEED_CELL_HISTORY = (
     "exercise",
@@ -181,8 +141,6 @@ _NEED_CELL_HISTORY = (
     "show_source",
 )
 """These names use a notebook's cells or report below them, so importing one starts to record cells."""
-
-__all__ = sorted(_HOME)
 
 # NumPy and the chart renderer would each start one thread per core of the host, whatever this user's limits.
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
@@ -200,21 +158,10 @@ def _draw_charts_offline() -> None:
         )
 
 
-_draw_charts_offline()
-
-
-def __dir__() -> list[str]:
-    """List the public names even before they are imported, for tab completion and ``help``."""
-    return [*__all__, *(name for name in globals() if name.startswith("__"))]
-
-
-@gc_disabled()  # an import creates many objects, and almost no garbage
-def __getattr__(name: str) -> Any:
-    home = _HOME.get(name)
-    if home is None:
-        raise AttributeError(f"labkit has no {name!r}; it has {', '.join(__all__)}")
+def _record_cells_for(name: str) -> None:
     if name in _NEED_CELL_HISTORY and "IPython" in sys.modules:  # a node's process has no cells
         import_module("labkit.notebook.program.exercise").record_cells()
-    value = getattr(import_module(f"labkit.{home}"), name)
-    globals()[name] = value
-    return value
+
+
+_draw_charts_offline()
+export_lazily(__name__, before_use=_record_cells_for)

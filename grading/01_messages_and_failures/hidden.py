@@ -8,8 +8,10 @@ from __future__ import annotations
 from given import RETRY_MS, TRIES_MAX, Echo, EchoReply, NewId, NewIdReply, Reply, Request
 
 from labkit import (
+    KeyValue,
     Link,
     System,
+    Violation,
     Walk,
     check_linearizable,
     checks,
@@ -20,8 +22,6 @@ from labkit import (
     seeded_random,
     walks,
 )
-from labkit.consistency.models import KeyValue
-from labkit.nodes.facts import Violation
 
 
 def word(draw):

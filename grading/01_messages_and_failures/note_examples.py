@@ -7,9 +7,8 @@ from typing import Any
 from grading.authoring.notes import Picture, Reference, table
 from grading.authoring.scripted_run import ScriptedRun
 from labkit import node_harness
-from labkit.figures import svg
-from labkit.figures.theme import FAINT, HIGHLIGHT, INK, NODE_COLOURS, PAPER, VIOLATION, WASH
-from labkit.nodes.program import LocalProgram
+from labkit.figures import FAINT, HIGHLIGHT, INK, NODE_COLOURS, PAPER, VIOLATION, WASH
+from labkit.testing import LocalProgram
 
 
 def executed_twice(program: LocalProgram) -> Picture:

@@ -7,10 +7,23 @@ from typing import Any
 from grading.authoring.notes import Picture, Reference, table
 from grading.authoring.scripted_run import ScriptedRun
 from labkit import Simulation, System, node_harness
-from labkit.figures import svg
-from labkit.figures.theme import FAINT, HIGHLIGHT, INK, NODE_COLOURS, PAPER, VIOLATION, WASH
-from labkit.judging.node_harness import NodeHarness
-from labkit.nodes.program import LocalProgram
+from labkit.figures import (
+    FAINT,
+    HIGHLIGHT,
+    INK,
+    NODE_COLOURS,
+    PAPER,
+    VIOLATION,
+    WASH,
+    arrow_head,
+    circle,
+    heading,
+    line,
+    path,
+    picture,
+    text_at,
+)
+from labkit.testing import LocalProgram, NodeHarness
 
 
 def clocks(program: Reference) -> Picture:
@@ -98,31 +111,31 @@ def cuts(_program: LocalProgram) -> Picture:
     title = "A cut divides each node's events into past (shaded) and future"
     description = "A consistent cut may contain a send without its receipt, but not the reverse."
     parts = [
-        svg.heading(title, 760),
+        heading(title, 760),
         *_cut(40, 190, 110, INK, "Consistent: the message is in flight"),
         *_cut(420, 50, 250, VIOLATION, "Inconsistent: received, but not yet sent"),
     ]
-    return Picture(svg.picture(parts, 760, 210, title, description), f"{title}. {description}")
+    return Picture(picture(parts, 760, 210, title, description), f"{title}. {description}")
 
 
 def _cut(left: int, top_width: int, bottom_width: int, colour: str, caption: str) -> list[str]:
     """Draw a message from n1 to n2, and a cut that contains the given lengths of their lines."""
     edge = f"M{left + top_width} 40V80L{left + bottom_width} 130V170"
-    parts = [svg.path(f"{edge}H{left}V40Z", 0, fill=HIGHLIGHT)]
+    parts = [path(f"{edge}H{left}V40Z", 0, fill=HIGHLIGHT)]
     for id, event, x, y, label_y in ("n1", "send", 100, 70, 58), ("n2", "receipt", 200, 140, 160):
         parts += [
-            svg.text_at(left - 8, y + 4, id, "end", font_size=13, font_weight="bold"),
-            svg.line(left, y, left + 310, y, FAINT),
-            svg.circle(left + x, y, 3),
-            svg.text_at(left + x, label_y, event, "middle", font_size=13),
+            text_at(left - 8, y + 4, id, "end", font_size=13, font_weight="bold"),
+            line(left, y, left + 310, y, FAINT),
+            circle(left + x, y, 3),
+            text_at(left + x, label_y, event, "middle", font_size=13),
         ]
     arrow = (left + 100, 70, left + 197, 138)
     return [
         *parts,
-        svg.line(*arrow, INK, 1.6),
-        svg.path(svg.arrow_head(*arrow), 0, fill=INK),
-        svg.path(edge, 2, stroke=colour, stroke_dasharray="6 4"),
-        svg.text_at(left, 194, caption, fill=colour, font_size=13),
+        line(*arrow, INK, 1.6),
+        path(arrow_head(*arrow), 0, fill=INK),
+        path(edge, 2, stroke=colour, stroke_dasharray="6 4"),
+        text_at(left, 194, caption, fill=colour, font_size=13),
     ]
 
 
@@ -156,9 +169,9 @@ def snapshot(program: LocalProgram) -> Picture:
     # The cut bends below the first marker, which n1 sends after it has recorded its balance.
     edge = f"M{x1:.0f} {top - 10}V{top + 50}L{x2:.0f} {bottom}v10"
     cut = [
-        svg.path(f"{edge}H{geometry.left:.0f}V{top - 10}Z", 0, fill=NODE_COLOURS[1], fill_opacity=0.15),
-        svg.path(edge, 2, stroke=INK, stroke_dasharray="6 4"),
-        svg.text_at(geometry.left + 6, bottom - 24, "before the cut", font_size=13, font_weight="bold"),
+        path(f"{edge}H{geometry.left:.0f}V{top - 10}Z", 0, fill=NODE_COLOURS[1], fill_opacity=0.15),
+        path(edge, 2, stroke=INK, stroke_dasharray="6 4"),
+        text_at(geometry.left + 6, bottom - 24, "before the cut", font_size=13, font_weight="bold"),
     ]
     return Picture(diagram.svg().replace("</svg>", "".join(cut) + "</svg>"), f"{title}. {description}")
 

@@ -9,10 +9,8 @@ from typing import Any
 from grading.authoring.notes import Picture, Reference, table
 from grading.authoring.scripted_run import ScriptedRun
 from labkit import Link, Simulation, System, node_harness
-from labkit.figures import svg
-from labkit.figures.theme import FAINT, HIGHLIGHT, INK, NODE_COLOURS, PAPER, VIOLATION, WASH
-from labkit.judging.node_harness import NodeHarness
-from labkit.nodes.program import LocalProgram
+from labkit.figures import FAINT, HIGHLIGHT, INK, NODE_COLOURS, PAPER, VIOLATION, WASH
+from labkit.testing import LocalProgram, NodeHarness
 
 SMALL_HISTORIES = Path(__file__).parents[2] / "labs" / "04_primary_backup" / "small_histories.py"
 

@@ -8,10 +8,21 @@ from typing import Any
 from grading.authoring.notes import Picture, Reference, table
 from grading.authoring.scripted_run import ScriptedRun
 from labkit import node_harness
-from labkit.figures import svg
-from labkit.figures.theme import FAINT, HIGHLIGHT, INK, NODE_COLOURS, PAPER, VIOLATION, WASH
-from labkit.judging.node_harness import NodeHarness
-from labkit.nodes.program import LocalProgram
+from labkit.figures import (
+    FAINT,
+    HIGHLIGHT,
+    INK,
+    NODE_COLOURS,
+    PAPER,
+    VIOLATION,
+    WASH,
+    circle,
+    heading,
+    picture,
+    rect,
+    text_at,
+)
+from labkit.testing import LocalProgram, NodeHarness
 
 HOME_REPLICAS = ("n1", "n2", "n3")
 CLIENTS = ("ana", "ben")
@@ -61,8 +72,8 @@ def overlap(_program: LocalProgram) -> Picture:
     """A write quorum and a read quorum, as far apart as they can be."""
     title = "A write has replaced A with B on W of five replicas, and a read asks R of them"
     description = "With R = W = 3, the two quorums share n3. With R = 2, the read can miss the write."
-    parts = [svg.heading(title, 760), *_quorums(24, r=3, w=3), *_quorums(410, r=2, w=3)]
-    return Picture(svg.picture(parts, 760, 210, title, description), f"{title}. {description}")
+    parts = [heading(title, 760), *_quorums(24, r=3, w=3), *_quorums(410, r=2, w=3)]
+    return Picture(picture(parts, 760, 210, title, description), f"{title}. {description}")
 
 
 def _quorums(left: int, r: int, w: int) -> list[str]:
@@ -72,20 +83,20 @@ def _quorums(left: int, r: int, w: int) -> list[str]:
     write_colour, read_colour = NODE_COLOURS[:2]
     look: dict[str, Any] = {"rx": 12, "fill_opacity": 0.15, "stroke_width": 2}
     parts = [
-        svg.rect(left + 2, 42, w * pitch - 4, 96, write_colour, stroke=write_colour, **look),
-        svg.rect(right - r * pitch + 2, 70, r * pitch - 4, 96, read_colour, stroke=read_colour, **look),
-        svg.text_at(left + 12, 61, f"write, W = {w}", font_size=13),
-        svg.text_at(right - 12, 157, f"read, R = {r}", "end", font_size=13),
+        rect(left + 2, 42, w * pitch - 4, 96, write_colour, stroke=write_colour, **look),
+        rect(right - r * pitch + 2, 70, r * pitch - 4, 96, read_colour, stroke=read_colour, **look),
+        text_at(left + 12, 61, f"write, W = {w}", font_size=13),
+        text_at(right - 12, 157, f"read, R = {r}", "end", font_size=13),
     ]
     for index in range(5):
         x = left + (index + 0.5) * pitch
         parts += [
-            svg.circle(x, 104, 22, PAPER, stroke=INK),
-            svg.text_at(x, 99, f"n{index + 1}", "middle"),
-            svg.text_at(x, 116, "B" if index < w else "A", "middle", font_size=14, font_weight="bold"),
+            circle(x, 104, 22, PAPER, stroke=INK),
+            text_at(x, 99, f"n{index + 1}", "middle"),
+            text_at(x, 116, "B" if index < w else "A", "middle", font_size=14, font_weight="bold"),
         ]
     verdict = "R + W > 5: every read finds B" if r + w > 5 else "R + W ≤ 5: a read can miss B"
-    return [*parts, svg.text_at(left, 192, verdict, font_size=13)]
+    return [*parts, text_at(left, 192, verdict, font_size=13)]
 
 
 def inversion(program: LocalProgram) -> Picture:

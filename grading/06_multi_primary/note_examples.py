@@ -7,9 +7,21 @@ from typing import Any
 from grading.authoring.notes import Picture, Reference, table
 from grading.authoring.scripted_run import ScriptedRun
 from labkit import node_harness
-from labkit.figures import svg
-from labkit.figures.theme import FAINT, HIGHLIGHT, INK, NODE_COLOURS, PAPER, VIOLATION, WASH
-from labkit.nodes.program import LocalProgram
+from labkit.figures import (
+    FAINT,
+    HIGHLIGHT,
+    INK,
+    NODE_COLOURS,
+    PAPER,
+    VIOLATION,
+    WASH,
+    heading,
+    line,
+    picture,
+    rect,
+    text_at,
+)
+from labkit.testing import LocalProgram
 
 
 def version_vectors(program: LocalProgram) -> Picture:
@@ -176,21 +188,21 @@ def merkle_tree(program: Reference) -> Picture:
         for index, digest in enumerate(hashes):
             x, y = centre(level, index)
             if level:
-                edges.append(svg.line(x, y, *centre(level - 1, index // 2), FAINT))
+                edges.append(line(x, y, *centre(level - 1, index // 2), FAINT))
             if differs(level, index):
                 fill, stroke, text = PAPER, VIOLATION, f"{digest[:3]} ≠ {theirs[level][index][:3]}"
             elif differs(level - 1, index // 2):
                 fill, stroke, text = HIGHLIGHT, INK, f"{digest[:3]} = {digest[:3]}"
             else:
                 fill, stroke, text = WASH, WASH, "not sent"
-            boxes.append(svg.rect(x - 42, y - 14, 84, 28, fill, rx=5, stroke=stroke, stroke_width=1.5))
-            boxes.append(svg.text_at(x, y + 4, text, "middle", font_size=13))
-    buckets = [svg.text_at(centre(3, index)[0], 264, f"bucket {index}", "middle") for index in range(8)]
+            boxes.append(rect(x - 42, y - 14, 84, 28, fill, rx=5, stroke=stroke, stroke_width=1.5))
+            boxes.append(text_at(x, y + 4, text, "middle", font_size=13))
+    buckets = [text_at(centre(3, index)[0], 264, f"bucket {index}", "middle") for index in range(8)]
     (bucket,) = (index for index in range(8) if differs(3, index))
     title = "Two replicas compare their hashes, from the root to the bucket that differs"
     description = f"In a tree over eight buckets, only the hashes on the path to bucket {bucket} differ."
-    parts = [svg.heading(title, 760), *edges, *boxes, *buckets]
-    return Picture(svg.picture(parts, 760, 280, title, description), f"{title}. {description}")
+    parts = [heading(title, 760), *edges, *boxes, *buckets]
+    return Picture(picture(parts, 760, 280, title, description), f"{title}. {description}")
 
 
 def _vector(vector: Any) -> str:

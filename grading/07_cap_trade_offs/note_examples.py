@@ -5,15 +5,20 @@ from __future__ import annotations
 from grading.authoring.notes import Picture, Reference, table
 from grading.authoring.scripted_run import ScriptedRun
 from labkit import Operation, Simulation, System, node_harness
-from labkit.figures import svg
-from labkit.figures.diagrams.columns import in_columns
-from labkit.figures.diagrams.message_diagram import MessageDiagram
-from labkit.figures.diagrams.reading import scene_of
-from labkit.figures.diagrams.scene import MarkerCode
-from labkit.figures.theme import FAINT, HIGHLIGHT, INK, NODE_COLOURS, PAPER, VIOLATION, WASH
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.trace import Trace
-from labkit.notebook.course.lab_package import lab_package
+from labkit.figures import (
+    FAINT,
+    HIGHLIGHT,
+    INK,
+    NODE_COLOURS,
+    PAPER,
+    VIOLATION,
+    WASH,
+    MarkerCode,
+    MessageDiagram,
+    in_columns,
+    scene_of,
+)
+from labkit.testing import LocalProgram, Trace, lab_package
 
 REPLICAS = ("n1", "n2", "n3")
 REPLICA_ROLES = dict.fromkeys(REPLICAS, "TunableReplica")

@@ -7,7 +7,7 @@ from typing import Any
 from grading.authoring.notes import Picture, Reference, table
 from grading.authoring.scripted_run import ScriptedRun
 from labkit import node_harness
-from labkit.nodes.program import LocalProgram
+from labkit.testing import LocalProgram
 
 
 def _promise_label(promise: Any) -> str:

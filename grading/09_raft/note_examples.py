@@ -8,11 +8,9 @@ from typing import Any, NamedTuple
 
 from grading.authoring.notes import Picture, Reference, table
 from grading.authoring.scripted_run import ScriptedRun
-from labkit.figures import svg
-from labkit.figures.replicas import COLOURS
-from labkit.figures.theme import FAINT, INK, WASH
-from labkit.judging.node_harness import NodeHarness, node_harness
-from labkit.nodes.program import LocalProgram
+from labkit import node_harness
+from labkit.figures import COLOURS, FAINT, INK, WASH, arrow_head, path, picture, rect, text_at
+from labkit.testing import LocalProgram, NodeHarness
 
 NODES = ("n1", "n2", "n3")
 WIDTH = 720
@@ -290,9 +288,9 @@ def _role_changes(program: LocalProgram) -> dict[tuple[str, str], str]:
 
 
 def _arrow(route: Route, label: str) -> Iterator[str]:
-    yield svg.path("M" + "L".join(f"{x} {y}" for x, y in route.points), 1.4)
-    yield svg.path(svg.arrow_head(*route.points[-2], *route.points[-1]), fill=INK)
-    yield svg.text_at(*route.label, label, "middle", font_size=13)
+    yield path("M" + "L".join(f"{x} {y}" for x, y in route.points), 1.4)
+    yield path(arrow_head(*route.points[-2], *route.points[-1]), fill=INK)
+    yield text_at(*route.label, label, "middle", font_size=13)
 
 
 def roles(program: LocalProgram) -> Picture:
@@ -301,12 +299,12 @@ def roles(program: LocalProgram) -> Picture:
     assert causes.keys() == ROUTES.keys()
     parts = []
     for role, x in ROLE_X.items():
-        parts.append(svg.rect(x - 55, 80, 110, 44, WASH, stroke=INK, rx=8))
-        parts.append(svg.text_at(x, 107, role, "middle", font_size=15, font_weight="bold"))
+        parts.append(rect(x - 55, 80, 110, 44, WASH, stroke=INK, rx=8))
+        parts.append(text_at(x, 107, role, "middle", font_size=15, font_weight="bold"))
     for change, cause in causes.items():
         parts.extend(_arrow(ROUTES[change], cause))
     about = " ".join(f"From {old} to {new}: {cause}." for (old, new), cause in causes.items())
-    return Picture(svg.picture(parts, WIDTH, 238, "Raft's roles", about), about)
+    return Picture(picture(parts, WIDTH, 238, "Raft's roles", about), about)
 
 
 # -- log repair ------------------------------------------------------------------------------------
@@ -326,14 +324,14 @@ def _entry_x(index: int) -> int:
 
 
 def _strip(strip: Strip, y: int) -> Iterator[str]:
-    yield svg.text_at(8, y + 20, strip.label, font_size=13)
+    yield text_at(8, y + 20, strip.label, font_size=13)
     for index, term in enumerate(strip.terms, 1):
-        yield svg.rect(_entry_x(index), y, 30, 30, COLOURS[term - 1], fill_opacity="0.3", stroke=FAINT)
-        yield svg.text_at(_entry_x(index) + 15, y + 20, term, "middle", font_size=14)
+        yield rect(_entry_x(index), y, 30, 30, COLOURS[term - 1], fill_opacity="0.3", stroke=FAINT)
+        yield text_at(_entry_x(index) + 15, y + 20, term, "middle", font_size=14)
     if strip.checked is not None:
-        yield svg.rect(_entry_x(strip.checked), y, 30, 30, "none", stroke=INK, stroke_width=3)
+        yield rect(_entry_x(strip.checked), y, 30, 30, "none", stroke=INK, stroke_width=3)
     for row, line in enumerate(strip.lines):
-        yield svg.text_at(372, y + 12 + 16 * row, line, font_size=12)
+        yield text_at(372, y + 12 + 16 * row, line, font_size=12)
 
 
 def _repair_step(leader: NodeHarness, follower: NodeHarness, number: int) -> Strip:
@@ -365,12 +363,12 @@ def log_repair(program: LocalProgram) -> Picture:
     result = "n2 has replaced its conflicting entries", "with the entries of request 4."
     strips = [Strip("n1, the leader", _terms(leader), legend), *steps]
     strips.append(Strip("n2, afterwards", _terms(follower), result))
-    parts = [svg.text_at(8, 20, "index", font_size=12)]
-    parts += [svg.text_at(_entry_x(index) + 15, 20, index, "middle", font_size=12) for index in range(1, 9)]
+    parts = [text_at(8, 20, "index", font_size=12)]
+    parts += [text_at(_entry_x(index) + 15, 20, index, "middle", font_size=12) for index in range(1, 9)]
     for row, strip in enumerate(strips):
         parts.extend(_strip(strip, 28 + 46 * row))
     about = " ".join(line for strip in strips[1:] for line in strip.lines)
-    return Picture(svg.picture(parts, WIDTH, 300, "Log repair", about), about)
+    return Picture(picture(parts, WIDTH, 300, "Log repair", about), about)
 
 
 # -- tables ----------------------------------------------------------------------------------------

@@ -1,8 +1,6 @@
 """Record the runs of the reference solution that lab 09 shows before each exercise.
 
 python grading/09_raft/record.py    writes labs/09_raft/recorded/simulated/examples.json
-
-Results that no current notebook reads are kept for the notebooks of earlier releases.
 """
 
 from __future__ import annotations
@@ -15,8 +13,7 @@ from typing import Any
 from grading.content.course import open_lab
 from grading.untrusted.programs import TrustedProgram
 from labkit import simulate
-from labkit.judging.verdict import Check, run_check
-from labkit.nodes.trace import Trace
+from labkit.testing import Check, Trace, run_check
 
 PATH = Path(__file__).resolve().parents[2] / "labs/09_raft/recorded/simulated/examples.json"
 Result = tuple[str, str, str]
@@ -85,18 +82,6 @@ def election_results(program: Any, given: Any, checks: Any) -> Iterator[Result]:
     evidence = f"the nodes reach term {run.observe('n1')['current_term']} and elect {leaders} leaders"
     yield "equal_timeouts", "fastest" if len(run.facts) else "nobody", evidence
 
-    node, votes = checks.candidate_of(program, 4), 1
-    while not checks.is_leader(node):
-        votes += 1
-        checks.grants(node, 1, f"n{votes}")
-    yield "majority_of_four", str(votes), f"the candidate wins with {votes} votes, including its own"
-
-    node = checks.node_in(program, 4, voted_for="n2")
-    node.deliver("n2", given.AppendEntries(4, "n2"))
-    granted = [id for id in ("n3", "n2") if checks.asks(node, id, 4).vote_granted]
-    evidence = f"n3 and n2 request a vote in term 4, and the follower grants it to {', '.join(granted)}"
-    yield "vote_after_heartbeat", ("nobody", "same", "anyone")[len(granted)], evidence
-
 
 def log_results(program: Any, given: Any, checks: Any) -> Iterator[Result]:
     node = checks.follower_with(program, 1, 1, 1, 1, 1, term=1)
@@ -107,12 +92,6 @@ def log_results(program: Any, given: Any, checks: Any) -> Iterator[Result]:
     beat = checks.news(checks.leader_with(program, *[1] * 7, term=2), "n2")
     evidence = f"the heartbeat has prev_log_index={beat.prev_log_index} and entries={beat.entries}"
     yield "heartbeat_fields", f"{beat.prev_log_index}_{'entry' if beat.entries else 'empty'}", evidence
-
-    node = checks.leader_with(program, *[1] * 9, term=2)
-    for index in (9, 6):
-        checks.agree(node, n2=index)
-    match, _ = checks.indexes(node, "n2")
-    yield "delayed_reply", str(match), f"match_index for n2 is {match} after both replies"
 
     node = checks.follower_with(program, 1, term=3, id="n2")
     (reply,) = node.deliver("n3", given.RequestVote(4, "n3", 1, 2))
@@ -129,22 +108,8 @@ def log_results(program: Any, given: Any, checks: Any) -> Iterator[Result]:
         node.restart() if step is None else step("n3", given.AppendEntries(1, "n3", 7, 1, (), 7))
         books.append(list(node.observe()["book"]))
     evidence = "the state machine holds {} commands before the crash, {} after it, and {} after one heartbeat"
-    yield "after_restart", "rebuilt" if books[0] == books[2] else "twice", evidence.format(*map(len, books))
     when = "restart" if books[1] == books[0] else "heartbeat" if books[2] == books[0] else "later"
     yield "state_machine_rebuilt", when, evidence.format(*map(len, books))
-
-    node = checks.follower_with(program, term=1, role="TransferRaft")
-    rival = checks.follower_with(program, term=1, role="TransferRaft", id="n3")
-    node.deliver("n2", given.TimeoutNow(1, "n2"))
-    rival.fire("election")
-    rival.deliver("n2", given.RequestVoteReply(2, True))
-    terms = [one.observe()["current_term"] for one in (node, rival)]
-    clash = rival.observe()["role"] is given.Role.LEADER and terms[0] == terms[1]
-    evidence = (
-        f"the target moves to term {terms[0]} while another node times out "
-        f"and becomes {rival.observe()['role'].value} in term {terms[1]}"
-    )
-    yield "skip_election", "two_leaders" if clash else "nothing", evidence
 
 
 def compaction_results(program: Any, given: Any, checks: Any) -> Iterator[Result]:
@@ -177,10 +142,6 @@ def prevote_results(program: Any, given: Any, checks: Any) -> Iterator[Result]:
     node = checks.node_in(program, 1)
     for _ in range(1_000):
         node.fire("election")
-    term = node.observe()["current_term"]
-    evidence = f"the node's term is 1 before and {term} after 1,000 unanswered rounds"
-    yield "term_while_isolated", {1: "same", 2: "one_higher"}.get(term, "much_higher"), evidence
-
     checks.willing(node, "n2", next_term=2)
     for _ in range(1_000):
         node.fire("election")
@@ -199,23 +160,9 @@ def prevote_results(program: Any, given: Any, checks: Any) -> Iterator[Result]:
     outcome = "grant" if checks.asks(node, "n5", 2) else "deny"
     yield "pre_vote_before_timeout", outcome, f"the node stops protecting its leader after {trust_ms:g} ms"
 
-    node = checks.node_in(program, 1, nodes=5)
-    granted = [id for id in ("n4", "n5") if checks.asks(node, id, 2)]
-    evidence = f"the node grants a pre-vote to {' and '.join(granted)}, whose logs are identical"
-    yield "second_pre_vote", "grant" if "n5" in granted else "deny", evidence
-
 
 def membership_results(program: Any, given: Any, checks: Any) -> Iterator[Result]:
-    first, before = ("n1", "n2", "n3"), ("n1", "n2", "n3", "s1")
-    node = checks.node_with(program, checks.config(1, *before), checks.config(2, *before, "s2"))
-    node.deliver("n3", given.AppendEntries(6, "n3", 1, 1, (checks.sale(6),), 0))
-    members = ("n1", *checks.asked(node))
-    evidence = (
-        "n1 to n3 add s1 and then s2, and the entry for s2 is overwritten; "
-        f"the follower's configuration is then {', '.join(members)}"
-    )
-    yield "overwritten_configuration", {first: "initial", before: "previous"}.get(members, "new"), evidence
-
+    before = ("n1", "n2", "n3", "s1")
     node, votes = checks.node_with(program, checks.config(1, *before)), 1
     checks.fire(node, "election")
     while node.observe()["role"] is not given.Role.LEADER:

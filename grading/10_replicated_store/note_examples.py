@@ -7,8 +7,8 @@ from typing import Any
 
 from grading.authoring.notes import Picture, table
 from grading.authoring.scripted_run import ScriptedRun
-from labkit.judging.node_harness import NodeHarness, node_harness
-from labkit.nodes.program import LocalProgram
+from labkit import node_harness
+from labkit.testing import LocalProgram, NodeHarness
 
 PEERS = ("n2", "n3")
 CLIENTS = ("ana", "ben")

@@ -8,8 +8,7 @@ from typing import Any
 from grading.authoring.notes import Picture, table
 from grading.authoring.scripted_run import ScriptedRun
 from labkit import Link, Simulation, System
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.trace import Event
+from labkit.testing import Event, LocalProgram
 
 REPLICAS = ("n1", "n2", "n3", "n4")
 EVERYONE = " ".join(REPLICAS)

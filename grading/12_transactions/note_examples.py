@@ -9,9 +9,8 @@ from typing import Any
 from grading.authoring.notes import Picture, Reference, table
 from grading.authoring.scripted_run import ScriptedRun
 from labkit import History, Link, Simulation, System, check_isolation
-from labkit.figures import svg
-from labkit.figures.theme import INK, NODE_COLOURS, PAPER
-from labkit.nodes.program import LocalProgram
+from labkit.figures import INK, NODE_COLOURS, PAPER, circle, heading, path, picture, text_at
+from labkit.testing import LocalProgram
 
 OUTCOMES = {"ok": "commits", "fail": "aborts"}
 RING_TOKENS = 2
@@ -36,16 +35,16 @@ def _ring(program: LocalProgram, servers: tuple[str, ...], centre_x: int) -> Ite
         (x1, y1), (x2, y2) = point(start), point(end)
         is_long = (end - start) % math.tau > math.pi
         arc = f"M{x1:.1f} {y1:.1f}A{RING_RADIUS} {RING_RADIUS} 0 {is_long:d} 1 {x2:.1f} {y2:.1f}"
-        yield svg.path(arc, 6, stroke=RING_COLOURS[server])
+        yield path(arc, 6, stroke=RING_COLOURS[server])
     for angle, server in tokens:
         x, y = point(angle)
-        yield svg.circle(x, y, 12, PAPER, stroke=RING_COLOURS[server], stroke_width=3)
-        yield svg.text_at(x, y + 4, server, "middle", font_weight="bold")
+        yield circle(x, y, 12, PAPER, stroke=RING_COLOURS[server], stroke_width=3)
+        yield text_at(x, y + 4, server, "middle", font_weight="bold")
     for key in RING_KEYS:
         x, y = point(angle_of(key), RING_RADIUS + 18)
         label = f"{key} → {program.call('owner', key, servers)}"
-        yield svg.circle(*point(angle_of(key)), 5, INK, stroke=PAPER)
-        yield svg.text_at(x, y + 4, label, "start" if x > centre_x else "end", font_size=12)
+        yield circle(*point(angle_of(key)), 5, INK, stroke=PAPER)
+        yield text_at(x, y + 4, label, "start" if x > centre_x else "end", font_size=12)
 
 
 def hash_ring(program: Reference) -> Picture:
@@ -58,15 +57,15 @@ def hash_ring(program: Reference) -> Picture:
     title = "Consistent hashing: a key belongs to the next token clockwise"
     outcome = f"only {' and '.join(moved)} move"
     parts = [
-        svg.heading(title, 760),
+        heading(title, 760),
         *_ring(program, before, 190),
         *_ring(program, RING_SERVERS, 570),
-        svg.text_at(190, 184, "two servers", "middle", font_size=13),
-        svg.text_at(570, 176, f"{newcomer} joins:", "middle", font_size=13),
-        svg.text_at(570, 193, outcome, "middle", font_size=13),
+        text_at(190, 184, "two servers", "middle", font_size=13),
+        text_at(570, 176, f"{newcomer} joins:", "middle", font_size=13),
+        text_at(570, 193, outcome, "middle", font_size=13),
     ]
     about = f"{title}. When {newcomer} adds its two tokens to the ring, {outcome}, both to {newcomer}."
-    return Picture(svg.picture(parts, 760, 325, title, about), about)
+    return Picture(picture(parts, 760, 325, title, about), about)
 
 
 def handoff(program: LocalProgram) -> Picture:

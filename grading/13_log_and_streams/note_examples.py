@@ -8,8 +8,7 @@ from typing import Any
 from grading.authoring.notes import Picture, Reference, table
 from grading.authoring.scripted_run import ScriptedRun
 from labkit import node_harness
-from labkit.judging.node_harness import NodeHarness
-from labkit.nodes.program import LocalProgram
+from labkit.testing import LocalProgram, NodeHarness
 
 
 def _listed(values: Iterable[object]) -> str:

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from grading.content.course import open_lab
-from labkit.loading.bundle import module_from
+from labkit.testing import module_from
 
 ROOT = Path(__file__).resolve().parents[2]
 LAB = ROOT / "labs" / "22_capstone"

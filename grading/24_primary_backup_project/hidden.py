@@ -25,7 +25,7 @@ from checks.milestone3_new_backups import (
 from checks.milestone4_fencing import deposed_primary, with_partitions
 from checks.milestone4_rejoining import chaos, rejoin, rejoin_with_leftovers
 
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 def after(driver: Driver, *scenarios: Callable[[Driver], None]) -> None:

@@ -9,10 +9,10 @@
 # | You will be able to | design a replication protocol from its specification; keep a store linearizable through crashes and partitions; test a protocol with invariants and directed schedules; measure failover on real processes |
 
 # %% setup
-from labkit import Node, System, check, check_project, debug, expect, hint
-from labkit import load_project, message, predict, reach, replay, reveal
-from labkit import Link, scenarios, simulate, spacetime, verify
-from labkit.notebook.demonstrations import scripted, your_code
+from labkit import Link, Node, System, check, check_project, debug, expect
+from labkit import hint, load_project, message, predict, reach, replay, reveal
+from labkit import scenarios, simulate, spacetime, verify, your_code
+from labkit.testing import scripted
 from given import *
 
 # %% [markdown]
@@ -36,7 +36,7 @@ failover_chart(recording)
 
 # %% claim
 from support.failover import RECORDING, longest_outage_ms, verdict, views_of
-from labkit.nodes.message import is_message
+from labkit import is_message
 crashes, views = recording.trace.of_kind("crash"), views_of(recording)
 assert len(crashes) == 2
 assert verdict(recording).startswith("linearizable")

@@ -16,7 +16,7 @@ from checks.milestone5_snapshots import lagging_follower
 from checks.milestone5_survival import faults_with_snapshots, retry_after_snapshot
 
 from labkit import seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("25.1", "elections in other clusters and under other faults", points=2)

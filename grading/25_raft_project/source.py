@@ -619,7 +619,7 @@ def put_crash_get(run, disk="kept"):
 
 
 # %% run
-from labkit.notebook.demonstrations import your_code
+from labkit import your_code
 
 
 def schedule(run):
@@ -661,7 +661,7 @@ predict(
 )
 
 # %% run
-from labkit.judging.verdicts.goals import GoalMissed
+from labkit import GoalMissed
 
 wiped = simulate(load_project().Raft, 3, client=KVClient, workload={"c1": []}, until_ms=0)
 try:

@@ -16,7 +16,7 @@ from checks.milestone2_static import (
 )
 
 from labkit import seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("26.1", "the controller with other commands and under other faults", points=3)

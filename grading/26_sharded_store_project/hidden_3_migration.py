@@ -24,7 +24,7 @@ from checks.milestone4_cleanup import deletion_after_messages, deletion_after_ou
 from given import CONTROLLER
 
 from labkit import seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("26.3", "migration with other groups and other changes", points=2)

@@ -19,7 +19,7 @@ from checks.milestone5_messages import long_outage, old_messages, one_late_messa
 from checks.milestone5_recovery import lagging_successor, new_leader_at_each_entry, restart_at_each_entry
 from checks.milestone5_with_migration import everything_at_once, move_at_each_message, retry_after_moves
 
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 THREE = (1, 1, 1)
 

@@ -672,7 +672,7 @@ assert "Violation at step" in output
 
 # %% run
 from checks.driver import drive
-from labkit.notebook.demonstrations import your_code
+from labkit import your_code
 
 def retry_after_move(driver):
     driver.join("g1", "g2")

@@ -5,8 +5,7 @@ from __future__ import annotations
 from grading.authoring.notes import Picture, table
 from grading.authoring.scripted_run import ScriptedRun
 from labkit import Link, Simulation, System
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.trace import Event
+from labkit.testing import Event, LocalProgram
 
 CHUNKSERVERS = ("cs1", "cs2", "cs3")
 

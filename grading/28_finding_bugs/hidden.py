@@ -5,7 +5,7 @@ from __future__ import annotations
 from checks.history_checker import expect_random_verdicts
 
 from labkit import checks
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("28.1", "further random histories get the right verdict", points=1)

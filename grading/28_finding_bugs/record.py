@@ -12,7 +12,7 @@ from random import Random
 from typing import Any
 
 from grading.content.course import open_lab
-from labkit.loading.bundle import Bundle
+from labkit.testing import Bundle
 
 RUNS = 1_000
 

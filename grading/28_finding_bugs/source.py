@@ -11,9 +11,8 @@
 # %% setup
 from random import Random
 
-from labkit import check, debug, exercise, hint, history_figure, predict, reveal
-from labkit import show_source, solution, start_cluster
-from labkit.notebook.demonstrations import your_code
+from labkit import check, debug, exercise, hint, history_figure, predict
+from labkit import reveal, show_source, solution, start_cluster, your_code
 from given import *
 from given_observations import *
 from given_schedules import *

@@ -1,206 +1,123 @@
-"""Generate ``docs/kit.md``, the API reference of ``labkit``, from its docstrings.
+"""Generate the API reference from the docstrings: one page for students, and one for the authors of labs.
 
-``python -m grading build`` calls ``reference``. The page has three parts, whose contents are listed below:
-
-1. ``GROUPS``: a section for each top-level export, with its signature, docstring and methods.
-2. ``HELPERS``: a table row for each name that labs import from a submodule.
-3. ``OLD_NAMES`` and ``OLD_PATHS``: a table of aliases.
+``python -m grading build`` calls ``reference``. Each public module lists its exports in *groups*, under a
+comment that is the group's title. An export of ``labkit`` gets a section, and any other a row of a table.
 """
 
 from __future__ import annotations
 
 import ast
-import importlib
 import inspect
 import re
-from collections.abc import Iterator
-from functools import cache, partial
+from collections.abc import Iterator, Mapping
+from functools import cache
+from importlib import import_module
 from itertools import groupby
 from types import ModuleType
-from typing import Any, Protocol
+from typing import Any, NamedTuple, Protocol
 
 import labkit
+from labkit.figures import charts
+from labkit.interpreter.lazy_exports import exports_of
 from labkit.judging.node_harness import NodeHarness
 
-GROUPS = {
-    "Write a node": ("message", "Node", "Client"),
-    "Run it in the simulator": ("simulate", "Simulation", "Link"),
-    "Run it as real processes": ("start_cluster", "Cluster", "Tour"),
-    "Inspect a run": ("debug", "spacetime", "history_figure", "compare_replicas", "panel", "show_source"),
-    "Exercises, checks and hints": (
-        "exercise", "check", "replay", "hint", "predict", "reveal", "solution", "progress", "use_answers",
-        "practice", "hand_in", "check_project", "load_project",
-    ),
-    "Histories and data": (
-        "History", "Operation", "check_linearizable", "Register", "KeyValue", "Model", "check_isolation",
-        "dataset",
-    ),
-    "Test your own protocol": ("verify", "drive", "Driver", "Violation", "Bounds", "Stage"),
-    "Write a lab": (
-        "unwritten", "earlier_lab", "load_lab", "System", "checks", "expect", "Requirement",
-        "expect_equal", "node_harness",
-        "model_based_test",
-        "walks", "Walk", "scenarios", "reach", "model_check", "linearizable",
-        "seeded_random", "CheckViolation", "CheckFailed",
-    ),
-}  # fmt: skip
-"""Maps each page heading to the ``labkit`` exports listed under it. ``NodeId`` is among the helpers."""
+PUBLIC_MODULES = ("labkit", "labkit.testing", "labkit.figures", "labkit.consistency")
+CONSTRUCTED = {"Link", "Bounds", "Stage", "Walk", "Violation", "System", "Simulation", "Operation", "Nemesis"}
+"""The classes that users instantiate directly. A section shows a constructor signature only for these."""
 
-CONSTRUCTED = {"Link", "Bounds", "Stage", "Walk", "Violation", "System", "Simulation", "Operation"}
-"""The classes that users instantiate directly. The page shows a constructor signature only for these."""
+STUDENTS_HEAD = """\
+# API reference for students
 
-HELPERS = {
-    "nodes.node": "NodeRandom Storage make_node",
-    "nodes.events": "Effect",
-    "nodes.message": "NodeId canonical classes_of decode encode is_message plain",
-    "nodes.plain_data.classes": "program_classes",
-    "nodes.program": "Program LocalProgram ProgramError Unwritten",
-    "nodes.handle": "Handle LocalHandle hashed is_given origin",
-    "nodes.history": "Annotation",
-    "nodes.trace": "Trace Event event_of events_of TIME KIND NODE PEER DATA ID HANDLERS ENDS",
-    "nodes.facts": "RAISED STORM UNWRITTEN",
-    "nodes.schedule_step": "ScheduleStep",
-    "reports.counterexample": "Counterexample",
-    "reports.formatting": "brief cut",
-    "reports.effect_lines": "Describer effect_lines skipped_effects skipped_note",
-    "reports.formatted_step": "FormattedStep Results",
-    "nodes.plain_data.plain": "counted differences words",
-    "state.declaration": "Show Snapshot",
-    "state.conflicts": "Mark Moment evidence_for",
-    "state.mismatch": "mismatch",
-    "state.replicas": "Replica compare",
-    "state.tables": "Table Cell Comparison",
-    "reports.background": "Background",
-    "nodes.capture.instrumentation": "add_effects copy_clock effect_count elapsed_ms take_effects time_ms"
-    " trace_report",
-    "nodes.stops": "ignored report",
-    "loading.bundle": "Bundle Section base_module loading module_from",
-    "runs.runtime": "Runtime",
-    "runs.network": "Stream",
-    "runs.simulator.interception": "Rule Predicate",
-    "runs.simulator.nemesis": "Nemesis LINKS NODES swarm calm recovers",
-    "runs.byzantine": "Byzantine",
-    "runs.workload": "reads_and_writes",
-    "runs.schedules.world": "World",
-    "runs.schedules.explorer": "Experiment random_walk",
-    "runs.model_checker.search": "search stuck Found Goal",
-    "runs.model_checker.states": "Within",
-    "runs.model_checker.frozen": "NotComparable",
-    "shrinking.shrink": "counterexample shrink replay_steps",
-    "judging.verdicts.error_attribution": "COPY_NOTE",
-    "judging.verdict": "Check Verdict run_check trial NotExercised Undecided monitored",
-    "judging.verdicts.broken_rule": "BrokenRule",
-    "judging.verdicts.cases": "RecordedCall",
-    "judging.verdicts.trials": "activated",
-    "judging.node_harness": "NodeHarness",
-    "judging.randomized_testing": "portfolio Liveness Small",
-    "judging.seeded_runs.experiments": "begin_experiment numbers_to_run",
-    "judging.seeded_runs.schedule_failure": "fail",
-    "judging.directed.driver": "Condition Parties",
-    "judging.directed.series": "Series",
-    "judging.directed.sweeps": "Sweep long_pause",
-    "judging.directed.sweep_runs": "kind_of Case Phase SweepRun",
-    "judging.verdicts.goals": "GoalMissed",
-    "judging.directed.uptime": "Uptime",
-    "judging.rules": "subjects_of",
-    "judging.verdicts.watchdog": "watched",
-    "consistency": "check_bounded_staleness check_causal check_convergence check_sequential check_sessions"
-    " staleness",
-    "consistency.cycles": "Dependency anomaly_of shortest_circle",
-    "consistency.transactions": "Transactions",
-    "consistency.linearizability": "Judgement",
-    "consistency.linearizability.attempts": "find_order",
-    "consistency.linearizability.check": "BUDGET",
-    "consistency.linearizability.judgement": "described shortened timeline",
-    "cluster": "ClusterError Recording load_recording",
-    "cluster.processes.idle": "when_idle",
-    "cluster.processes.launchers": "hold launcher_for launcher_with_room",
-    "cluster.processes.ray_refusals": "WITHOUT",
-    "cluster.processes.settings": "default_launcher",
-    "cluster.tasks": "measure",
-    "figures.charts": "availability instead log_table message_counts pacelc percentile quorum_grid sweep",
-    "figures.plots.load": "load_chart Rows",
-    "figures.vega": "enable chart_of finished rendered tooltip LINES WIDTH",
-    "figures.diagrams.causes": "with_handlers",
-    "figures.diagrams.history": "HistoryFigure",
-    "figures.assets": "NO_MATH themed_image",
-    "figures.diagrams.columns": "in_columns",
-    "figures.diagrams.message_diagram": "Frame MessageDiagram",
-    "figures.diagrams.reading": "scene_of",
-    "figures.diagrams.scene": "MarkerCode Scene SceneEvent",
-    "figures.html_tree": "markup",
-    "figures.theme": "WASH NODE_COLOURS CLIENT_COLOUR VIOLATION INK FAINT PAPER BAND HIGHLIGHT clean clip"
-    " node_colours",
-    "figures.display": "Figure image module nothing_yet stylesheet",
-    "figures.svg": "picture tag line path rect circle arrow_head text_at heading HALO",
-    "figures.graph": "Graph",
-    "figures.guide": "Guide Narration counted duration listed",
-    "figures.replicas": "COLOURS Replicas",
-    "figures.live": "Linked placed",
-    "figures.tour": "narration_html",
-    "notebook.demonstrations": "your_code scripted Scripted Step Outcome reveal_from lab_package",
-    "notebook.datasets": "dataset_path one_way_ms",
-    "notebook.course.lab": "Lab lab_of CourseError is_strict",
-    "notebook.display.shell": "notebook_shell cell_id",
-    "notebook.start_cluster": "close_cluster has_processes on_next_cluster",
-    "state.values": "Text",
-    "state.text": "readable",
-    "notebook.tour": "Run Batch StepFailed one_per_link",
-    "notebook.program.exercise": "current_bundle",
-    "notebook.program.answers": "find kept program NOBODY",
-    "notebook.study.predictions": "saved_guess",
-    "notebook.study.scorecard": "Scorecard Figures measuring",
-    "command.serve": "Service",
-}
-"""Maps each submodule of ``labkit`` to the names that labs import from it, separated by spaces.
+Your programs and tests need only `labkit`. Charts are in `labkit.figures`, and the checkers for weaker
+consistency models in `labkit.consistency`. [The reference for authors](kit_authors.md) has the other public
+names. Any module or name that is on neither page is internal, and may change.
 
-A test fails if a lab imports any other name.
-"""
-
-
-HEAD = """\
-# API reference
-
-The names that this manual documents or that a lab imports from `labkit` are public, and
-[later releases keep them](releasing.md#compatibility). That includes their parameters, and the methods and
-attributes of the objects that they return, but not those objects' class names or the wording of messages.
-Anything else is internal and may change, even if a module's `__all__` lists it. So is any name that starts
-with an underscore.
-
-Import these names from `labkit`, except for the [helpers](#helpers-for-lab-authors) at the end.
 Node ids are strings such as `"n1"`, and times are in milliseconds.
+`python -m grading build` generates this page from the docstrings.
+"""
+AUTHORS_HEAD = """\
+# API reference for authors
+
+A lab imports only from `labkit`, `labkit.testing`, `labkit.figures` and `labkit.consistency`, never from
+their submodules. This page has the names that [the reference for students](kit.md) leaves out.
+
+[Later releases keep](releasing.md#compatibility) these names, their parameters, and the documented members of
+the objects that they return. The wording of messages may change.
 `python -m grading build` generates this page from the docstrings.
 """
 
 
-def reference() -> str:
-    """Return the API reference page as Markdown."""
-    group_lines = (line for title, names in GROUPS.items() for line in _group_section(title, names))
-    return "\n".join([HEAD, *group_lines, *_helper_table()])
+class Group(NamedTuple):
+    """Related exports of a public module. `origins` maps each name to the module that defines it."""
+
+    module: str
+    title: str
+    origins: Mapping[str, str]
+
+    @property
+    def is_for_students(self) -> bool:
+        if self.module == "labkit":
+            return self.title != "Write a lab"
+        return self.title == "Weaker consistency models"
 
 
-def _helper_table() -> Iterator[str]:
-    yield "## Helpers for lab authors\n\n| import from | name | purpose |\n|---|---|---|"
-    for path, names in HELPERS.items():
-        module = importlib.import_module(f"labkit.{path}")
-        module_column = f"`{module.__name__}`"
-        # Constants that share a docstring share a row.
-        for summary, group in groupby(names.split(), key=partial(_summary, module)):
-            calls = ", ".join(f"`{name}{_signature(getattr(module, name))}`" for name in group)
-            yield f"| {module_column} | {calls} | {summary} |"
-            module_column = ""  # only a module's first row names it
+def reference() -> dict[str, str]:
+    """Return the pages as Markdown, by file name."""
+    groups = [group for module in PUBLIC_MODULES for group in _groups_of(import_module(module))]
+    students = [line for group in groups if group.is_for_students for line in _group_lines(group)]
+    authors = [line for group in groups if not group.is_for_students for line in _group_lines(group)]
+    students += [
+        "## Charts\n\nImport `charts` from `labkit.figures`, and call these as in `charts.sweep(...)`.\n",
+        *_table(_origins_of_charts()),
+    ]
+    return {
+        "kit.md": "\n".join([STUDENTS_HEAD, *students]),
+        "kit_authors.md": "\n".join([AUTHORS_HEAD, *authors]),
+    }
+
+
+def _groups_of(module: ModuleType) -> Iterator[Group]:
+    origins = exports_of(module)
+    for title, imports in re.findall(r"(?m)^    # (.+)\n((?:    from .+\n)+)", inspect.getsource(module)):
+        names = re.findall(r"(?m) as (\w+)$", imports)
+        yield Group(module.__name__, title, {name: origins[name] for name in names})
+
+
+def _origins_of_charts() -> dict[str, str]:
+    imports = [node for node in ast.parse(inspect.getsource(charts)).body if isinstance(node, ast.ImportFrom)]
+    origins = {alias.name: str(node.module) for node in imports for alias in node.names}
+    return {name: origins[name] for name in charts.__all__}
+
+
+def _group_lines(group: Group) -> Iterator[str]:
+    yield f"## {group.title}\n"
+    if group.module == "labkit":
+        for name, origin in group.origins.items():
+            yield from _section(name, origin)
+    else:
+        yield f"Import these from `{group.module}`.\n"
+        yield from _table(group.origins)
+
+
+def _table(origins: Mapping[str, str]) -> Iterator[str]:
+    yield "| name | purpose |\n|---|---|"
+    # Constants that share a docstring share a row.
+    for summary, names in groupby(origins, key=lambda name: _table_cell(_docstring(name, origins[name]))):
+        calls = (f"`{name}{_signature(getattr(import_module(origins[name]), name))}`" for name in names)
+        yield f"| {', '.join(calls)} | {summary} |"
     yield ""
 
 
-def _summary(module: ModuleType, name: str) -> str:
-    """Return the first line of a helper's docstring. Raise ValueError if it has none."""
+def _docstring(name: str, origin: str) -> str:
+    """Return the docstring of a name in the module `origin`, as Markdown. Raise ValueError if it has none."""
+    module = import_module(origin)
     export = getattr(module, name)
     docstring = _constant_docstrings(module).get(name)
-    if not docstring and _is_definition(export):
+    if not docstring and (_is_definition(export) or inspect.ismodule(export)):
         docstring = inspect.getdoc(export)
     if not docstring:
-        raise ValueError(f"{module.__name__}.{name} is listed in docs/kit.md, so it needs a docstring")
-    return _table_cell(_markdown(docstring))
+        raise ValueError(f"{origin}.{name} is public, so it needs a docstring")
+    return _markdown(docstring)
 
 
 def _table_cell(markdown: str) -> str:
@@ -249,18 +166,16 @@ def _signature(export: Any) -> str:
     return _parameters(export)
 
 
-def _group_section(title: str, names: tuple[str, ...]) -> Iterator[str]:
-    yield f"## {title}\n"
-    for name in names:
-        export = getattr(labkit, name)
-        yield f"### {name}\n"
-        if not isinstance(export, type) or name in CONSTRUCTED:
-            yield f"```python\n{name}{_parameters(export)}\n```\n"
-        yield _docstring_as_markdown(export) + "\n"
-        cls = NodeHarness if name == "node_harness" else export  # list the methods of its return value
-        rows = list(_method_rows(cls)) if isinstance(cls, type) else []
-        if rows:
-            yield "\n".join(["| | |", "|---|---|", *rows, ""])
+def _section(name: str, origin: str) -> Iterator[str]:
+    export = getattr(labkit, name)
+    yield f"### {name}\n"
+    if _is_definition(export) and (not isinstance(export, type) or name in CONSTRUCTED):
+        yield f"```python\n{name}{_parameters(export)}\n```\n"
+    yield _docstring(name, origin) + "\n"
+    cls = NodeHarness if name == "node_harness" else export  # list the methods of its return value
+    rows = list(_method_rows(cls)) if isinstance(cls, type) and _is_definition(cls) else []
+    if rows:
+        yield "\n".join(["| | |", "|---|---|", *rows, ""])
 
 
 def _method_rows(cls: type) -> Iterator[str]:

@@ -29,10 +29,4 @@ if TYPE_CHECKING:
     from labkit.cluster.recording import Recording as Recording
     from labkit.cluster.recording import load_recording as load_recording
 
-_MODULE_OF = {
-    "Cluster": "cluster",
-    "ClusterError": "processes.process",
-    "Recording": "recording",
-    "load_recording": "recording",
-}
-export_lazily(__name__, _MODULE_OF)
+export_lazily(__name__)

@@ -32,32 +32,29 @@ from typing import TYPE_CHECKING
 
 from labkit.interpreter.lazy_exports import export_lazily
 
+# ruff: noqa: I001
 if TYPE_CHECKING:
-    from labkit.consistency.causal import check_causal, check_pram
-    from labkit.consistency.convergence import check_convergence, check_strong_convergence
-    from labkit.consistency.sequential import check_sequential
-    from labkit.consistency.sessions import check_sessions
-    from labkit.consistency.staleness import check_bounded_staleness, staleness
+    # Weaker consistency models
+    from labkit.consistency.sequential import check_sequential as check_sequential
+    from labkit.consistency.causal import check_causal as check_causal
+    from labkit.consistency.causal import check_pram as check_pram
+    from labkit.consistency.sessions import check_sessions as check_sessions
+    from labkit.consistency.staleness import check_bounded_staleness as check_bounded_staleness
+    from labkit.consistency.staleness import staleness as staleness
+    from labkit.consistency.convergence import check_convergence as check_convergence
+    from labkit.consistency.convergence import check_strong_convergence as check_strong_convergence
+    from labkit.consistency.linearizability.judgement import Judgement as Judgement
 
-_MODULE_OF = {
-    "check_bounded_staleness": "staleness",
-    "check_causal": "causal",
-    "check_convergence": "convergence",
-    "check_pram": "causal",
-    "check_sequential": "sequential",
-    "check_sessions": "sessions",
-    "check_strong_convergence": "convergence",
-    "staleness": "staleness",
-}
-export_lazily(__name__, _MODULE_OF)
+    # Parts of the linearizability checker
+    from labkit.consistency.linearizability.attempts import find_order as find_order
+    from labkit.consistency.linearizability.check import BUDGET as BUDGET
+    from labkit.consistency.linearizability.judgement import described as described
+    from labkit.consistency.linearizability.judgement import shortened as shortened
+    from labkit.consistency.linearizability.judgement import timeline as timeline
 
-__all__ = [
-    "check_bounded_staleness",
-    "check_causal",
-    "check_convergence",
-    "check_pram",
-    "check_sequential",
-    "check_sessions",
-    "check_strong_convergence",
-    "staleness",
-]
+    # Parts of the isolation checker
+    from labkit.consistency.transactions import Transactions as Transactions
+    from labkit.consistency.cycles import Dependency as Dependency
+    from labkit.consistency.cycles import anomaly_of as anomaly_of
+
+export_lazily(__name__)

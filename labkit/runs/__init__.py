@@ -8,7 +8,7 @@
 ``labkit.nodes`` defines the other terms.
 
 Read ``runtime``, ``member`` and ``network``, then the three ways to run a system: ``simulator``,
-``schedules`` and ``model_checker``. ``crashes``, ``disk`` and ``byzantine`` model faults. ``workload``
+``schedules`` and ``model_checker``. ``crashes`` and ``disk`` model faults. ``workload``
 generates client operations, ``random_stream`` makes runs repeatable, and ``derived_facts`` infers facts from
 events.
 """

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from labkit import System, checks, walks
-from labkit.nodes.facts import Violation
-from labkit.state.conflicts import Mark
+from labkit import System, Violation, checks, walks
+from labkit.testing import Mark
 
 
 def one_captain(run):

@@ -6,7 +6,7 @@ from itertools import groupby
 from typing import Any
 
 from labkit import spacetime
-from labkit.nodes.trace import Event, Trace
+from labkit.testing import Event, Trace
 
 BEFORE_MS = 250
 

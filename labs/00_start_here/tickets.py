@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from labkit import Node, NodeId, Simulation, System, message
-from labkit.nodes.program import LocalProgram
+from labkit.testing import LocalProgram
 
 BLOCK_SIZE = 10
 REORDER_LEVEL = 25

@@ -6,9 +6,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from labkit import Link, System, Tour
-from labkit.nodes.trace import Event
-from labkit.notebook.tour import Run, duration, one_per_link
-from labkit.state.declaration import Show
+from labkit.figures import duration
+from labkit.testing import Event, Run, Show, one_per_link
 
 NODES = ("n1", "n2", "n3", "n4", "n5")
 LEFT, RIGHT = NODES[:2], NODES[2:]

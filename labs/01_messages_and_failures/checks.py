@@ -19,9 +19,12 @@ from given import (
 )
 
 from labkit import (
+    CheckViolation,
+    KeyValue,
     Link,
     Requirement,
     System,
+    Violation,
     Walk,
     check_linearizable,
     checks,
@@ -31,11 +34,7 @@ from labkit import (
     scenarios,
     walks,
 )
-from labkit.consistency.models import KeyValue
-from labkit.judging.verdict import CheckViolation, trial
-from labkit.nodes.facts import Violation
-from labkit.nodes.plain_data.plain import counted
-from labkit.nodes.program import Unwritten
+from labkit.testing import Unwritten, counted, trial
 
 ORDERS = ("espresso;", "tea;", "cake;", "soup;")
 HOSTILE = Link(delay_ms=(1, 30), loss=0.15, duplication=0.15, tail=0.05, tail_ms=200)

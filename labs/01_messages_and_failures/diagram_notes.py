@@ -7,7 +7,7 @@ from typing import Any
 
 from given import Reply, Request
 
-from labkit.nodes.trace import Event
+from labkit.testing import Event
 
 GET = 2
 """The id of the waiter's third operation, which reads the tab."""

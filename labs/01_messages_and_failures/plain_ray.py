@@ -6,8 +6,7 @@ import ast
 from collections.abc import Callable
 from typing import Any
 
-from labkit.notebook.display.shell import notebook_shell
-from labkit.notebook.start_cluster import has_processes
+from labkit.testing import has_processes, notebook_shell
 
 ACTORS_MAX = 4
 
@@ -42,8 +41,7 @@ def _hold_ray() -> Callable[[], None]:
     """Start Ray, and keep labkit from stopping it as idle until the returned function is called."""
     if not has_processes():
         raise OSError("Real processes are disabled or unavailable here.")
-    from labkit.cluster.processes.launchers import hold, launcher_with_room
-    from labkit.cluster.processes.settings import default_launcher
+    from labkit.testing import default_launcher, hold, launcher_with_room
 
     if default_launcher() == "subprocess":
         raise OSError("Ray is turned off here (LABKIT_CLUSTER=subprocess).")

@@ -6,9 +6,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from labkit import Link, System, Tour
-from labkit.notebook.tour import Run, StepFailed, counted, duration, listed
-from labkit.state.conflicts import Mark
-from labkit.state.declaration import Show
+from labkit.figures import counted, duration, listed
+from labkit.testing import Mark, Run, Show, StepFailed
 
 TABLE, OTHER_TABLE = "table 4", "table 5"
 SLOW_MOTION = 8

@@ -6,9 +6,8 @@ from itertools import product
 
 from given import Clerk, Letter, Order
 
-from labkit import Link, Requirement, System, Walk, checks, expect, node_harness, scenarios, walks
-from labkit.nodes.facts import Violation
-from labkit.runs.network import Stream
+from labkit import Link, Requirement, System, Violation, Walk, checks, expect, node_harness, scenarios, walks
+from labkit.testing import Stream
 
 LAMPORT = "Lamport 1978"
 KULKARNI = "Kulkarni et al. 2014"

@@ -12,6 +12,7 @@ from labkit import (
     Link,
     Requirement,
     System,
+    Violation,
     Walk,
     checks,
     expect,
@@ -20,10 +21,7 @@ from labkit import (
     scenarios,
     walks,
 )
-from labkit.judging.verdict import monitored
-from labkit.nodes.facts import Violation
-from labkit.nodes.plain_data.plain import counted
-from labkit.nodes.program import Unwritten
+from labkit.testing import Unwritten, counted, monitored
 
 SNAPSHOT = "Chandy & Lamport 1985"
 ANY_ORDER = Walk(steps_max=90, duplicates=True, timers=18)

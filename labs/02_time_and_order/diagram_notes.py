@@ -7,7 +7,7 @@ from typing import Any
 
 from given import causal_pasts, events_of
 
-from labkit.nodes.trace import Event
+from labkit.testing import Event
 
 
 def log_lines(run: Any) -> Callable[[Event], str | None]:

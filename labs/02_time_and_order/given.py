@@ -417,8 +417,7 @@ def past_figure(run: Any, chosen: int, compare: Callable[[Any, Any], Order]) -> 
 
 
 def _past_chart(events: list[tuple[float, NodeId, Entry]], told: list[str]) -> Any:
-    from labkit.figures.theme import FAINT, INK, NODE_COLOURS
-    from labkit.figures.vega import enable, finished
+    from labkit.figures import FAINT, INK, NODE_COLOURS, enable, finished
 
     alt = enable()
     rows = [
@@ -887,8 +886,7 @@ def channel_traffic(run: Any) -> list[dict[str, Any]]:
 
 def cut_figure(run: Any, title: str) -> Any:
     """Draw the transfers and markers of a snapshot run, and the cut through its recording points."""
-    from labkit.figures.theme import FAINT, NODE_COLOURS
-    from labkit.figures.vega import enable
+    from labkit.figures import FAINT, NODE_COLOURS, enable
 
     alt, traffic = enable(), channel_traffic(run)
     rows = [

@@ -6,10 +6,8 @@ from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 from labkit import Link, System, Tour
-from labkit.notebook.tour import Run, counted
-from labkit.state.conflicts import Mark
-from labkit.state.declaration import Show
-from labkit.state.values import Text
+from labkit.figures import counted
+from labkit.testing import Mark, Run, Show, Text
 
 Timestamp = tuple[int, int]
 NODES = ("n1", "n2", "n3")

@@ -26,12 +26,20 @@ from given import (
     star,
 )
 
-from labkit import Link, Requirement, System, checks, expect, expect_equal, node_harness, scenarios
-from labkit.nodes.facts import Violation
-from labkit.nodes.plain_data.plain import counted as count_of
-from labkit.nodes.plain_data.plain import differences
-from labkit.runs.network import Stream
-from labkit.runs.simulator.nemesis import calm
+from labkit import (
+    Link,
+    Requirement,
+    System,
+    Violation,
+    calm,
+    checks,
+    expect,
+    expect_equal,
+    node_harness,
+    scenarios,
+)
+from labkit.testing import Stream, differences
+from labkit.testing import counted as count_of
 
 DEMERS = "Demers et al. 1987"
 NINE = tuple(f"n{number}" for number in range(1, 10))

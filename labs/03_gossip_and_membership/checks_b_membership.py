@@ -28,11 +28,19 @@ from given import (
     messages_between_nodes,
 )
 
-from labkit import Link, Requirement, System, checks, expect, expect_equal, node_harness, scenarios
-from labkit.nodes.plain_data.plain import counted
-from labkit.nodes.program import Unwritten
-from labkit.runs.network import Stream
-from labkit.runs.simulator.nemesis import LINKS, NODES, calm, swarm
+from labkit import (
+    Link,
+    Requirement,
+    System,
+    calm,
+    checks,
+    expect,
+    expect_equal,
+    node_harness,
+    scenarios,
+    swarm,
+)
+from labkit.testing import LINKS, NODES, Stream, Unwritten, counted
 
 SWIM = "Das, Gupta & Motivala 2002"
 PHI = "Hayashibara et al. 2004"

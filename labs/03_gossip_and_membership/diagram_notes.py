@@ -8,7 +8,7 @@ from typing import Any
 
 from given import Digest, Known, News, PingReply, PingRequest
 
-from labkit.nodes.trace import Event
+from labkit.testing import Event
 
 
 def lost_update(event: Event) -> str | None:

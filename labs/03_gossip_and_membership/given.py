@@ -417,8 +417,7 @@ def slowest_ms(run: Any) -> float:
 
 def epidemic_figure(run: Any, *, rate: float) -> Any:
     """Plot how many nodes have the first update over time, next to the logistic curve for `rate`."""
-    from labkit.figures import charts
-    from labkit.figures.vega import chart_of
+    from labkit.figures import chart_of, charts
 
     alt = charts.enable()
     title = "The spread of a rumour"
@@ -866,8 +865,7 @@ def measured(detector: type[Heartbeats], seed: int = 1, quiet_s: int = 40) -> di
 
 def detection_figure(rows: Sequence[dict[str, Any]]) -> Any:
     """Plot false suspicions against detection time, with one curve for each detector."""
-    from labkit.figures import charts
-    from labkit.figures.vega import chart_of
+    from labkit.figures import chart_of, charts
 
     alt, title = charts.enable(), "Detection time and false suspicions"
     if all(row["detection_ms"] == NEVER_MS for row in rows):

@@ -6,10 +6,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from labkit import Link, System, Tour
-from labkit.nodes.trace import Event
-from labkit.notebook.tour import Run, StepFailed, counted, duration, listed
-from labkit.state.conflicts import Mark
-from labkit.state.declaration import Show
+from labkit.figures import counted, duration, listed
+from labkit.testing import Event, Mark, Run, Show, StepFailed
 
 Update = tuple[str, int, str]
 NORTH, SOUTH = ("n1", "n2", "n3"), ("n4", "n5", "n6")

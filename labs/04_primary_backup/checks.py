@@ -27,6 +27,7 @@ from labkit import (
     Link,
     Requirement,
     System,
+    Violation,
     Walk,
     checks,
     expect,
@@ -35,11 +36,7 @@ from labkit import (
     scenarios,
     walks,
 )
-from labkit.judging.verdict import trial
-from labkit.nodes.facts import Violation
-from labkit.nodes.plain_data.plain import counted, differences
-from labkit.nodes.program import Unwritten
-from labkit.runs.network import Stream
+from labkit.testing import Stream, Unwritten, counted, differences, trial
 
 TAKEOVER_MS = (DEAD_TICKS + 5) * PING_MS
 """Silence until a member is dead, and some pings until the next primary knows."""

@@ -22,10 +22,13 @@ from given import (
 )
 
 from labkit import (
+    KeyValue,
     Link,
+    Nemesis,
     Requirement,
     System,
     Walk,
+    calm,
     checks,
     expect,
     expect_equal,
@@ -34,11 +37,7 @@ from labkit import (
     scenarios,
     walks,
 )
-from labkit.consistency.models import KeyValue
-from labkit.nodes.plain_data.plain import counted
-from labkit.nodes.program import Unwritten
-from labkit.runs.network import Stream
-from labkit.runs.simulator.nemesis import Nemesis, calm
+from labkit.testing import Stream, Unwritten, counted
 
 SETTLE_MS = 600
 """From a crash or a restart until both seats are filled, and the backup is up to date."""

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from labkit.nodes.history import History
-from labkit.nodes.trace import Event
+from labkit import History
+from labkit.testing import Event
 
 
 def views(event: Event) -> str | None:

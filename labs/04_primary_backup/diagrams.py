@@ -11,9 +11,8 @@ from typing import Any
 
 from given import Forward, ForwardReply, Obedient, Reply, Request, Seating, View
 
-from labkit import History, Node, NodeId, history_figure, simulate
-from labkit.nodes.trace import Event
-from labkit.runs.simulator.simulation import Simulation
+from labkit import History, Node, NodeId, Simulation, history_figure, simulate
+from labkit.testing import Event
 
 N1, N2 = ("n1", 1), ("n2", 1)
 VIEWS = {0: View(1, N1, None), 30: View(2, N1, N2), 300: View(3, N2, None)}

@@ -4,10 +4,8 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from labkit import check_linearizable, history_figure
-from labkit.consistency.models import Register
-from labkit.figures.diagrams.history import HistoryFigure
-from labkit.nodes.history import History
+from labkit import History, Register, check_linearizable, history_figure
+from labkit.figures import HistoryFigure
 
 
 class Call(NamedTuple):

@@ -5,12 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from labkit import Link, System, Tour, check_linearizable
-from labkit.consistency.models import KeyValue
-from labkit.nodes.trace import Event
-from labkit.notebook.tour import Run, StepFailed, counted, duration, one_per_link
-from labkit.state.conflicts import Mark
-from labkit.state.declaration import Show
+from labkit import KeyValue, Link, System, Tour, check_linearizable
+from labkit.figures import counted, duration
+from labkit.testing import Event, Mark, Run, Show, StepFailed, one_per_link
 
 SERVERS = ("n1", "n2", "n3")
 MEMBERS = ("vs", *SERVERS, "ann", "bob")

@@ -12,6 +12,7 @@ from labkit import (
     Link,
     Requirement,
     System,
+    Violation,
     Walk,
     checks,
     expect,
@@ -21,10 +22,7 @@ from labkit import (
     scenarios,
     walks,
 )
-from labkit.judging.verdict import monitored
-from labkit.nodes.facts import Violation
-from labkit.nodes.program import Unwritten
-from labkit.runs.network import Stream
+from labkit.testing import Stream, Unwritten, monitored
 
 LAMPORT = "Lamport 1986: regular registers; Shao et al. 2011 for multiple writers"
 DYNAMO = "DeCandia et al. 2007"

@@ -18,9 +18,12 @@ from checks import (
 from given import NO_TAG, RETRY_MS, TRIES_MAX, Handoff, Query, QueryReply, Update, UpdateReply, majority
 
 from labkit import (
+    CheckViolation,
     Link,
+    Register,
     Requirement,
     System,
+    Violation,
     Walk,
     checks,
     expect,
@@ -31,12 +34,7 @@ from labkit import (
     scenarios,
     walks,
 )
-from labkit.consistency.models import Register
-from labkit.judging.verdict import monitored, trial
-from labkit.judging.verdicts.check_types import CheckViolation
-from labkit.nodes.facts import Violation
-from labkit.nodes.program import Unwritten
-from labkit.runs.network import Stream
+from labkit.testing import Stream, Unwritten, monitored, trial
 
 ABD = "Attiya, Bar-Noy & Dolev 1995"
 PATIENCE_MS = TRIES_MAX * RETRY_MS

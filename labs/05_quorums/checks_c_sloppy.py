@@ -24,6 +24,7 @@ from labkit import (
     Link,
     Requirement,
     System,
+    Violation,
     Walk,
     checks,
     expect,
@@ -33,9 +34,7 @@ from labkit import (
     scenarios,
     walks,
 )
-from labkit.nodes.facts import Violation
-from labkit.nodes.program import Unwritten
-from labkit.runs.network import Stream
+from labkit.testing import Stream, Unwritten
 
 HINTS = f"{DYNAMO}, section 4.6"
 

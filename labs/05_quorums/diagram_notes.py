@@ -9,7 +9,7 @@ from diagrams import last_operations
 from given import Handoff, HintedUpdate, QueryReply, Update, UpdateReply
 
 from labkit import Simulation
-from labkit.nodes.trace import Event
+from labkit.testing import Event
 
 T = TypeVar("T")
 

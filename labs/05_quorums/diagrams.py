@@ -6,9 +6,8 @@ from typing import Any
 
 from given import Handoff, HandoffReply, HintedUpdate, Query, QueryReply, Update, UpdateReply
 
-from labkit import Node, NodeId, simulate
-from labkit.nodes.trace import Trace
-from labkit.runs.simulator.simulation import Simulation
+from labkit import Node, NodeId, Simulation, simulate
+from labkit.testing import Trace
 
 Script = list[tuple[float, NodeId, NodeId, Any]]
 """Messages as (time in ms, sender, recipient, message)."""

@@ -284,7 +284,7 @@ def across(places: Mapping[str, str]) -> Callable[[Any], None]:
     """A script that sets each link's delay to half the measured round trip between its two regions."""
 
     def script(run: Any) -> None:
-        from labkit.notebook.datasets import one_way_ms
+        from labkit.testing import one_way_ms
 
         for (one, other), ms in one_way_ms(places).items():
             run.network.set_link(one, other, delay_ms=(ms, ms))

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from labkit import Link, System, Tour, check_linearizable
-from labkit.consistency.models import Register
-from labkit.notebook.tour import Run, StepFailed, counted, duration, one_per_link
-from labkit.state.conflicts import Mark
+from labkit import Link, Register, System, Tour, check_linearizable
+from labkit.figures import counted, duration
+from labkit.testing import Mark, Run, StepFailed, one_per_link
 
 REPLICAS, CLIENTS = ("n1", "n2", "n3"), ("box", "ana", "ben")
 SLOW_MOTION = 8

@@ -24,6 +24,7 @@ from labkit import (
     Link,
     Requirement,
     System,
+    Violation,
     Walk,
     checks,
     expect,
@@ -32,9 +33,7 @@ from labkit import (
     seeded_random,
     walks,
 )
-from labkit.judging.verdict import trial
-from labkit.nodes.facts import Violation
-from labkit.runs.network import Stream
+from labkit.testing import Stream, trial
 
 PARKER = "Parker et al. 1983"
 DOTS = "Preguiça, Baquero, Almeida et al. 2010"

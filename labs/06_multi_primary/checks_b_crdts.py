@@ -19,10 +19,8 @@ from given import (
     VersionVector,
 )
 
-from labkit import Requirement, System, Walk, checks, expect, scenarios, seeded_random, walks
-from labkit.judging.verdict import trial
-from labkit.nodes.facts import Violation
-from labkit.nodes.plain_data.plain import counted
+from labkit import Requirement, System, Violation, Walk, checks, expect, scenarios, seeded_random, walks
+from labkit.testing import counted, trial
 
 BIENIUSA = "Bieniusa et al. 2012"
 ROH = "Roh et al. 2011"

@@ -23,12 +23,18 @@ from given import (
     repair_cost,
 )
 
-from labkit import Link, Requirement, System, checks, expect, node_harness, scenarios, seeded_random
-from labkit.judging.verdict import trial
-from labkit.judging.verdicts.error_attribution import COPY_NOTE
-from labkit.nodes.facts import Violation
-from labkit.nodes.plain_data.plain import counted
-from labkit.runs.network import Stream
+from labkit import (
+    Link,
+    Requirement,
+    System,
+    Violation,
+    checks,
+    expect,
+    node_harness,
+    scenarios,
+    seeded_random,
+)
+from labkit.testing import COPY_NOTE, Stream, counted, trial
 
 JUPITER = "Nichols et al. 1995"
 MERKLE = "Merkle 1987; DeCandia et al. 2007, section 4.7"

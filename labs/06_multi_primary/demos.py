@@ -21,9 +21,8 @@ from given import (
 )
 
 from labkit import node_harness, simulate
-from labkit.nodes.program import LocalProgram
-from labkit.notebook.demonstrations import Scripted, Step
-from labkit.notebook.demonstrations import your_code as your_code
+from labkit import your_code as your_code
+from labkit.testing import LocalProgram, Scripted, Step
 
 
 def _counter_script() -> Iterator[Step]:

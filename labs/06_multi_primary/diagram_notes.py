@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from given import Ask, Hashes, Items, State
 
-from labkit.nodes.trace import Event
+from labkit.testing import Event
 
 
 def carts(event: Event) -> str | None:

@@ -468,8 +468,7 @@ def outage(from_ms: float, to_ms: float, slow_clock: NodeId = "") -> Any:
 
 def loss_chart(rows: Iterable[Mapping[str, Any]], title: str) -> Any:
     """Draw a heat map of rows with the fields policy, fate and count. The fate "kept" is not shaded."""
-    from labkit.figures.charts import instead
-    from labkit.figures.vega import enable, finished, tooltip
+    from labkit.figures import enable, finished, instead, tooltip
 
     rows, alt = list(rows), enable()
     if not any(row["count"] for row in rows):

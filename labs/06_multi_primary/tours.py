@@ -6,9 +6,8 @@ from collections.abc import Container, Mapping, Sequence
 from typing import Any
 
 from labkit import Link, System, Tour
-from labkit.notebook.tour import Run, StepFailed, counted, duration, listed, one_per_link
-from labkit.state.conflicts import Mark
-from labkit.state.declaration import Show
+from labkit.figures import counted, duration, listed
+from labkit.testing import Mark, Run, Show, StepFailed, one_per_link
 
 REPLICAS, CART = ("n1", "n2", "n3"), "cart/home"
 SLOW_MOTION = 10

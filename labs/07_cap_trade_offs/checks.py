@@ -26,14 +26,19 @@ from given import (
     latency_of,
 )
 
-from labkit import Link, Operation, Requirement, System, check_linearizable, checks, expect, scenarios
+from labkit import (
+    Link,
+    Operation,
+    Register,
+    Requirement,
+    System,
+    check_linearizable,
+    checks,
+    expect,
+    scenarios,
+)
 from labkit.consistency import check_causal, check_convergence, check_sequential, check_sessions
-from labkit.consistency.models import Register
-from labkit.judging.verdict import trial
-from labkit.judging.verdicts.error_attribution import COPY_NOTE
-from labkit.nodes.plain_data.plain import counted
-from labkit.nodes.program import Unwritten
-from labkit.runs.network import Stream
+from labkit.testing import COPY_NOTE, Stream, Unwritten, counted, trial
 
 LYNCH = "Gilbert & Lynch 2002"
 ABADI = "Abadi 2012"

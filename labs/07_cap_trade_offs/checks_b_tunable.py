@@ -20,9 +20,12 @@ from given import (
 )
 
 from labkit import (
+    CheckViolation,
     Link,
+    Register,
     Requirement,
     System,
+    Violation,
     Walk,
     checks,
     expect,
@@ -34,12 +37,7 @@ from labkit import (
     walks,
 )
 from labkit.consistency import check_bounded_staleness, check_sessions
-from labkit.consistency.models import Register
-from labkit.judging.verdicts.check_types import CheckViolation
-from labkit.nodes.facts import Violation
-from labkit.nodes.plain_data.plain import counted
-from labkit.nodes.program import Unwritten
-from labkit.runs.network import Stream
+from labkit.testing import Stream, Unwritten, counted
 
 ABD = "Attiya, Bar-Noy & Dolev 1995"
 TERRY = "Terry et al. 1994"

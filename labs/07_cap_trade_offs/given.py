@@ -210,9 +210,8 @@ STORES = {
 
 def raft_store() -> Made:
     """Lab 10's Raft store. After that lab, add it with ``STORES["raft"] = raft_store()``."""
-    from labkit.loading.bundle import base_module
-    from labkit.notebook.course.lab import load_lab
-    from labkit.notebook.program.answers import program
+    from labkit import load_lab
+    from labkit.testing import base_module, program
 
     lab10 = base_module(program(load_lab("10")))
 
@@ -247,10 +246,8 @@ def play(
 
     Each client pauses for `gap_ms` between operations.  `script` receives the simulation before it starts.
     """
-    from labkit import Simulation, System
-    from labkit.nodes.program import LocalProgram
-    from labkit.notebook.datasets import one_way_ms
-    from labkit.runs.network import Link
+    from labkit import Link, Simulation, System
+    from labkit.testing import LocalProgram, one_way_ms
 
     made = STORES[store] if isinstance(store, str) else store
     roles = {id: role.__name__ for id, role in made.nodes.items()}
@@ -372,8 +369,8 @@ def classify(store: str) -> Any:
 
 def verdicts(runs: Mapping[str, Any]) -> str:
     """A table of each store's predicted model and the result of `Evidence.level`."""
-    from labkit.notebook.course.lab import load_lab
-    from labkit.notebook.program.answers import kept
+    from labkit import load_lab
+    from labkit.testing import kept
 
     guesses = kept(load_lab("07"))["predictions"]
     lines = [f"{'':18} {'your guess':14} its history"]
@@ -446,7 +443,7 @@ def latency_of(history: Iterable[Operation]) -> int:
 
 def trips_ms(count: int) -> list[float]:
     """Each client's round-trip time to its `count`-th nearest replica, counting the local one."""
-    from labkit.notebook.datasets import one_way_ms
+    from labkit.testing import one_way_ms
 
     ways = one_way_ms(PLACES)
     return [sorted(2 * ways.get((one, other), 0.5) for other in PLACES)[count - 1] for one in PLACES]
@@ -804,11 +801,8 @@ def each_of(function: Any, tasks: Iterable[tuple[Any, ...]]) -> list[dict[str, A
     The function is sent as source code together with the notebook's program, so any other input must be
     part of its task. Without Ray, the calls run in this process and give the same results.
     """
-    from labkit.cluster import ClusterError
-    from labkit.cluster.tasks import measure
-    from labkit.loading.bundle import Section, loading
-    from labkit.notebook.course.lab import load_lab
-    from labkit.notebook.program.exercise import current_bundle
+    from labkit import load_lab
+    from labkit.testing import ClusterError, Section, current_bundle, loading, measure
 
     if loading():  # each task loads the program again, so this call would never end
         raise RuntimeError("each_of cannot run while the program is loaded for a check or task; the cell is skipped")

@@ -33,9 +33,13 @@ from given import (
 )
 
 from labkit import (
+    Bounds,
+    KeyValue,
     Link,
     Requirement,
+    Stage,
     System,
+    Violation,
     Walk,
     checks,
     expect,
@@ -43,17 +47,11 @@ from labkit import (
     linearizable,
     model_check,
     node_harness,
+    recovers,
     scenarios,
     walks,
 )
-from labkit.consistency.models import KeyValue
-from labkit.judging.verdict import trial
-from labkit.nodes.facts import Violation
-from labkit.nodes.plain_data.plain import counted
-from labkit.nodes.program import Unwritten
-from labkit.runs.model_checker.search import Bounds, Stage
-from labkit.runs.network import Stream
-from labkit.runs.simulator.nemesis import recovers
+from labkit.testing import Stream, Unwritten, counted, trial
 
 UNRELIABLE = Link(delay_ms=(1, 25), loss=0.1, duplication=0.1, tail=0.05, tail_ms=400)
 

@@ -24,10 +24,8 @@ from given import (
 )
 
 from labkit import Node, NodeId, node_harness, simulate
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.trace import Trace
-from labkit.notebook.demonstrations import Scripted, Step, scripted
-from labkit.notebook.demonstrations import your_code as your_code
+from labkit import your_code as your_code
+from labkit.testing import LocalProgram, Scripted, Step, Trace, scripted
 
 
 def _paxos_script() -> Iterator[Step]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from given import Accept, Accepted, AcceptedSlot, Ballot, Nack, Prepare, Promise, PromiseAll
 
-from labkit.nodes.trace import Event
+from labkit.testing import Event
 
 TWO_MAJORITIES = ("a1", "p1", "a2", "p2", "a3")
 """An order of lines that puts each proposer between the two acceptors of its majority."""

@@ -5,11 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from labkit import Link, System, Tour, check_linearizable
-from labkit.consistency.models import KeyValue
-from labkit.notebook.tour import Run, counted, duration, listed, one_per_link
-from labkit.state.conflicts import Mark
-from labkit.state.declaration import Show
+from labkit import KeyValue, Link, System, Tour, check_linearizable
+from labkit.figures import counted, duration, listed
+from labkit.testing import Mark, Run, Show, one_per_link
 
 State = Mapping[str, Any]
 NODES = ("n1", "n2", "n3", "n4", "n5")

@@ -52,9 +52,7 @@ from given import (
 )
 
 from labkit import Link, Requirement, Walk, checks, expect, expect_equal, node_harness, walks
-from labkit.nodes.plain_data.plain import counted
-from labkit.nodes.program import Unwritten
-from labkit.runs.network import Stream
+from labkit.testing import Stream, Unwritten, counted
 
 ROLE = "DurableRaft"
 PROMISED = ("current_term", "voted_for", "log")

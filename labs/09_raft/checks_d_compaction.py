@@ -59,9 +59,11 @@ from given import (
 )
 
 from labkit import (
+    CheckViolation,
     Link,
     Requirement,
     System,
+    Violation,
     Walk,
     checks,
     expect,
@@ -70,11 +72,7 @@ from labkit import (
     scenarios,
     walks,
 )
-from labkit.judging.verdict import trial
-from labkit.judging.verdicts.check_types import CheckViolation
-from labkit.nodes.facts import Violation
-from labkit.nodes.program import Unwritten
-from labkit.runs.network import Stream
+from labkit.testing import Stream, Unwritten, trial
 
 ROLE = "CompactingRaft"
 FULL = SNAPSHOT_EVERY

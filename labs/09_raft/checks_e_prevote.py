@@ -35,9 +35,8 @@ from given import (
     Role,
 )
 
-from labkit import Requirement, System, Walk, checks, expect, node_harness, scenarios, walks
-from labkit.nodes.facts import Violation
-from labkit.nodes.plain_data.plain import counted
+from labkit import Requirement, System, Violation, Walk, checks, expect, node_harness, scenarios, walks
+from labkit.testing import counted
 
 ROLE = "PreVoteRaft"
 MAY_BECOME = {"role": (Role.FOLLOWER,), "leader_id": (None,), "hears_leader": (False,)}

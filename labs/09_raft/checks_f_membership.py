@@ -37,10 +37,8 @@ from given import (
     SubmitReply,
 )
 
-from labkit import Requirement, System, Walk, checks, expect, node_harness, scenarios, walks
-from labkit.nodes.facts import Violation
-from labkit.nodes.program import Unwritten
-from labkit.runs.network import Stream
+from labkit import Requirement, System, Violation, Walk, checks, expect, node_harness, scenarios, walks
+from labkit.testing import Stream, Unwritten
 
 ROLE = "MemberRaft"
 ALL = ("n1", "n2", "n3", "n4", "n5", "s1", "s2", "s3")

@@ -49,10 +49,8 @@ from given import (
     TransferLeadership,
 )
 
-from labkit import Requirement, System, Walk, checks, expect, expect_equal, scenarios, walks
-from labkit.judging.verdicts.check_types import CheckViolation
-from labkit.nodes.plain_data.plain import counted
-from labkit.runs.network import Stream
+from labkit import CheckViolation, Requirement, System, Walk, checks, expect, expect_equal, scenarios, walks
+from labkit.testing import Stream, counted
 
 ROLE = "TransferRaft"
 LIMIT_US = TIMEOUT_MS * 1000

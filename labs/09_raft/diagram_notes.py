@@ -7,7 +7,7 @@ from typing import Any
 
 from given import AppendEntries, AppendEntriesReply, InstallSnapshot, PreVote, RequestVote, TimeoutNow
 
-from labkit.nodes.trace import Event
+from labkit.testing import Event
 
 CLIENT_FIRST = ("c1", "n1", "n2", "n3")
 VOTES = {"RequestVoteReply": "vote\nterm {0.term}"}

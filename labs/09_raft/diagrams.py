@@ -1,14 +1,9 @@
-"""Figure 8 of the Raft paper as log strips, and outlines of long counterexamples."""
+"""Figure 8 of the Raft paper as log strips."""
 
 from __future__ import annotations
 
-from dataclasses import replace
-from types import SimpleNamespace
-from typing import Any
-
-from labkit.figures.replicas import Replicas
-from labkit.nodes.trace import Trace
-from labkit.state.tables import Cell, Comparison, Table
+from labkit.figures import Replicas
+from labkit.testing import Cell, Comparison, Table
 
 A, B, C = Cell("a", "term 1"), Cell("b", "term 2"), Cell("c", "term 3")
 
@@ -31,28 +26,6 @@ def figure_8_endings() -> Replicas:
         _logs("(e)", "Instead, n1 first copies c to n2, so n3 cannot win", "n1", committed, [A, C], [B]),
     ]
     return Replicas(Comparison("Figure 8: two ways to continue from (c)", endings))
-
-
-def outline(run: Any) -> Any:
-    """Reduce a counterexample to its granted votes and replicated entries, for notebooks of earlier releases."""
-    if run.violation.is_unwritten:
-        return run
-    delivered = {event.id for event in run.trace.of_kind("deliver") if _is_decisive(event.data)}
-    kept, step_start = set(), 0
-    for at, event in enumerate(run.trace):
-        if event.kind in ("deliver", "timer"):
-            step_start = at
-        is_arrow = event.kind in ("send", "deliver") and event.id in delivered
-        is_submit = event.kind == "deliver" and hasattr(event.data, "command")
-        if is_arrow or is_submit or event.kind == "fact":
-            kept |= {step_start, at}
-    trace = Trace(run.system.node_ids, [run.trace.rows[at] for at in sorted(kept)])
-    return SimpleNamespace(trace=trace, violation=replace(run.violation, at=len(trace) - 1))
-
-
-def _is_decisive(message: Any) -> bool:
-    """Does the message grant a vote, carry entries, or acknowledge some?"""
-    return any(getattr(message, field, None) for field in ("vote_granted", "entries", "match_index"))
 
 
 def _logs(step: str, caption: str, leader: str, *logs: list[Cell]) -> Table:

@@ -11,8 +11,7 @@ from typing import Any
 
 import given
 
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.trace import Trace
+from labkit.testing import LocalProgram, Trace
 
 RECORDINGS = Path(__file__).resolve().parent / "recorded" / "simulated" / "examples.json"
 

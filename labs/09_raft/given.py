@@ -14,15 +14,21 @@ from enum import Enum
 from itertools import pairwise
 from typing import Any, NamedTuple
 
-from labkit import Client, Node, NodeId, Operation, System, message, unwritten
-from labkit.nodes.facts import UNWRITTEN, Violation
-from labkit.nodes.message import canonical, encode
-from labkit.nodes.program import LocalProgram, Unwritten
-from labkit.runs.model_checker.search import Bounds, Goal, Stage, search
-from labkit.runs.model_checker.states import Within
-from labkit.runs.schedules.explorer import Experiment, Walk, random_walk
-from labkit.runs.schedules.world import World
-from labkit.shrinking.shrink import shrink
+from labkit import Bounds, Client, Node, NodeId, Operation, Stage, System, Violation, Walk, message, unwritten
+from labkit.testing import (
+    UNWRITTEN,
+    Experiment,
+    Goal,
+    LocalProgram,
+    Unwritten,
+    Within,
+    World,
+    canonical,
+    encode,
+    random_walk,
+    search,
+    shrink,
+)
 
 ELECTION_MS = (150, 300)
 HEARTBEAT_MS = 50

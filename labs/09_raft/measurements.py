@@ -22,7 +22,7 @@ from given import (
 )
 
 from labkit import simulate
-from labkit.nodes.trace import Trace
+from labkit.testing import Trace
 
 COMMANDS = 96
 """The cost of a command is measured over this many commands, or ten per client if that is more."""

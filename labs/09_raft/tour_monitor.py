@@ -8,9 +8,8 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator
 
-from labkit.nodes.trace import Event
-from labkit.notebook.tour import Run, counted, listed
-from labkit.state.conflicts import Mark
+from labkit.figures import counted, listed
+from labkit.testing import Event, Mark, Run
 
 MAJORITY = 3
 

@@ -8,12 +8,9 @@ from typing import Any
 
 from tour_monitor import MAJORITY, Votes, votes_cast
 
-from labkit import Link, Operation, System, Tour
-from labkit.nodes.facts import Violation
-from labkit.nodes.trace import Event
-from labkit.notebook.tour import Batch, Run, StepFailed, counted, duration, listed, one_per_link
-from labkit.state.conflicts import Mark
-from labkit.state.declaration import Show
+from labkit import Link, Operation, System, Tour, Violation
+from labkit.figures import counted, duration, listed
+from labkit.testing import Batch, Event, Mark, Run, Show, StepFailed, one_per_link
 
 NODES = ("n1", "n2", "n3", "n4", "n5")
 ELECTION = ("9.1", "9.2", "9.3", "9.4")

@@ -24,9 +24,12 @@ from given import (
 )
 
 from labkit import (
+    CheckViolation,
+    KeyValue,
     Link,
     Requirement,
     System,
+    Violation,
     Walk,
     checks,
     expect,
@@ -37,12 +40,7 @@ from labkit import (
     scenarios,
     walks,
 )
-from labkit.consistency.models import KeyValue
-from labkit.judging.verdict import CheckViolation, trial
-from labkit.nodes.facts import Violation
-from labkit.nodes.plain_data.plain import counted
-from labkit.nodes.program import Unwritten
-from labkit.runs.network import Stream
+from labkit.testing import Stream, Unwritten, counted, trial
 
 ELECTION_MAX_MS = 300
 RECOVERY_MS = 20 * ELECTION_MAX_MS

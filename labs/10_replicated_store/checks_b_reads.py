@@ -47,10 +47,8 @@ from given import (
     Role,
 )
 
-from labkit import Requirement, System, Walk, checks, expect, expect_equal, node_harness, walks
-from labkit.nodes.plain_data.plain import counted
-from labkit.nodes.program import Unwritten
-from labkit.runs.network import Link, Stream
+from labkit import Link, Requirement, System, Walk, checks, expect, expect_equal, node_harness, walks
+from labkit.testing import Stream, Unwritten, counted
 
 LEASE_MS = ELECTION_MS[0] / CLOCK_RATIO
 

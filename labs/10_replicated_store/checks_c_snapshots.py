@@ -50,7 +50,7 @@ from given import (
 )
 
 from labkit import Requirement, System, Walk, checks, expect, expect_equal, node_harness, walks
-from labkit.nodes.program import Unwritten
+from labkit.testing import Unwritten
 
 InstallSnapshot, Snapshot = lab09.InstallSnapshot, lab09.Snapshot
 ROLE = "SnapshotStore"

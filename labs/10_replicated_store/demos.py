@@ -30,11 +30,8 @@ from given import (
 )
 
 from labkit import History, Node, Operation, node_harness
-from labkit.nodes.history import Annotation
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.trace import Event, Trace
-from labkit.notebook.demonstrations import Outcome, scripted
-from labkit.notebook.demonstrations import reveal_from as reveal_from
+from labkit.testing import Annotation, Event, LocalProgram, Outcome, Trace, scripted
+from labkit.testing import reveal_from as reveal_from
 
 
 def normal_write() -> Trace:

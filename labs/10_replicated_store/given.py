@@ -16,6 +16,7 @@ from typing import Any
 from labkit import (
     Client,
     History,
+    KeyValue,
     NodeId,
     Operation,
     check_linearizable,
@@ -24,8 +25,7 @@ from labkit import (
     simulate,
     unwritten,
 )
-from labkit.consistency.models import KeyValue
-from labkit.nodes.message import canonical, encode
+from labkit.testing import canonical, encode
 
 lab09 = earlier_lab("09", quiet=True)  # checks and outputs name the exercises that they need
 

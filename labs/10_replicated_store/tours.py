@@ -5,12 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from labkit import Link, Operation, System, Tour, check_linearizable
-from labkit.consistency.models import KeyValue
-from labkit.nodes.facts import Violation
-from labkit.notebook.tour import Batch, Run, StepFailed, counted, duration, listed, one_per_link
-from labkit.state.conflicts import Mark
-from labkit.state.declaration import Show
+from labkit import KeyValue, Link, Operation, System, Tour, Violation, check_linearizable
+from labkit.figures import counted, duration, listed
+from labkit.testing import Batch, Mark, Run, Show, StepFailed, one_per_link
 
 State = Mapping[str, Any]
 NODES = ("n1", "n2", "n3")

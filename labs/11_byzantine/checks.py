@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from random import Random
 
+from checks_adversary import Byzantine
 from given import (
     CHECKPOINT,
     NOTHING,
@@ -24,7 +25,10 @@ from given import (
 )
 
 from labkit import (
+    Bounds,
+    CheckViolation,
     Link,
+    Model,
     Requirement,
     System,
     Walk,
@@ -38,12 +42,7 @@ from labkit import (
     seeded_random,
     walks,
 )
-from labkit.consistency.models import Model
-from labkit.judging.verdict import monitored
-from labkit.judging.verdicts.check_types import CheckViolation
-from labkit.nodes.plain_data.plain import counted
-from labkit.runs.byzantine import Byzantine
-from labkit.runs.model_checker.search import Bounds
+from labkit.testing import counted, monitored
 
 X, Y = asked("c1", 1, "x"), asked("c2", 1, "y")
 SIZES = (*range(4, 26), 59, 100, 3, 2, 1)

@@ -22,6 +22,7 @@ from checks import (
     primary_of,
     replica,
 )
+from checks_adversary import Byzantine
 from given import (
     BEGINNING,
     CHECKPOINT,
@@ -38,8 +39,10 @@ from given import (
 )
 
 from labkit import (
+    Bounds,
     Link,
     Requirement,
+    Stage,
     System,
     Walk,
     checks,
@@ -51,11 +54,7 @@ from labkit import (
     seeded_random,
     walks,
 )
-from labkit.judging.verdict import monitored
-from labkit.nodes.plain_data.plain import counted
-from labkit.nodes.program import Unwritten
-from labkit.runs.byzantine import Byzantine
-from labkit.runs.model_checker.search import Bounds, Stage
+from labkit.testing import Unwritten, counted, monitored
 
 Z = asked("c1", 2, "z")
 

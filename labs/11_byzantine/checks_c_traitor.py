@@ -9,6 +9,7 @@ from checks_b_next_view import change
 from given import CHECKPOINT, WINDOW, Checkpoint, Commit, NewView, Prepare, PrePrepare, Seal, Stable, digest
 
 from labkit import (
+    CheckViolation,
     Link,
     Requirement,
     System,
@@ -20,10 +21,7 @@ from labkit import (
     scenarios,
     walks,
 )
-from labkit.judging.verdict import CheckViolation, trial
-from labkit.nodes.facts import RAISED
-from labkit.nodes.program import Unwritten
-from labkit.runs.schedules.explorer import Experiment, random_walk
+from labkit.testing import RAISED, Experiment, Unwritten, random_walk, trial
 
 ATTACKS = 200
 

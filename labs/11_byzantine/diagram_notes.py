@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from given import Commit, Prepare, PrePrepare
 
-from labkit.nodes.trace import Event
+from labkit.testing import Event
 
 
 def confirmations(event: Event) -> str | None:

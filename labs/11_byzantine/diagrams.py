@@ -8,9 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
-from labkit.figures.display import Figure
-from labkit.figures.svg import arrow_head, line, path, picture, text_at
-from labkit.figures.theme import FAINT, node_colours
+from labkit.figures import FAINT, Figure, arrow_head, line, node_colours, path, picture, text_at
 
 REPLICAS = ("n1", "n2", "n3", "n4")
 WIDTH, LEFT, TOP, ROW = 700, 130, 76, 48

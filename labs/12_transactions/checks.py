@@ -8,10 +8,14 @@ from unittest.mock import patch
 from given import SHARDS, Confirmed, Plan, Reply, Request, Shard, shard_of
 
 from labkit import (
+    Bounds,
+    CheckViolation,
     Link,
+    Model,
     Requirement,
     System,
     Walk,
+    calm,
     checks,
     expect,
     expect_equal,
@@ -22,16 +26,7 @@ from labkit import (
     seeded_random,
     walks,
 )
-from labkit.consistency.models import Model
-from labkit.judging.verdict import trial
-from labkit.judging.verdicts.check_types import CheckViolation
-from labkit.nodes.program import LocalProgram
-from labkit.reports.counterexample import Counterexample
-from labkit.runs.model_checker.frozen import NotComparable
-from labkit.runs.model_checker.search import Bounds, stuck
-from labkit.runs.schedules.explorer import Experiment
-from labkit.runs.simulator.nemesis import calm
-from labkit.shrinking.shrink import replay_steps
+from labkit.testing import Counterexample, Experiment, LocalProgram, NotComparable, replay_steps, stuck, trial
 
 RING = "Karger et al. 1997, section 4; DeCandia et al. 2007, section 4.2"
 KEYS = [f"account {number}" for number in range(400)]

@@ -8,10 +8,13 @@ from checks import no_dead_end
 from given import ASK_MS, Ask, Began, Begin, Decision, Prepare, Submit, Vote, server_of
 
 from labkit import (
+    Bounds,
     Link,
     Requirement,
     System,
+    Violation,
     Walk,
+    calm,
     checks,
     expect,
     expect_equal,
@@ -21,10 +24,7 @@ from labkit import (
     seeded_random,
     walks,
 )
-from labkit.judging.verdict import monitored, trial
-from labkit.nodes.facts import Violation
-from labkit.runs.model_checker.search import Bounds
-from labkit.runs.simulator.nemesis import calm
+from labkit.testing import monitored, trial
 
 COMMIT = "Gray & Lamport 2006, section 3"
 SHARDS = ("s1", "s2")

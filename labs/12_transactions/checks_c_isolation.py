@@ -17,13 +17,16 @@ from checks_b_two_phase_commit import (
     vote,
     votes,
 )
+from checks_cycles import shortest_cycle
 from given import EPSILON_MS, Ask, Decision, Prepare, Read, Value, timed
 
 from labkit import (
     Link,
     Requirement,
     System,
+    Violation,
     Walk,
+    calm,
     check_isolation,
     checks,
     expect,
@@ -32,12 +35,8 @@ from labkit import (
     seeded_random,
     walks,
 )
-from labkit.consistency.cycles import Dependency, anomaly_of, shortest_circle
-from labkit.judging.verdict import trial
-from labkit.nodes.facts import Violation
-from labkit.nodes.program import LocalProgram
-from labkit.runs.schedules.explorer import Experiment, random_walk
-from labkit.runs.simulator.nemesis import calm
+from labkit.consistency import Dependency, anomaly_of
+from labkit.testing import Experiment, LocalProgram, random_walk, trial
 
 PERCOLATOR = "Peng & Dabek 2010, section 2.2"
 CRITIQUE = "Berenson et al. 1995, section 4.2"
@@ -231,9 +230,9 @@ def worst_circle(edges):
     """
     made = [Dependency(*edge) for edge in edges]
     for kinds in (("ww",), ("ww", "wr")):
-        if circle := shortest_circle(edge for edge in made if edge.kind in kinds):
+        if circle := shortest_cycle(edge for edge in made if edge.kind in kinds):
             return anomaly_of(circle)
-    circle = shortest_circle(made, apart=True) or shortest_circle(made)
+    circle = shortest_cycle(made, apart=True) or shortest_cycle(made)
     name = anomaly_of(circle) if circle else "none"
     return "G-single or G-nonadjacent" if name in ("G-single", "G-nonadjacent") else name
 

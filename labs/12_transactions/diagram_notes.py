@@ -8,7 +8,7 @@ from typing import Any
 from given import Confirmed, Plan
 from given_b_two_phase_commit import Post, Vote
 
-from labkit.nodes.trace import Event
+from labkit.testing import Event
 
 
 def ownership(run: Any) -> Callable[[Event], str | None]:

@@ -10,7 +10,7 @@ from typing import Any
 from given import Confirmed, Plan, Shard
 from given_b_two_phase_commit import Decision, Prepare, Submit, Vote
 
-from labkit.nodes.trace import Event, Trace
+from labkit.testing import Event, Trace
 
 DELAY_US = 5_000
 

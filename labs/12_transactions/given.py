@@ -253,9 +253,7 @@ class Registrar(Writer):
 
 def ring_figure(owner: Any, servers: tuple[str, ...], newcomer: str) -> Any:
     """Draw the hash ring before and after `newcomer` joins `servers`.  Keys that do not move are grey."""
-    from labkit.figures.display import Figure
-    from labkit.figures.svg import path, picture, text_at
-    from labkit.figures.theme import BAND, FAINT, node_colours
+    from labkit.figures import BAND, FAINT, Figure, node_colours, path, picture, text_at
 
     try:
         owner("account 0", servers)

@@ -349,9 +349,7 @@ def dead_end(*left: NodeId, all_voted: bool = False) -> Any:
 
     With `all_voted`, every participant must be in doubt.  Return the steps, or None if there is no such schedule.
     """
-    from labkit.nodes.program import LocalProgram, Unwritten
-    from labkit.runs.model_checker.search import stuck
-    from labkit.runs.schedules.explorer import Experiment
+    from labkit.testing import Experiment, LocalProgram, Unwritten, stuck
 
     here, there = (next(name for name in ("ana", "ben", "cem", "dan") if server_of(name, ("s1", "s2")) == s) for s in ("s1", "s2"))
     work = {"c1": [("txn", None, (("append", here, -5), ("append", there, 5)))]}

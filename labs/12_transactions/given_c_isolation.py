@@ -166,8 +166,9 @@ def doctors() -> History:
 
 def graph_of(history: History, title: str = "") -> Any:
     """Draw the dependency graph of a history, and highlight a cycle if there is one."""
-    from labkit.consistency.transactions import Transactions
-    from labkit.figures.graph import Graph
+    from dependency_graph import Graph
+
+    from labkit.consistency import Transactions
 
     violation = check_isolation(history).violation
     return Graph(Transactions(list(history)).dependencies(), getattr(violation, "edges", ()), title)

@@ -6,12 +6,9 @@ from collections import Counter
 from collections.abc import Mapping
 from typing import Any
 
-from labkit import Link, System, Tour
-from labkit.nodes.facts import Violation
-from labkit.notebook.tour import Run, StepFailed, counted, duration, one_per_link
-from labkit.state.conflicts import Mark
-from labkit.state.declaration import Show
-from labkit.state.values import Text
+from labkit import Link, System, Tour, Violation
+from labkit.figures import counted, duration
+from labkit.testing import Mark, Run, Show, StepFailed, Text, one_per_link
 
 State = Mapping[str, Any]
 NODES = {"k1": "Coordinator", "s1": "Participant", "s2": "Participant"}

@@ -19,9 +19,12 @@ from given import (
 )
 
 from labkit import (
+    Bounds,
     Link,
     Requirement,
+    Stage,
     System,
+    calm,
     checks,
     expect,
     expect_equal,
@@ -31,11 +34,7 @@ from labkit import (
     scenarios,
     seeded_random,
 )
-from labkit.judging.verdict import monitored, trial
-from labkit.nodes.plain_data.plain import counted
-from labkit.nodes.program import Unwritten
-from labkit.runs.model_checker.search import Bounds, Stage
-from labkit.runs.simulator.nemesis import calm
+from labkit.testing import Unwritten, counted, monitored, trial
 
 REPLICATION = "Kafka documentation, Replication"
 EPOCHS = "KIP-101; KIP-279"

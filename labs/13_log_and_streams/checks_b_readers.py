@@ -7,10 +7,12 @@ from given import Consumed, Fetch, Fetched, Lead, Produce, Produced, Record
 from given_b_readers import TOWNS, On, Present, Transaction, Turn
 
 from labkit import (
+    Bounds,
     Link,
     Requirement,
     System,
     Walk,
+    calm,
     checks,
     expect,
     expect_equal,
@@ -21,10 +23,7 @@ from labkit import (
     seeded_random,
     walks,
 )
-from labkit.judging.verdict import trial
-from labkit.judging.verdicts.error_attribution import COPY_NOTE
-from labkit.runs.model_checker.search import Bounds
-from labkit.runs.simulator.nemesis import calm
+from labkit.testing import COPY_NOTE, trial
 
 ONCE = "KIP-98"
 FAIR = "KIP-54"

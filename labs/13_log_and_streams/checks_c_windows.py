@@ -25,9 +25,12 @@ from given_c_windows import (
 )
 
 from labkit import (
+    Bounds,
     Link,
     Requirement,
     System,
+    Violation,
+    calm,
     checks,
     expect,
     expect_equal,
@@ -37,12 +40,7 @@ from labkit import (
     scenarios,
     seeded_random,
 )
-from labkit.judging.verdict import trial
-from labkit.nodes.facts import Violation
-from labkit.nodes.plain_data.plain import counted
-from labkit.notebook.datasets import dataset_path
-from labkit.runs.model_checker.search import Bounds
-from labkit.runs.simulator.nemesis import calm
+from labkit.testing import counted, dataset_path, trial
 
 WATERMARKS = "Akidau et al. 2015, sections 1.3 and 2.3"
 DEPOTS = ("north", "south", "west")

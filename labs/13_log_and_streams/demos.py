@@ -11,10 +11,8 @@ from given_b_readers import On, Present, SmallCoordinator, Transaction, Turn, wa
 from given_c_windows import Listener, Pulled, Scan, Tally, TwoSaves, clock, result, windows_of
 
 from labkit import Node, Simulation, node_harness, simulate
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.trace import Trace
-from labkit.notebook.demonstrations import Outcome, scripted
-from labkit.notebook.demonstrations import reveal_from as reveal_from
+from labkit.testing import LocalProgram, Outcome, Trace, scripted
+from labkit.testing import reveal_from as reveal_from
 
 
 def normal_transaction() -> Trace:

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from given import Consume, Consumed, Fetch, Fetched, Lead, Produce, Produced
 from given_b_readers import On, Transaction, Turn
 
-from labkit.nodes.trace import Event, Trace
+from labkit.testing import Event, Trace
 
 
 def records(event: Event) -> str | None:
@@ -78,14 +78,6 @@ def batches(send: Event) -> bool:
         case On(_, Consume()) | Turn(generation=1):
             return False
     return True
-
-
-def wrapped(event: Event) -> str | None:
-    """Name the message inside each `On`. Notebooks of earlier releases use this."""
-    match event.kind, event.data:
-        case "send", On(_, message):
-            return f"sends {type(message).__name__}"
-    return None
 
 
 def _is_shown(delivery: Event) -> bool:

@@ -523,7 +523,7 @@ def logs(run: Any, *brokers: NodeId) -> dict[NodeId, dict[str, Any]]:
 
 def disks(logs: dict[NodeId, dict[str, Any]], *, title: str) -> Any:
     """Draw these logs, with the offset and epoch of each record."""
-    from labkit.figures.charts import log_table
+    from labkit.figures import log_table
 
     return log_table(logs, title=title, first=0, names=("offset", "epoch"))
 
@@ -581,10 +581,8 @@ def shortest_loss(role: str) -> Any:
 
     Return a counterexample in which the record is lost, or a message if there is none.
     """
-    from labkit.nodes.program import LocalProgram, Unwritten
-    from labkit.runs.model_checker.search import Bounds, Stage, search
-    from labkit.runs.schedules.explorer import Experiment
-    from labkit.shrinking.shrink import counterexample
+    from labkit import Bounds, Stage
+    from labkit.testing import Experiment, LocalProgram, Unwritten, counterexample, search
 
     def within(_: NodeId, view: Mapping[str, Any]) -> bool:
         return view.get("epoch", 0) <= 2 and len(view.get("log", ())) <= 2

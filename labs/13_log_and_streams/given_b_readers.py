@@ -491,11 +491,8 @@ def waiting_parcels(run: Any, from_ms: int, until_ms: int) -> list[dict[str, Any
 
 def find_wrong_bill(coordinator: type[Coordinator]) -> Any:
     """Model-check this coordinator. Return a counterexample, or a message if there is none."""
-    from labkit import System
-    from labkit.nodes.program import LocalProgram, Unwritten
-    from labkit.runs.model_checker.search import Bounds, search
-    from labkit.runs.schedules.explorer import Experiment
-    from labkit.shrinking.shrink import counterexample
+    from labkit import Bounds, System
+    from labkit.testing import Experiment, LocalProgram, Unwritten, counterexample, search
 
     system = System.of({"b1": "Shelf", "accounts": coordinator.__name__, "accounts1": "Member", "accounts2": "Member"})
     experiment = Experiment(LocalProgram.of(Member, Shelf, coordinator), system)

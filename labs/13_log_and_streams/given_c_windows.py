@@ -425,7 +425,7 @@ def hours(view: Mapping[str, Any], reports: Iterable[Told]) -> Any:
 
 def two_times(reports: Iterable[Told], listener: type[Node] | None = None) -> Any:
     """Plot processing time against event time, with the watermark of `listener` if given."""
-    from labkit.figures.vega import enable, finished
+    from labkit.figures import enable, finished
 
     alt, told, marks = enable(), list(reports), []
 

@@ -5,12 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from labkit import Link, Operation, System, Tour
-from labkit.nodes.facts import Violation
-from labkit.nodes.trace import Event
-from labkit.notebook.tour import Run, StepFailed, counted, duration, listed, one_per_link
-from labkit.state.conflicts import Mark
-from labkit.state.declaration import Show
+from labkit import Link, Operation, System, Tour, Violation
+from labkit.figures import counted, duration, listed
+from labkit.testing import Event, Mark, Run, Show, StepFailed, one_per_link
 
 State = Mapping[str, Any]
 BROKERS = ("b1", "b2", "b3")

@@ -16,11 +16,8 @@ from typing import Any
 from given import FINGER_COUNT, RING_SIZE, SUCCESSOR_LIST_LENGTH, FindSuccessor, between, identifier_of
 from given import clockwise_distance as distance
 
-from labkit import NodeId, Requirement, checks, expect, node_harness, seeded_random
-from labkit.judging.node_harness import NodeHarness
-from labkit.judging.verdict import trial
-from labkit.judging.verdicts.check_types import CheckViolation
-from labkit.nodes.program import Program, Unwritten
+from labkit import CheckViolation, NodeId, Requirement, checks, expect, node_harness, seeded_random
+from labkit.testing import NodeHarness, Program, Unwritten, trial
 
 KEY_LOCATION = "Stoica et al. 2001, section 4.3"
 FAILURES = "Stoica et al. 2001, section 5.2"
@@ -30,10 +27,14 @@ EIGHT = (0, 90, 8_000, 20_000, 33_000, 47_000, 60_000, RING_SIZE - 1)
 Starts = Callable[[int], Iterable[int]]
 
 
-def new_case(program: Program, role: str, node: NodeId, others: Iterable[NodeId], **storage: Any) -> NodeHarness:
+def new_case(
+    program: Program, role: str, node: NodeId, others: Iterable[NodeId], **storage: Any
+) -> NodeHarness:
     """Start one node that can send to `others`. A counterexample begins here."""
     trial().taken.clear()
-    return node_harness(program, role, node, clients=[other for other in others if other != node], storage=storage)
+    return node_harness(
+        program, role, node, clients=[other for other in others if other != node], storage=storage
+    )
 
 
 def raise_errors(node: NodeId, effects: Iterable[tuple[Any, ...]]) -> None:
@@ -42,7 +43,9 @@ def raise_errors(node: NodeId, effects: Iterable[tuple[Any, ...]]) -> None:
         if effect[0] == "unwritten":
             raise Unwritten(effect[1])
         if effect[0] == "error":
-            raise CheckViolation(f"{node} raised {effect[1]}", rule=Requirement("a handler raises no exception"))
+            raise CheckViolation(
+                f"{node} raised {effect[1]}", rule=Requirement("a handler raises no exception")
+            )
 
 
 @contextmanager

@@ -18,8 +18,7 @@ from given import between, identifier_of
 from given_b_stabilization import ideal_pointers
 from given_steps import from_plain
 
-from labkit import NodeId, Requirement
-from labkit.judging.verdicts.check_types import CheckViolation
+from labkit import CheckViolation, NodeId, Requirement
 
 STATES_MAX = 10_000
 EVENTS_PER_STEP_MAX = 200

@@ -13,7 +13,7 @@ from given import between
 from given_b_stabilization import Notify, Reply, Request, ideal_pointers
 
 from labkit import NodeId, Requirement, expect
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 NODES = ("n0", "n7", "n30", "n200", "n1000", "n9000", "n65000")
 """In ring order, which is not alphabetical order."""

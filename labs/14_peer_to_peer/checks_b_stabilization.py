@@ -20,8 +20,7 @@ from checks_b_node import (
 from given_b_stabilization import STABILIZE_MS, Reply, Request, ideal_pointers
 
 from labkit import NodeId, Requirement, Simulation, System, checks, expect, model_based_test, scenarios
-from labkit.judging.verdict import trial
-from labkit.nodes.program import Program
+from labkit.testing import Program, trial
 
 ZAVE = "Zave 2017"
 

@@ -17,11 +17,8 @@ from checks import raise_errors
 from given import ID_BITS, RING_SIZE, identifier_of
 from given_c_kademlia import K, by_distance
 
-from labkit import NodeId, Operation, Requirement
-from labkit.judging.node_harness import NodeHarness
-from labkit.judging.verdicts.check_types import CheckViolation
-from labkit.nodes.handle import Handle
-from labkit.nodes.program import Program
+from labkit import CheckViolation, NodeId, Operation, Requirement
+from labkit.testing import Handle, NodeHarness, Program
 
 SECOND = 1_000_000
 """Times in this file are in microseconds."""

@@ -9,9 +9,8 @@ from checks import listed, new_case, sent_by
 from checks_c_churn import SMALL, contacts_of
 from given_c_kademlia import FindNode, FindNodeReply, Pong, Store, by_distance, xor_distance
 
-from labkit import NodeId, Requirement, expect
-from labkit.judging.verdicts.check_types import CheckViolation
-from labkit.nodes.program import Program
+from labkit import CheckViolation, NodeId, Requirement, expect
+from labkit.testing import Program
 
 
 class Replica:

@@ -14,9 +14,7 @@ from given import RING_SIZE
 from given_c_kademlia import ALPHA, FindNode, FindNodeReply, K, Ping, Pong, by_distance, xor_distance
 
 from labkit import NodeId, Requirement, checks, expect, expect_equal, model_based_test, seeded_random
-from labkit.judging.node_harness import NodeHarness
-from labkit.judging.verdict import trial
-from labkit.nodes.program import Program
+from labkit.testing import NodeHarness, Program, trial
 
 NODE_STATE = "Maymounkov and Mazières 2002, section 2.2"
 PROTOCOL = "Maymounkov and Mazières 2002, section 2.3"

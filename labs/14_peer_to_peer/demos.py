@@ -32,12 +32,9 @@ from given_b_stabilization import ChordNode, Notify, PublishedNode, Reply, Reque
 from given_c_kademlia import FindNode, KademliaNode, Pong, by_distance
 from given_steps import step_node
 
-from labkit import NodeId
-from labkit.judging.verdicts.check_types import CheckViolation
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.trace import Trace
-from labkit.notebook import demonstrations
-from labkit.notebook.demonstrations import scripted
+from labkit import CheckViolation, NodeId
+from labkit import your_code as stopping_at_unwritten
+from labkit.testing import LocalProgram, Trace, scripted
 
 Rows = list[dict[str, Any]]
 
@@ -46,7 +43,7 @@ Rows = list[dict[str, Any]]
 def your_code() -> Iterator[None]:
     """Run a block that needs your exercises, and explain why it stopped if one is missing or wrong."""
     try:
-        with demonstrations.your_code():
+        with stopping_at_unwritten():
             yield
     except CheckViolation as broken:
         print(f"Your code did not get through this experiment: {broken}\nPass the checks above first.")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from given import FindSuccessorReply, between
 from given_b_stabilization import Notify, Reply, Request
 
-from labkit.nodes.trace import Event
+from labkit.testing import Event
 
 JOIN_LABELS = {"Request": lambda request: "join" if request.purpose == "join" else "periodic\nstabilize"}
 

@@ -11,9 +11,22 @@ from checks_b_model import Members, first_live
 from given import ID_BITS, RING_SIZE, identifier_of
 
 from labkit import NodeId
-from labkit.figures.display import Figure
-from labkit.figures.svg import HALO, arrow_head, circle, heading, line, path, picture, text_at
-from labkit.figures.theme import BAND, FAINT, INK, NODE_COLOURS, PAPER
+from labkit.figures import (
+    BAND,
+    FAINT,
+    HALO,
+    INK,
+    NODE_COLOURS,
+    PAPER,
+    Figure,
+    arrow_head,
+    circle,
+    heading,
+    line,
+    path,
+    picture,
+    text_at,
+)
 
 Point = tuple[float, float]
 ORANGE, SKY, GREEN, BLUE = NODE_COLOURS[:4]

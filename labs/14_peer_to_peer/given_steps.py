@@ -12,8 +12,7 @@ from given import LookupNode
 from given_b_stabilization import ChordNode
 
 from labkit import Node, NodeId
-from labkit.nodes.handle import LocalHandle
-from labkit.nodes.message import plain
+from labkit.testing import LocalHandle, plain
 
 
 class NoRepairNode(ChordNode):

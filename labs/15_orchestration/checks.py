@@ -10,15 +10,18 @@ from random import Random
 from given import API, Deployment, Machine, Pod, Snapshot, Write
 from given_a_stand_ins import last_machine
 
-from labkit import Requirement, System, checks, expect, node_harness, seeded_random
-from labkit.judging.verdict import trial
-from labkit.judging.verdicts.check_types import CheckViolation
-from labkit.nodes.program import LocalProgram, Program
-from labkit.reports.counterexample import Counterexample
-from labkit.runs.model_checker.frozen import NotComparable
-from labkit.runs.model_checker.search import Bounds, Goal, stuck
-from labkit.runs.schedules.explorer import Experiment
-from labkit.shrinking.shrink import replay_steps
+from labkit import Bounds, CheckViolation, Requirement, System, checks, expect, node_harness, seeded_random
+from labkit.testing import (
+    Counterexample,
+    Experiment,
+    Goal,
+    LocalProgram,
+    NotComparable,
+    Program,
+    replay_steps,
+    stuck,
+    trial,
+)
 
 CONTROLLERS = 'Kubernetes documentation, "Controllers"'
 BORG = "Verma et al. 2015, section 3.2"

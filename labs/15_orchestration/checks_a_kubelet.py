@@ -12,7 +12,7 @@ from given import API, Pod, PodStatus
 from given_a_kubelet import BACKOFF_RESET_MS, FAILURE_THRESHOLD, MAX_BACKOFF_MS, Probe
 
 from labkit import Requirement, checks, expect, model_based_test, node_harness
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 LIFECYCLE = 'Kubernetes documentation, "Pod Lifecycle"'
 WEB, DB = Pod("web", 1, "shop:v1", "m1", "starting"), Pod("db", 2, "db:v1", "m1", "starting")

@@ -10,10 +10,8 @@ from typing import Any
 from checks import describe, expect_progress
 from given import API, CACHE, Deployment, Snapshot, count_ready
 
-from labkit import Link, Requirement, Simulation, System, checks, expect, model_check, scenarios
-from labkit.nodes.program import Program
-from labkit.runs.model_checker.search import Bounds
-from labkit.runs.simulator.nemesis import calm
+from labkit import Bounds, Link, Requirement, Simulation, System, calm, checks, expect, model_check, scenarios
+from labkit.testing import Program
 
 KUBELETS = ("m1", "m2", "m3")
 CLUSTER = System.of(

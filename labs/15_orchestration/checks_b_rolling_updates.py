@@ -12,9 +12,11 @@ from given import API, CACHE, Deployment, Get, Pod, PodStatus, Snapshot, Write, 
 from given_b_rolling_updates import LEASE_MS, MAX_DRIFT, AcquireLease, LeaseGranted, UntimedLeaseApiServer
 
 from labkit import (
+    Bounds,
     Requirement,
     Simulation,
     System,
+    calm,
     checks,
     expect,
     model_based_test,
@@ -23,10 +25,7 @@ from labkit import (
     scenarios,
     seeded_random,
 )
-from labkit.judging.verdict import trial
-from labkit.nodes.program import Program
-from labkit.runs.model_checker.search import Bounds
-from labkit.runs.simulator.nemesis import calm
+from labkit.testing import Program, trial
 
 DEPLOYMENTS = 'Kubernetes documentation, "Deployments"'
 LEASES = "Gray & Cheriton 1989"

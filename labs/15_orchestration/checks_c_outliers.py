@@ -8,7 +8,7 @@ from random import Random
 from given_c_overload import BASE_EJECTION_MS, CONSECUTIVE_FAILURES, MAX_EJECTION_PERCENT, Response
 
 from labkit import Requirement, checks, expect, node_harness, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 ENVOY = 'Envoy documentation, "Outlier detection"'
 ROUNDS_WITHOUT_REQUEST = 22

@@ -30,8 +30,7 @@ from labkit import (
     scenarios,
     seeded_random,
 )
-from labkit.judging.verdict import trial
-from labkit.nodes.program import Program
+from labkit.testing import Program, trial
 
 HPA = 'Kubernetes documentation, "Horizontal Pod Autoscaling"'
 METASTABLE = "Bronson et al. 2021"

@@ -24,6 +24,7 @@ from labkit import (
     Requirement,
     Simulation,
     System,
+    calm,
     checks,
     expect,
     expect_equal,
@@ -31,9 +32,7 @@ from labkit import (
     scenarios,
     seeded_random,
 )
-from labkit.judging.verdict import trial
-from labkit.nodes.program import Program
-from labkit.runs.simulator.nemesis import calm
+from labkit.testing import Program, trial
 
 FAULT_TOLERANCE = "Dean & Ghemawat 2004, section 3.3"
 BACKUP_TASKS = "Dean & Ghemawat 2004, section 3.6"

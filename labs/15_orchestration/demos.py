@@ -29,13 +29,9 @@ from given_d_job import (
 )
 from given_d_mapreduce import job_nodes
 
-from labkit import Node, Simulation, System, node_harness, simulate
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.trace import Trace
-from labkit.notebook.demonstrations import scripted
-from labkit.notebook.demonstrations import your_code as your_code
-from labkit.runs.model_checker.search import Bounds, Found, search
-from labkit.runs.schedules.explorer import Experiment
+from labkit import Bounds, Node, Simulation, System, node_harness, simulate
+from labkit import your_code as your_code
+from labkit.testing import Experiment, Found, LocalProgram, Trace, scripted, search
 
 Script = Callable[[Simulation], Any]
 DAY_MS = 2_000
@@ -327,8 +323,7 @@ def with_ray(function: Callable[[Any], Any]) -> Any:
     ):
         print("Ray is unavailable or turned off here, so this job did not run.")
         return None
-    from labkit.cluster import ClusterError
-    from labkit.cluster.processes.launchers import hold, launcher_for
+    from labkit.testing import ClusterError, hold, launcher_for
 
     try:
         release = hold(launcher_for("ray", None))

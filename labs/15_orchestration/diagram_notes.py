@@ -5,7 +5,7 @@ from __future__ import annotations
 from given import PodStatus, Write
 from given_d_job import Fetch, Rename, RunTask, WriteBlock
 
-from labkit.nodes.trace import Event
+from labkit.testing import Event
 
 POD_LABELS = {"Write": "Write if\nversion {0.resource_version}"}
 JOB_LABELS = {

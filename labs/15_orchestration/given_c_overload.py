@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from labkit import Node, NodeId, message, unwritten
-from labkit.nodes.trace import Trace
+from labkit.testing import Trace
 
 TOLERANCE = 0.1
 STABILIZATION_WINDOW_MS = 300_000

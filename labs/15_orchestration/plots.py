@@ -9,9 +9,19 @@ from demos import DAY_MS, goodput, states, updated
 from given import Pod, count_ready
 
 from labkit import Simulation
-from labkit.figures.charts import instead
-from labkit.figures.theme import BAND, FAINT, INK, NODE_COLOURS
-from labkit.figures.vega import LINES, WIDTH, chart_of, enable, finished, tooltip
+from labkit.figures import (
+    BAND,
+    FAINT,
+    INK,
+    LINES,
+    NODE_COLOURS,
+    WIDTH,
+    chart_of,
+    enable,
+    finished,
+    instead,
+    tooltip,
+)
 
 Points = Sequence[tuple[float, float]]
 Spans = Sequence[tuple[float, float, str]]

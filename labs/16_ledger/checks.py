@@ -13,7 +13,7 @@ from typing import Any
 from given import BLOCK_REWARD, GENESIS, Proof, Transaction, make_block, pay, sha, sign
 
 from labkit import Requirement, checks, expect, expect_equal, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 RFC_9162 = "RFC 9162, section 2.1"
 SPV = "Nakamoto 2008, section 8"

@@ -12,10 +12,8 @@ from given import GENESIS, MAX_TARGET, Block, Transaction, make_block, pay
 from given_b_chain import mine
 from given_b_miner import GetBlocks
 
-from labkit import Requirement, System, Walk, checks, expect, node_harness, seeded_random, walks
-from labkit.nodes.facts import Violation
-from labkit.nodes.program import Program
-from labkit.runs.runtime import Runtime
+from labkit import Requirement, System, Violation, Walk, checks, expect, node_harness, seeded_random, walks
+from labkit.testing import Program, Runtime
 
 NETWORK = "Nakamoto 2008, section 5"
 CHAIN_INVARIANTS = {

@@ -13,7 +13,7 @@ from given_b_chain import BLOCK_INTERVAL_MS, RETARGET_PERIOD
 from given_b_models import simulate_attack, simulate_retargeting
 
 from labkit import Requirement, checks, expect, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 PROOF_OF_WORK = "Nakamoto 2008, section 4"
 ROSENFELD = "Rosenfeld 2014"
@@ -140,7 +140,8 @@ def expect_convergence(program: Program, hash_rate: float) -> None:
     """Check the mean block interval in the fourth to eleventh periods after the hash rate has changed."""
     rates = [1, 1] + [hash_rate] * 11
     runs = [
-        simulate_retargeting(partial(checked_target, program), rates, seeded_random(hash_rate, n)) for n in range(10)
+        simulate_retargeting(partial(checked_target, program), rates, seeded_random(hash_rate, n))
+        for n in range(10)
     ]
     mean_ms = fmean(interval for run in runs for interval in run[5:])
     expect(

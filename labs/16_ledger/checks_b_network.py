@@ -8,7 +8,7 @@ from given import BLOCK_REWARD, GENESIS, GENESIS_BALANCES, Block, Transaction, p
 from given_b_chain import BLOCK_INTERVAL_MS
 
 from labkit import Link, Requirement, Simulation, System, checks, expect, scenarios, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 CONSENSUS = "Nakamoto 2008, section 5"
 LATENCY_MS = (20, BLOCK_INTERVAL_MS // 10)

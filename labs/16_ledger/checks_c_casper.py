@@ -20,8 +20,7 @@ from given_c_casper import (
 )
 
 from labkit import Requirement, checks, expect, node_harness, seeded_random
-from labkit.nodes.plain_data.plain import differences
-from labkit.nodes.program import Program
+from labkit.testing import Program, differences
 
 CASPER = "Buterin & Griffith 2017, section 2"
 

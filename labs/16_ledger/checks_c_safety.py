@@ -14,6 +14,7 @@ from labkit import (
     Requirement,
     Simulation,
     System,
+    Violation,
     Walk,
     checks,
     expect,
@@ -21,9 +22,7 @@ from labkit import (
     seeded_random,
     walks,
 )
-from labkit.nodes.facts import Violation
-from labkit.nodes.program import Program
-from labkit.runs.runtime import Runtime
+from labkit.testing import Program, Runtime
 
 THEOREM_1 = "Buterin & Griffith 2017, theorem 1"
 EVERYONE = tuple(STAKES)

@@ -16,9 +16,8 @@ from given_b_models import simulate_attack, simulate_retargeting
 from given_b_roles import EmptyBlockMiner, SelfishMiner, Wallet
 
 from labkit import Link, Simulation, System, simulate
-from labkit.figures import charts
-from labkit.figures.vega import enable, finished
-from labkit.nodes.program import LocalProgram
+from labkit.figures import charts, enable, finished
+from labkit.testing import LocalProgram
 
 HEAL_MS = 44_000
 WARM_UP_PERIODS = 4

@@ -22,7 +22,7 @@ from given_c_casper import (
 )
 
 from labkit import Node, NodeId, Simulation, message, simulate
-from labkit.figures.vega import enable, finished
+from labkit.figures import enable, finished
 
 EVERYONE = tuple(STAKES)
 LATENCY_MS = (20, 200)

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from given import Block
 
 from labkit import Simulation
-from labkit.nodes.trace import Event
+from labkit.testing import Event
 
 
 def mined_blocks(run: Simulation) -> Callable[[Event], str | None]:

@@ -10,9 +10,25 @@ from typing import Any
 from given import GENESIS, Proof
 from given_c_casper import ROOT, STAKES
 
-from labkit.figures.display import Figure, nothing_yet
-from labkit.figures.svg import HALO, arrow_head, circle, heading, line, path, picture, rect, text_at
-from labkit.figures.theme import BAND, FAINT, INK, NODE_COLOURS, PAPER, node_colours
+from labkit.figures import (
+    BAND,
+    FAINT,
+    HALO,
+    INK,
+    NODE_COLOURS,
+    PAPER,
+    Figure,
+    arrow_head,
+    circle,
+    heading,
+    line,
+    node_colours,
+    nothing_yet,
+    path,
+    picture,
+    rect,
+    text_at,
+)
 
 WIDTH = 720
 ON_PATH, IN_PROOF = NODE_COLOURS[1], NODE_COLOURS[0]

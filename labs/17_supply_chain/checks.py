@@ -23,7 +23,7 @@ from given import (
 from given_a_peer import SetEntry
 
 from labkit import Requirement, checks, expect, expect_equal, model_based_test, node_harness, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 EXECUTION = "Androulaki et al. 2018, section 3.2"
 VALIDATION = "Androulaki et al. 2018, section 3.4"
@@ -76,7 +76,9 @@ class Endorser:
     """A peer that is asked to endorse scripts. A repeated script is sent as the same proposal."""
 
     def __init__(self, program: Program, genesis: tuple[Entry, ...] = GENESIS, peer: str = "farm1") -> None:
-        self.node = node_harness(program, "ScriptedPeer", peer, clients=("app",), storage={"genesis": genesis})
+        self.node = node_harness(
+            program, "ScriptedPeer", peer, clients=("app",), storage={"genesis": genesis}
+        )
         self.entries, self.height = genesis, 0
         self.proposals: dict[tuple[Step, ...], Proposal] = {}
 

@@ -45,6 +45,7 @@ from labkit import (
     Requirement,
     Simulation,
     System,
+    calm,
     checks,
     expect,
     expect_equal,
@@ -53,8 +54,7 @@ from labkit import (
     scenarios,
     seeded_random,
 )
-from labkit.nodes.program import Program
-from labkit.runs.simulator.nemesis import calm
+from labkit.testing import Program
 
 SIGNERS = ("farm", "lab")
 

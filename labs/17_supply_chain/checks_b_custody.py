@@ -15,7 +15,7 @@ from given_a_peer import values_of
 from given_b_custody import Lot, Obligation, Receive, Ship, Transform
 
 from labkit import Requirement, checks, expect, expect_equal, model_based_test
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 TRACKING_EVENTS = "FDA Food Traceability Rule, critical tracking events"
 TRADERS = ("farm", "packer", "retailer")

@@ -13,7 +13,7 @@ from given_a_peer import deployment
 from given_b_custody import Receive, Ship, Transform
 
 from labkit import Requirement, Simulation, System, checks, expect, model_based_test, scenarios, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 PHANTOMS = 'Fabric documentation, "Read-Write set semantics"'
 

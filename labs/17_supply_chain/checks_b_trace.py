@@ -12,8 +12,7 @@ from typing import Any
 from given_b_trace import TraceEvent
 
 from labkit import Requirement, checks, expect, seeded_random
-from labkit.nodes.program import Program
-from labkit.notebook.datasets import dataset_path
+from labkit.testing import Program, dataset_path
 
 Rows = tuple[tuple[Any, ...], ...]
 KINDS = ("pack", "mix", "split", "rework", "harvest", "ship", "receive", "sell", "waste")

@@ -22,7 +22,7 @@ from given_c_private import (
 )
 
 from labkit import Requirement, checks, expect, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 PRIVATE_DATA = 'Fabric documentation, "Protecting private data content"'
 SD_JWT = "RFC 9901"

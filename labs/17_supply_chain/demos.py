@@ -31,13 +31,10 @@ from given_b_custody import SupplyChainPeer, Transform
 from given_b_trace import EventIndex, EventLog, LedgerIndex, Provenance, TraceEvent
 from given_c_private import candidate_records
 
-from labkit import Link, Simulation, System, simulate
-from labkit.judging.verdicts.check_types import CheckViolation
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.trace import Trace
-from labkit.notebook.demonstrations import Outcome, scripted
-from labkit.notebook.demonstrations import reveal_from as reveal_from
-from labkit.notebook.demonstrations import your_code as your_code
+from labkit import CheckViolation, Link, Simulation, System, simulate
+from labkit import your_code as your_code
+from labkit.testing import LocalProgram, Outcome, Trace, scripted
+from labkit.testing import reveal_from as reveal_from
 
 CLIENTS, INVALID = "concurrent clients", "invalid transactions (%)"
 EVENTS, RECORDS, LATENCY = "events in the log", "records read", "query time (ms)"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from given import Deliver, SignedProposal, Transaction
 
-from labkit.nodes.trace import Event
+from labkit.testing import Event
 
 LABELS = {
     "SignedProposal": "proposal {0.proposal.tx_id}",

@@ -6,9 +6,21 @@ from collections.abc import Iterable, Iterator
 from itertools import pairwise
 from typing import Any
 
-from labkit.figures.display import Figure
-from labkit.figures.svg import arrow_head, heading, line, path, picture, rect, text_at
-from labkit.figures.theme import FAINT, INK, NODE_COLOURS, PAPER, VIOLATION
+from labkit.figures import (
+    FAINT,
+    INK,
+    NODE_COLOURS,
+    PAPER,
+    VIOLATION,
+    Figure,
+    arrow_head,
+    heading,
+    line,
+    path,
+    picture,
+    rect,
+    text_at,
+)
 
 WIDTH, TOP, ROW, HALF_BOX = 720, 66, 30, 26
 COLUMNS = {"H": 0, "B": 1, "M": 2, "P": 3, "C": 4, "S": 4, "T": 5}

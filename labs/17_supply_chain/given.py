@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from labkit import message, unwritten
-from labkit.nodes.message import canonical, encode
+from labkit.testing import canonical, encode
 
 ORGANIZATIONS = ("farm", "lab", "inspector", "retailer")
 

@@ -9,7 +9,7 @@ from random import Random
 from given import EU, REGIONS, Constraint, Region, measured_latency_ms, rtt_ms, simulate_write
 
 from labkit import Requirement, checks, expect, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 QUORUMS = "Ongaro & Ousterhout 2014, section 5.3"
 

@@ -35,8 +35,7 @@ from labkit import (
     scenarios,
     seeded_random,
 )
-from labkit.nodes.program import Program
-from labkit.nodes.trace import Trace
+from labkit.testing import Program, Trace
 
 AT_LEAST_ONCE = "MQTT 5.0, section 4.3.2"
 UNRELIABLE_LINK = Link(delay_ms=(40, 80), loss=0.1, duplication=0.2, tail=0.2, tail_ms=25_000)

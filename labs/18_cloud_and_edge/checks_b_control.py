@@ -27,7 +27,7 @@ from given_b_scenarios import (
 )
 
 from labkit import Requirement, checks, expect, expect_equal, model_based_test, node_harness, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 HOUR_MS = 60 * MINUTE_MS
 FAIR_WEATHER = (("hail", 0.0), ("temperature", 20.0), ("wind", 5.0))

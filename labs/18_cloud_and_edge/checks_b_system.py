@@ -22,7 +22,7 @@ from given_b_scenarios import (
 )
 
 from labkit import Link, Requirement, Simulation, checks, expect, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 def expect_disconnected_operation(program: Program, skew_ms: int) -> None:

@@ -30,8 +30,7 @@ from given_c_rounds import (
 )
 
 from labkit import Requirement, checks, expect, model_based_test, node_harness, seeded_random
-from labkit.nodes.message import canonical, encode
-from labkit.nodes.program import Program
+from labkit.testing import Program, canonical, encode
 
 FEDAVG = "McMahan et al. 2017, Algorithm 1"
 ROUNDS = "Bonawitz et al. 2019, section 2"

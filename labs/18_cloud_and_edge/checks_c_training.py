@@ -21,7 +21,7 @@ from given_c_rounds import (
 )
 
 from labkit import Link, Requirement, Simulation, checks, expect, scenarios, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 ROUNDS_END = Requirement("every round ends at its goal count or its deadline", source=ROUNDS)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from given import Append, PutOk
 from given_b_gateway import Ack, Batch, RoofCommand
 
-from labkit.nodes.trace import Event
+from labkit.testing import Event
 
 UPLOAD_LABELS = {"Batch": "Batch\nrecord {0.records[0].seq}", "Ack": "Ack\nrecord {0.seqs[0]}"}
 

@@ -13,7 +13,7 @@ from itertools import combinations, permutations
 from typing import Any
 
 from labkit import Client, Node, NodeId, Operation, Simulation, System, message
-from labkit.nodes.program import LocalProgram
+from labkit.testing import LocalProgram
 
 Region = str
 """A cloud region, named after its city."""

@@ -18,9 +18,7 @@ from given_b_gateway import (
 )
 
 from labkit import Link, Simulation, System
-from labkit.nodes.message import canonical, encode
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.trace import Trace
+from labkit.testing import LocalProgram, Trace, canonical, encode
 
 DEADLINE_MS = 200
 """The roof must be closed this long after a sensor has raised an alarm."""

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from itertools import pairwise
 from math import exp, log1p
 
-from labkit.notebook.datasets import dataset_path
+from labkit.testing import dataset_path
 
 Model = tuple[float, ...]
 """Five weights: a bias, and one weight for each feature."""

@@ -13,7 +13,7 @@ from typing import Any
 from given_c_model import GREENHOUSES, INITIAL_MODEL, LEARNING_RATE, Example, Model
 
 from labkit import Client, Node, NodeId, Operation, System, message, unwritten
-from labkit.nodes.trace import Trace
+from labkit.testing import Trace
 
 AGGREGATOR = "aggregator"
 LOCAL_STEPS = 10

@@ -13,10 +13,8 @@ from given_c_model import INITIAL_MODEL
 from given_c_rounds import AGGREGATOR, ModelUpdate, Report, Train
 
 from labkit import dataset
-from labkit.figures.theme import INK, NODE_COLOURS
-from labkit.figures.vega import LINES, chart_of, enable, finished, tooltip
-from labkit.nodes.trace import Event, Trace
-from labkit.notebook.demonstrations import scripted
+from labkit.figures import INK, LINES, NODE_COLOURS, chart_of, enable, finished, tooltip
+from labkit.testing import Event, Trace, scripted
 
 Row = Mapping[str, Any]
 WORLD, EUROPE = ((-135, 195), (-45, 75)), ((-10, 28), (42, 63))

@@ -13,8 +13,7 @@ from given_a_secure_channels import ClientHello, Handshake, Policy, Request, Ser
 from given_probes import Party
 
 from labkit import Requirement, checks, expect, expect_equal, seeded_random
-from labkit.nodes.program import Program
-from labkit.reports.formatting import brief
+from labkit.testing import Program, brief
 
 TLS = "RFC 9846 (TLS 1.3)"
 ZERO_TRUST = "NIST SP 800-207, section 2.1"

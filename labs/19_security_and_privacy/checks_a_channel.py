@@ -17,6 +17,7 @@ from labkit import (
     Requirement,
     Simulation,
     System,
+    Violation,
     Walk,
     checks,
     expect,
@@ -26,9 +27,7 @@ from labkit import (
     seeded_random,
     walks,
 )
-from labkit.nodes.facts import Violation
-from labkit.nodes.program import Program
-from labkit.runs.runtime import Runtime
+from labkit.testing import Program, Runtime
 
 IPSEC = "RFC 4303, section 3.4.3"
 AEAD = "RFC 8439"

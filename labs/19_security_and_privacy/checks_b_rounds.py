@@ -16,7 +16,7 @@ from given_b_secure_aggregation import (
 )
 
 from labkit import node_harness
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 class Rounds:

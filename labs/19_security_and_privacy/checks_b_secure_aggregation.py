@@ -34,8 +34,7 @@ from labkit import (
     scenarios,
     seeded_random,
 )
-from labkit.nodes.program import Program
-from labkit.reports.formatting import brief
+from labkit.testing import Program, brief
 
 SHAMIR = "Shamir 1979"
 BONAWITZ = "Bonawitz et al. 2017"

@@ -19,8 +19,7 @@ from given_c_zero_knowledge import (
 )
 
 from labkit import Requirement, checks, expect, seeded_random
-from labkit.nodes.program import Program
-from labkit.reports.formatting import brief
+from labkit.testing import Program, brief
 
 SCHNORR = "Schnorr 1991"
 FIAT_SHAMIR = "Fiat & Shamir 1986; Bernhard, Pereira & Warinschi 2012"

@@ -9,8 +9,7 @@ from given import TODAY, ed25519_public_key, flip_bit, sha256
 from given_c_zero_knowledge import Credential, Disclosure, Presentation
 
 from labkit import Requirement, checks, expect, seeded_random
-from labkit.nodes.program import Program
-from labkit.reports.formatting import brief
+from labkit.testing import Program, brief
 
 SD_JWT = "RFC 9901"
 CLAIMS = (

@@ -17,8 +17,7 @@ from given import sha256
 from given_b_secure_aggregation import HARVESTS, AggregationServer, Grower, Shamir, Vector, pairwise_seed
 from given_c_zero_knowledge import GROUP, Schnorr, extract_key
 
-from labkit.nodes.node import make_node
-from labkit.nodes.program import LocalProgram
+from labkit.testing import LocalProgram, make_node
 
 # -- Part a: nonce reuse, and the cost of a handshake ------------------------------------------------
 

@@ -9,10 +9,8 @@ from given_a_system import LEADER, MALLORY, Ack, Encrypted, Payment
 from given_b_secure_aggregation import SERVER
 
 from labkit import Simulation, message, spacetime
-from labkit.figures.theme import NODE_COLOURS
-from labkit.figures.vega import enable, finished, tooltip
-from labkit.nodes.trace import HANDLERS, Event, Trace
-from labkit.notebook.demonstrations import scripted
+from labkit.figures import NODE_COLOURS, enable, finished, tooltip
+from labkit.testing import HANDLERS, Event, Trace, scripted
 
 HOP_MS = 5
 """The link delay that `scripted` draws."""

@@ -20,7 +20,7 @@ from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
 from labkit import message
-from labkit.nodes.message import canonical, encode
+from labkit.testing import canonical, encode
 
 RandBelow = Callable[[int], int]
 """Returns a uniformly random integer from 0 to n - 1."""

@@ -12,8 +12,7 @@ from typing import Any
 from cryptography.hazmat.primitives.asymmetric.mlkem import MLKEM768PrivateKey, MLKEM768PublicKey
 from given import TODAY, Certificate, Identity, enroll, hkdf, x25519_exchange, x25519_public_key
 
-from labkit import message, unwritten
-from labkit.nodes.node import Storage
+from labkit import Storage, message, unwritten
 
 WINDOW_SIZE = 64
 

@@ -22,7 +22,7 @@ from given_a_secure_channels import (
 )
 
 from labkit import Node, NodeId, message
-from labkit.nodes.message import decode
+from labkit.testing import decode
 
 LEADER, MALLORY = "n1", "mallory"
 PAYMENTS = (("c1", 20), ("c2", 35), ("c3", 50))

@@ -14,7 +14,7 @@ from given_b_secure_aggregation import SERVER, AggregationClient, Shamir, Vector
 from given_c_zero_knowledge import Group, Holder, Issuer, Schnorr, Verifier, forge_proof
 
 from labkit import Node, NodeId, message
-from labkit.nodes.node import make_node
+from labkit.testing import make_node
 
 APPLICATION = "app"
 

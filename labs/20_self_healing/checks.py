@@ -18,8 +18,7 @@ from given import (
 from given_a_data import before_repair, generate_disks, generate_traffic
 
 from labkit import Requirement, checks, expect, seeded_random
-from labkit.judging.verdict import trial
-from labkit.nodes.program import Program
+from labkit.testing import Program, trial
 
 NAB = "Lavin & Ahmad 2015"
 WORKBOOK = "The Site Reliability Workbook, chapter 5"

@@ -10,7 +10,7 @@ from typing import Any
 from given_b_chunks import MANAGER, CloneChunk, DeleteChunk, Heartbeat
 
 from labkit import NodeId, Requirement, checks, expect, expect_equal, model_based_test, node_harness
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 GFS = "Ghemawat et al. 2003, section 4.3"
 

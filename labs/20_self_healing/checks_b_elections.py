@@ -27,7 +27,7 @@ from labkit import (
     scenarios,
     seeded_random,
 )
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 TIMING = "Ongaro & Ousterhout 2014, section 5.6"
 

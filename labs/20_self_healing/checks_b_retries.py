@@ -6,8 +6,7 @@ from given_b_retries import MAX_TOKENS, AlwaysRetry, NeverRetry, RetryScenario, 
 from given_month import run_retry_budget
 
 from labkit import Requirement, checks, expect, seeded_random
-from labkit.judging.verdict import trial
-from labkit.nodes.program import Program
+from labkit.testing import Program, trial
 
 METASTABLE = "Huang et al. 2022"
 DRAIN = "t" * 30

@@ -25,6 +25,7 @@ from labkit import (
     Requirement,
     Simulation,
     System,
+    Violation,
     Walk,
     checks,
     expect,
@@ -32,10 +33,7 @@ from labkit import (
     seeded_random,
     walks,
 )
-from labkit.judging.verdict import trial
-from labkit.nodes.facts import Violation
-from labkit.nodes.program import Program
-from labkit.runs.runtime import Runtime
+from labkit.testing import Program, Runtime, trial
 
 GFS = "Ghemawat et al. 2003, section 4.3"
 

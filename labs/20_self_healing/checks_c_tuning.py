@@ -14,8 +14,7 @@ from given_c_tuner import loss_table, relative_losses
 from given_month import CONTROLLERS
 
 from labkit import Requirement, checks, expect, seeded_random
-from labkit.judging.verdict import trial
-from labkit.nodes.program import Program
+from labkit.testing import Program, trial
 
 OLD_INFORMATION = "Mitzenmacher 2000"
 PREDICTIVE_SCALING = "AWS documentation on predictive scaling"

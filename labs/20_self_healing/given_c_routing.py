@@ -90,6 +90,6 @@ def simulate_routing(
 
 def p99(sorted_latencies: Sequence[float]) -> float:
     """Return the 99th percentile, by the nearest-rank method."""
-    from labkit.figures.charts import percentile
+    from labkit.figures import percentile
 
     return percentile(sorted_latencies, 99)

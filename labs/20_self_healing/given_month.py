@@ -21,10 +21,10 @@ from given_c_scaling import daily_load, reactive_capacity, simulate_scaling
 from given_c_tuner import DAYS, DEFAULT_ARM, daily_losses, loss_table
 
 from labkit import Link, Simulation, System
-from labkit.nodes.program import LocalProgram, ProgramError, Unwritten
+from labkit.testing import LocalProgram, ProgramError, Unwritten
 
 if TYPE_CHECKING:  # a Protocol class has state, which would stop the grader from reusing processes
-    from labkit.nodes.program import Program
+    from labkit.testing import Program
 
 SECONDS_PER_DAY = 24 * 60 * 60
 DAILY_BUDGET_S = 0.001 * SECONDS_PER_DAY

@@ -12,10 +12,8 @@ from given_c_tuner import DAYS
 from given_month import DAILY_BUDGET_S, Cost
 
 from labkit import spacetime
-from labkit.figures.theme import BAND, INK
-from labkit.figures.vega import LINES, enable, finished
-from labkit.nodes.trace import Event
-from labkit.notebook.demonstrations import scripted
+from labkit.figures import BAND, INK, LINES, enable, finished
+from labkit.testing import Event, scripted
 
 Points = Sequence[tuple[float, float]]
 

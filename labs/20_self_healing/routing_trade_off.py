@@ -8,8 +8,7 @@ from typing import Any, NamedTuple
 
 from given_c_routing import Router, p99, simulate_routing
 
-from labkit.figures.theme import BAND, FAINT, INK, VIOLATION
-from labkit.figures.vega import enable, finished
+from labkit.figures import BAND, FAINT, INK, VIOLATION, enable, finished
 
 
 class Tails(NamedTuple):

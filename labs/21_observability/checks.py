@@ -13,10 +13,7 @@ from types import SimpleNamespace
 from typing import Any
 
 from labkit import Requirement, expect, seeded_random
-from labkit.judging.verdict import trial
-from labkit.nodes.program import Program
-from labkit.notebook.datasets import dataset_path
-from labkit.reports.formatting import cut
+from labkit.testing import Program, cut, dataset_path, trial
 
 Row = tuple[Any, ...]
 Table = tuple[str, Sequence[Row]]

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from checks import Result, Row, analyse, model, variants
 
 from labkit import checks, expect, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 def misses_of(program: Program, case: str, *rows: Row) -> Result:

@@ -11,7 +11,7 @@ from checks import Result, Row, Table, analyse, model, variants
 from given import DAY_S
 
 from labkit import checks, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 INTERVAL_S = 1800
 

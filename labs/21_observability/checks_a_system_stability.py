@@ -10,7 +10,7 @@ from checks import Result, analyse
 from checks_a_system_health import INTERVAL_S, node_table, nodes_of, store_months
 
 from labkit import checks, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 def churn_of(

@@ -12,7 +12,7 @@ from statistics import fmean
 from checks import Result, Row, analyse, is_number, model, variants
 
 from labkit import Requirement, checks, expect, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 COVERAGE_MIN, WIDTH_MAX = 0.88, 3.6
 COVERAGE_ERROR, WIDTH_ERROR = 0.01, 0.035

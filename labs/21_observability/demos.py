@@ -12,10 +12,9 @@ import pandas as pd
 from checks import Row, model
 from given import DAY_S, Analyses, to_plain
 
-from labkit import dataset, use_answers
-from labkit.figures.charts import percentile
-from labkit.notebook.datasets import dataset_path
-from labkit.notebook.study.predictions import saved_guess
+from labkit import dataset, load_lab, use_answers
+from labkit.figures import percentile
+from labkit.testing import dataset_path, read_guess
 
 NAMES = (
     "store_nodes",
@@ -192,7 +191,7 @@ def _print_wrapped(label: str, text: str) -> None:
 def compare(key: str, question: int) -> None:
     """Print the finding that you saved under `key`, and the one that follows from your function."""
     computed = finding(question)
-    _print_wrapped("You wrote:          ", str(saved_guess("21", key) or "nothing yet"))
+    _print_wrapped("You wrote:          ", str(read_guess(load_lab("21"), key) or "nothing yet"))
     _print_wrapped("Your analysis says: ", computed)
 
 

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from given_store import Done, Heartbeat
 
 from labkit import Simulation
-from labkit.nodes.trace import Event
+from labkit.testing import Event
 
 
 def election_and_write(run: Simulation) -> Callable[[Event], str | None]:

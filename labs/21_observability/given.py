@@ -44,8 +44,6 @@ def your_analysis(name: str, tables: tuple[tuple[str, Any], ...], *arguments: An
     return json.dumps(to_plain(getattr(Analyses, name)(*frames, *arguments)))
 
 
-
-
 def to_plain(value: Any) -> Any:
     """Convert pandas and NumPy values to built-in ones. A Series becomes a dict, and NaN becomes None."""
     if hasattr(value, "to_dict"):

@@ -8,8 +8,7 @@ import numpy as np
 import pandas as pd
 import triage
 
-from labkit.figures.theme import FAINT, INK, NODE_COLOURS, VIOLATION
-from labkit.figures.vega import chart_of, enable, finished
+from labkit.figures import FAINT, INK, NODE_COLOURS, VIOLATION, chart_of, enable, finished
 
 alt = enable()
 

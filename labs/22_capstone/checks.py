@@ -8,7 +8,7 @@ from dataclasses import replace
 from given import CLIENT_REGIONS, OBJECTIVES, Incident, Op
 
 from labkit import Requirement, checks, expect
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 SRE_BOOK = "Beyer et al. 2016, chapter 4"
 NOW_MS = 100_000

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from given import SLO, check_menu, check_orders, percentile
 from given_a_world import Report
 
-from labkit.nodes.facts import STORM
+from labkit.testing import STORM
 
 
 class Indicator(NamedTuple):

@@ -8,8 +8,7 @@ from given import CLIENT_REGIONS, Incident
 from given_a_world import Report
 
 from labkit import checks, seeded_random
-from labkit.judging.verdict import trial
-from labkit.nodes.program import Program
+from labkit.testing import Program, trial
 
 
 @checks("22.1", "availability and latency are correct for short random histories", points=2)

@@ -22,8 +22,7 @@ from given_a_world import (
 )
 
 from labkit import Requirement, checks, expect, node_harness, seeded_random
-from labkit.judging.verdict import trial
-from labkit.nodes.program import Program, Unwritten
+from labkit.testing import Program, Unwritten, trial
 
 TRANSFER = "Ongaro 2014, section 3.10"
 SAFE_TIME = "Corbett et al. 2012, section 4.1.3"

@@ -21,7 +21,7 @@ from given_b_faults import (
 from given_b_redis_model import simulate_redis
 
 from labkit import Requirement, checks, expect
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 STORES = ("etcd", "redis", "postgresql")
 REDIS_DOCS = "Redis documentation, replication and WAIT"

@@ -12,11 +12,8 @@ from given_a_store import GIVE_UP_MS, Reply, Request, lab10
 from given_a_world import Report, round_trips_ms
 
 from labkit import spacetime
-from labkit.figures import charts
-from labkit.figures.theme import INK
-from labkit.figures.vega import chart_of, finished
-from labkit.nodes.trace import Event
-from labkit.notebook.demonstrations import scripted
+from labkit.figures import INK, chart_of, charts, finished
+from labkit.testing import Event, scripted
 
 
 def _latencies(report: Report) -> list[tuple[Op, float]]:

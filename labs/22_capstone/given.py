@@ -5,10 +5,8 @@ from __future__ import annotations
 import math  # noqa: F401 (answers get it through `from given import *`)
 from collections.abc import Iterable
 
-from labkit import History, check_linearizable, message
-from labkit.consistency.linearizability import Judgement
-from labkit.consistency.models import KeyValue
-from labkit.consistency.staleness import check_bounded_staleness
+from labkit import History, KeyValue, check_linearizable, message
+from labkit.consistency import Judgement, check_bounded_staleness
 
 CONTINENTS = {
     "Africa": ("South Africa North",),

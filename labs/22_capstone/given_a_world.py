@@ -11,16 +11,11 @@ from typing import TYPE_CHECKING, Any
 from given import CLIENT_REGIONS, CONTINENT_OF, CONTINENTS, Incident, Op
 from given_a_store import GIVE_UP_MS, MAX_CLOCK_SKEW_MS, DeploymentConfig, GeoClient, Role, region_of
 
-from labkit import Node, NodeId, Simulation, System, message
-from labkit.nodes.facts import Violation
-from labkit.nodes.handle import LocalHandle
-from labkit.nodes.program import LocalProgram
-from labkit.notebook.datasets import one_way_ms
-from labkit.runs.network import Stream
+from labkit import Node, NodeId, Simulation, System, Violation, message
+from labkit.testing import LocalHandle, LocalProgram, Stream, one_way_ms
 
 if TYPE_CHECKING:
-    from labkit.nodes.handle import Handle
-    from labkit.nodes.program import Program
+    from labkit.testing import Handle, Program
 
 LOAD_STARTS_MS = 3_000
 RUN_MS = 60_000

@@ -19,7 +19,7 @@ from given_b_faults import (
 )
 
 from labkit import Client, Link, Node, NodeId, Operation, Simulation, System, message
-from labkit.nodes.program import LocalProgram
+from labkit.testing import LocalProgram
 
 FSYNC_MS = 2
 REPLICA_PING_MS = 100

@@ -11,7 +11,7 @@ from given_a_store import DeploymentConfig
 from given_a_world import random_schedule, simulate_deployment
 
 from labkit import Node, load_lab
-from labkit.notebook.program.exercise import current_bundle
+from labkit.testing import current_bundle
 
 SEED = "leaderboard"
 SCHEDULES = 12

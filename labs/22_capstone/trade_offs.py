@@ -13,8 +13,7 @@ from given import CLIENT_REGIONS, CONTINENT_OF, SLO
 from given_a_store import DeploymentConfig
 from given_a_world import config_error, round_trips_ms
 
-from labkit.figures.theme import BAND, FAINT, INK, VIOLATION
-from labkit.figures.vega import enable, finished
+from labkit.figures import BAND, FAINT, INK, VIOLATION, enable, finished
 
 
 class Latencies(NamedTuple):

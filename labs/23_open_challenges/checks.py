@@ -13,10 +13,8 @@ from typing import Any, TypeVar
 
 from given import home_of
 
-from labkit import Link, NodeId, Operation, Requirement, Simulation, System, expect, scenarios
-from labkit.nodes.message import is_message
-from labkit.nodes.program import Program
-from labkit.nodes.trace import Event
+from labkit import Link, NodeId, Operation, Requirement, Simulation, System, expect, is_message, scenarios
+from labkit.testing import Event, Program
 
 Costs = tuple[float, float]
 """The two costs of one run."""

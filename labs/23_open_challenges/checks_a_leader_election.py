@@ -9,10 +9,7 @@ from itertools import pairwise
 from checks import Costs, Samples, brief, end_ms, has_ended, random_for, run_scenario, wait
 
 from labkit import Link, NodeId, Requirement, Simulation, System, checks, expect, seeded_random
-from labkit.judging.verdict import trial
-from labkit.nodes.handle import hashed
-from labkit.nodes.node import NodeRandom
-from labkit.nodes.program import Program
+from labkit.testing import NodeRandom, Program, hashed, trial
 
 DEADLINE_MS = 60_000
 START_WINDOW_MS = 200

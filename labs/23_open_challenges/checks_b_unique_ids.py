@@ -36,7 +36,7 @@ from checks import (
 from given import home_of
 
 from labkit import Link, NodeId, Operation, Requirement, Simulation, checks, expect
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 MAX_SKEW_MS = 400
 ID_SYSTEM = system_of(FIVE_NODES, "IdNode", "RetryingClient", FIVE_NODES)

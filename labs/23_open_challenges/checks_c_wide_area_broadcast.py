@@ -37,7 +37,7 @@ from given import home_of
 from given_c_wide_area_broadcast import DATACENTERS, datacenter_of
 
 from labkit import Link, NodeId, Operation, Requirement, Simulation, System, checks, expect
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 NODES = tuple(f"{datacenter}{number}" for datacenter in DATACENTERS for number in range(1, 6))
 HOMES = ("br1", "eu2", "jp3", "sg4", "us5")

@@ -25,7 +25,7 @@ from checks import (
 from given import home_of
 
 from labkit import Link, NodeId, Requirement, Simulation, checks, expect
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 SIX_NODES = ("n1", "n2", "n3", "n4", "n5", "n6")
 VALUE_BYTES = 600

@@ -21,7 +21,7 @@ from checks import (
 from given import home_of
 
 from labkit import Link, NodeId, Requirement, Simulation, checks, expect
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 SET_SYSTEM = system_of(("n1", "n2"), "SetNode", "PersistentClient", ("n1", "n2"))
 SET_LINK = Link(delay_ms=(5, 50), loss=0.1, duplication=0.1)

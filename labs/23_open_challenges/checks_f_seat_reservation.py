@@ -30,7 +30,7 @@ from given import home_of
 from given_f_seat_reservation import SEATS
 
 from labkit import Link, NodeId, Operation, Requirement, Simulation, System, checks, expect, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 SELL_OUT_MS, INTERVAL_MS = 20_000, 50
 FIXED_DELAY_MS = 10

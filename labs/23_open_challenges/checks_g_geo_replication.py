@@ -34,6 +34,7 @@ from given_g_geo_replication import round_trip_ms
 from labkit import (
     History,
     NodeId,
+    Register,
     Requirement,
     Simulation,
     System,
@@ -42,10 +43,7 @@ from labkit import (
     expect,
     seeded_random,
 )
-from labkit.consistency.models import Register
-from labkit.judging.rules import subjects_of
-from labkit.judging.verdict import Undecided
-from labkit.nodes.program import Program
+from labkit.testing import Program, Undecided, subjects_of
 
 GEO_SYSTEM = system_of(FIVE_NODES, "GeoNode", "SingleAttemptClient", FIVE_NODES)
 OUTAGE_MS, RECOVERY_MS = 1_500, 1_000

@@ -8,8 +8,7 @@ from given import Reply, Request
 from starters import Update
 
 from labkit import Simulation
-from labkit.nodes.trace import Event, Trace
-from labkit.state.text import readable
+from labkit.testing import Event, Trace, readable
 
 Notes = Callable[[Event], str | None]
 

@@ -8,7 +8,7 @@ from typing import Any
 from checks import brief
 
 from labkit import Client, History, Node, simulate, start_cluster
-from labkit.notebook.course.lab import CourseError
+from labkit.testing import CourseError
 
 TIMEOUT_S = 30
 

@@ -7,8 +7,7 @@ from typing import Any
 
 from baselines import LEVELS, Challenge, Result
 
-from labkit.figures.theme import CLIENT_COLOUR, NODE_COLOURS
-from labkit.figures.vega import enable, finished
+from labkit.figures import CLIENT_COLOUR, NODE_COLOURS, enable, finished
 
 WIDTH, HEIGHT = 260, 220
 ATTEMPT_COLOUR = NODE_COLOURS[3]

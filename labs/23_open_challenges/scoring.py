@@ -13,12 +13,17 @@ from typing import Any
 from baselines import LEVELS, Challenge, Result, challenge_for
 from score_charts import score_charts
 
-from labkit.judging.verdict import Check, run_check
-from labkit.loading.bundle import Bundle
-from labkit.nodes import stops
-from labkit.nodes.program import LocalProgram, Program
-from labkit.notebook.course.lab import Lab, lab_of
-from labkit.notebook.program.exercise import current_bundle
+from labkit.testing import (
+    Bundle,
+    Check,
+    Lab,
+    LocalProgram,
+    Program,
+    current_bundle,
+    lab_of,
+    report,
+    run_check,
+)
 
 TIE_MARGIN = 0.05
 """Bookkeeping bytes or lucky timers can change a score by this fraction, without a better algorithm."""
@@ -44,7 +49,7 @@ def evaluate(lab: Lab, bundle: Bundle, exercise: str) -> Result:
     for check in (check for check in lab.load_checks(loaded.given) if check.exercise == exercise):
         verdict = run_check(collecting(check) if check.name == challenge.scored_check else check, program)
         if verdict.status == "unwritten":
-            stops.report(f"Exercise {exercise}")
+            report(f"Exercise {exercise}")
             raise NoScore(f"exercise {exercise} is not written yet.")
         if not verdict.passed:
             raise NoScore(f'{verdict.what.rstrip(".")}.\nRun check("{exercise}") for the details.')

@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import Any, ClassVar
 
 from labkit import Client, Node, NodeId, Operation, message
-from labkit.nodes.capture.instrumentation import trace_report
+from labkit.testing import trace_report
 
 THRESHOLD_KEY = "snapshot_threshold"
 """A put to this key sets `StateMachine.snapshot_threshold`, as in put("snapshot_threshold", "10")."""

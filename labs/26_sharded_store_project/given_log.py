@@ -18,9 +18,7 @@ from typing import Any, Protocol
 from given_api import group_of, replicas_of
 
 from labkit import Node, NodeId, message
-from labkit.nodes.capture.instrumentation import effect_count, trace_report
-from labkit.nodes.message import plain
-from labkit.reports.background import Background
+from labkit.testing import Background, effect_count, plain, trace_report
 
 SNAPSHOT_ENTRIES = 16
 SNAPSHOT_MS = 500

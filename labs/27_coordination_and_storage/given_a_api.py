@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from labkit import message
-from labkit.reports.formatting import brief
+from labkit.testing import brief
 
 ZOOKEEPER = "zk"
 COUNTER_PATHS = ("/invoices", "/orders")

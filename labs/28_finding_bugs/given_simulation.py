@@ -10,7 +10,7 @@ from given_observations import Ops, ServerState, State, ops_of
 from given_schedules import MEMBERS, Schedule, ScheduleError, Step, type_name, validate_schedule
 
 from labkit import Link, NodeId, Simulation, System
-from labkit.nodes.program import LocalProgram
+from labkit.testing import LocalProgram
 
 DELAY_MS = 10
 

@@ -9,7 +9,7 @@ import sys
 from pathlib import Path
 
 from labkit import load_lab, simulate, spacetime
-from labkit.loading.bundle import Bundle
+from labkit.testing import Bundle
 
 TITLE = "A lost reply causes a duplicate order"
 ORDERS = [("append", "table 4", "espresso;"), ("append", "table 4", "tea;"), ("get", "table 4")]

@@ -21,7 +21,7 @@ from tests.browser.harness import ROOT, TOKEN, Lab, Notebook, chromium, jupyterl
 pytestmark = pytest.mark.browser
 
 CELLS = (
-    "from labkit import panel, simulate, spacetime\nfrom labkit.figures import predict_view\n"
+    "from labkit import panel, simulate, spacetime\nfrom labkit.figures.widgets import predict_view\n"
     "from given import *\nrun = simulate(Crew, nodes=5, seed=7, until_ms=400)",
     "panel(run)",
     "class Asked:\n"

@@ -24,12 +24,12 @@ from playwright.sync_api import Browser, TimeoutError
 
 from grading.authoring.build import verify_notebooks
 from grading.content.course import open_lab
-from labkit.figures.graph import Graph
 from labkit.figures.vega import EMBEDDED
 from tests.browser.acts import write_notebook
 from tests.browser.drawn import FAULTS, faults, set_theme
 from tests.browser.harness import ROOT, WHOLE, Lab, Notebook, chromium, jupyterlab, open_notebook
 from tests.testkit.course_files import NOTEBOOKS
+from tests.testkit.dependency_graph import Graph
 from tests.testkit.repeats import last_of_each_lab, sampled
 
 pytestmark = [pytest.mark.browser, pytest.mark.usefixtures("offline_module")]

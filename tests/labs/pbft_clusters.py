@@ -8,11 +8,13 @@ import pytest
 
 from grading.authoring.answers import read_answers
 from labkit import Simulation, System
-from labkit.nodes.program import LocalProgram
+from labkit.testing import LocalProgram, module_from
 from tests.labs.loaded_labs import lab_of
+from tests.testkit.course_files import ROOT
 
 REPLICAS = ("n1", "n2", "n3", "n4")
 each_rule = pytest.mark.parametrize("rule", ["own checkpoint", "any quorum"])
+Byzantine = module_from(ROOT / "labs/11_byzantine/checks_adversary.py", {}).Byzantine
 
 
 @cache

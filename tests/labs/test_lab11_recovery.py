@@ -9,8 +9,7 @@ import pytest
 
 from labkit import Link, Simulation, System, node_harness
 from labkit.nodes.program import LocalProgram
-from labkit.runs.byzantine import Byzantine
-from tests.labs.pbft_clusters import REPLICAS, cluster, each_rule, has_transfers, namespace
+from tests.labs.pbft_clusters import REPLICAS, Byzantine, cluster, each_rule, has_transfers, namespace
 
 pytestmark = pytest.mark.slow
 

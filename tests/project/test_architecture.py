@@ -13,15 +13,12 @@ import sys
 from collections.abc import Iterator
 from functools import cache
 from graphlib import CycleError, TopologicalSorter
-from importlib import import_module
 from pathlib import Path
 from typing import NamedTuple
 
 import pytest
 
-from grading import released_paths as grader_paths
 from grading.classroom.reading import fingerprints
-from labkit.released_paths import MOVED, current_path
 
 ROOT = Path(__file__).resolve().parents[2]
 KIT = ROOT / "labkit"
@@ -215,7 +212,7 @@ def _allowed(module: str) -> tuple[set[str], set[str]]:
 def test_every_folder_is_a_known_package_and_every_module_is_in_one() -> None:
     folders = {path.name for path in KIT.iterdir() if path.is_dir() and path.name != "__pycache__"}
     assert folders == PACKAGES.keys()
-    assert {name for name in MODULES if not package_of(name)} == {"", "__main__", "released_paths"}
+    assert {name for name in MODULES if not package_of(name)} == {"", "__main__", "testing"}
 
 
 @pytest.mark.parametrize("module", [module for module in MODULES if package_of(module)])
@@ -236,25 +233,6 @@ def test_a_notebook_subpackage_imports_only_from_those_before_it(position: int) 
     imported = {target.split(".")[1] for target in targets if target.startswith("notebook.")}
     assert modules
     assert imported <= set(NOTEBOOK_PACKAGES[: position + 1])
-
-
-@pytest.mark.slow
-def test_the_kit_and_the_grader_import_no_released_alias() -> None:
-    """An alias would hide an import from the tests in this file."""
-    found = [
-        one.name
-        for path in (*MODULES.values(), *GRADER.values())
-        for one in _walk(ast.parse(path.read_text()), [])
-    ]
-    modules = [name.rpartition(".")[0] if name.count(".") == 1 else name for name in found]
-    assert [name for name in modules if current_path(name) != name] == []
-
-
-@pytest.mark.parametrize("old", MOVED)
-def test_a_released_import_path_gives_the_current_module(old: str) -> None:
-    current = current_path(old)
-    assert current.removeprefix("labkit.") in MODULES
-    assert import_module(old) is import_module(current)
 
 
 def test_the_kit_has_no_import_cycle() -> None:
@@ -303,26 +281,19 @@ def grader_imports(module: str) -> set[str]:
 
 def test_every_module_of_the_grader_is_in_a_package() -> None:
     top = {module.split(".")[1] for module in GRADER if "." in module}
-    assert top == {*GRADER_PACKAGES, "__main__", "released_paths"}
+    assert top == {*GRADER_PACKAGES, "__main__"}
 
 
 @pytest.mark.parametrize("package", GRADER_PACKAGES)
 def test_a_grader_package_imports_only_from_those_below_it(package: str) -> None:
     modules = [module for module in GRADER if module.startswith(f"grading.{package}.")]
     imported = {target for module in modules for target in grader_imports(module)}
-    assert imported <= GRADER.keys(), "import the current paths, not the released aliases"
+    assert imported <= GRADER.keys()
     assert {target.split(".")[1] for target in imported} <= {package, *GRADER_PACKAGES[package]}
 
 
 def test_the_grader_has_no_import_cycle() -> None:
     TopologicalSorter({module: grader_imports(module) - {"grading"} for module in GRADER}).prepare()
-
-
-@pytest.mark.parametrize("old", grader_paths.MOVED)
-def test_a_released_import_path_of_the_grader_gives_the_current_module(old: str) -> None:
-    current = grader_paths.MOVED[old]
-    assert current in FILES
-    assert import_module(old) is import_module(current)
 
 
 FILES = {f"labkit.{name}".rstrip("."): path for name, path in MODULES.items()} | GRADER
@@ -339,10 +310,6 @@ def syntax_of(module: str) -> ast.Module:
     return ast.parse(FILES[module].read_text(encoding="utf-8"))
 
 
-def test_no_alias_hides_a_module() -> None:
-    assert FILES.keys() & {*MOVED, *grader_paths.MOVED} == set()
-
-
 def test_the_core_imports_nothing_from_reports_or_notebooks() -> None:
     reached = {"nodes", "runs", "cluster"}
     while more := {below for package in reached for below in PACKAGES[package]} - reached:
@@ -351,7 +318,13 @@ def test_the_core_imports_nothing_from_reports_or_notebooks() -> None:
 
 
 def test_the_folders_have_no_import_cycle() -> None:
-    offer_their_subfolders = ("labkit", "grading", "labkit.figures", "labkit.figures.charts")
+    offer_their_subfolders = (
+        "labkit",
+        "labkit.testing",
+        "grading",
+        "labkit.figures",
+        "labkit.figures.charts",
+    )
     below: dict[Path, set[Path]] = {}
     for module in FILES.keys() - offer_their_subfolders:
         folder = FILES[module].parent

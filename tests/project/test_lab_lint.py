@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ast
 import shutil
 import subprocess
 import sys
@@ -10,7 +9,6 @@ from pathlib import Path
 
 import pytest
 
-import labkit
 from grading.authoring.new import write_skeleton
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -69,13 +67,6 @@ def test_the_lint_exceptions_of_older_labs_do_not_apply_to_new_ones(tmp_path, na
     done = run(tmp_path, files, "-m", "ruff", "check", "--output-format=concise")
     reported = [line.partition(":")[0] for line in done.stdout.splitlines() if "E501" in line]
     assert reported == [name.format("14"), name.format("20")]
-
-
-def test_type_checkers_see_the_same_names_as_programs():
-    tree = ast.parse((ROOT / "labkit" / "__init__.py").read_text(encoding="utf-8"))
-    (block,) = [statement for statement in tree.body if isinstance(statement, ast.If)]
-    imported = {alias.name: statement.module for statement in block.body for alias in statement.names}
-    assert imported == {name: f"labkit.{home}" for name, home in labkit._HOME.items()}
 
 
 @pytest.mark.slow

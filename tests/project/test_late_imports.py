@@ -112,19 +112,29 @@ def test_a_failure_imports_no_module_that_a_learners_file_could_shadow():
     assert {name.partition(".")[0] for name in added} == {"labkit"}
 
 
-@pytest.mark.parametrize("path", ["figures.panel", "figures.spacetime", "consistency.staleness"])
-def test_a_module_does_not_hide_the_exported_function_of_the_same_name(path):
-    package, _, name = f"labkit.{path}".rpartition(".")
-    function = getattr(import_module(f"labkit.{path}"), name)
-    assert getattr(sys.modules[package], name) is function
+def test_a_module_does_not_hide_the_exported_function_of_the_same_name():
+    function = import_module("labkit.consistency.staleness").staleness
+    assert sys.modules["labkit.consistency"].staleness is function
+
+
+def test_a_public_module_imports_none_of_its_names_before_use():
+    modules = modules_after("import labkit.testing, labkit.figures, labkit.consistency")
+    assert within(modules, "labkit.") == [
+        "labkit.consistency",
+        "labkit.figures",
+        "labkit.interpreter",
+        "labkit.interpreter.garbage_collection",
+        "labkit.interpreter.lazy_exports",
+        "labkit.testing",
+    ]
 
 
 @pytest.mark.slow
-def test_a_package_imports_its_names_and_modules_on_first_use():
+def test_a_package_imports_its_names_on_first_use():
     script = """
 from labkit import consistency, figures
 for package in consistency, figures:
     assert all(name in dir(package) and getattr(package, name) for name in package.__all__)
-assert figures.graph.__name__ == "labkit.figures.graph" and not hasattr(figures, "missing")
+assert not hasattr(figures, "missing")
 """
     assert within(modules_after(script), "altair", "ipywidgets") == []

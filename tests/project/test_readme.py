@@ -8,8 +8,6 @@ from pathlib import Path
 
 import pytest
 
-import labkit
-from grading.authoring.reference import GROUPS, OLD_NAMES, reference
 from grading.content.course import all_labs, open_lab
 from tests.project.links import is_valid_link
 
@@ -66,20 +64,3 @@ def test_the_labs_readme_links_to_every_notebook():
     labs = ROOT / "labs"
     notebooks = {str(path.relative_to(labs)) for path in labs.glob("*/*.ipynb")}
     assert notebooks == set(re.findall(r"\]\(([^)]+\.ipynb)\)", (labs / "README.md").read_text()))
-
-
-def test_the_kit_reference_matches_the_docstrings():
-    """``python -m grading build`` generates the reference."""
-    assert (ROOT / "docs" / "kit.md").read_text() == reference()
-
-
-def test_the_kit_reference_lists_every_public_name():
-    named = [name for names in GROUPS.values() for name in names]
-    aliases = [name for name in OLD_NAMES if name in labkit.__all__]
-    assert sorted([*named, *aliases, "NodeId", "ILLEGAL"]) == labkit.__all__
-    assert "`ILLEGAL`" in reference()  # a constant has no section; Model.apply describes it
-
-
-@pytest.mark.parametrize("call", ["System.of(nodes, ", "sent_to(peer, kind=None)", "handle(id)"])
-def test_the_kit_reference_has_class_methods_test_node_methods_and_inherited_methods(call):
-    assert f"| `{call}" in reference()

@@ -56,7 +56,7 @@ def test_no_source_is_marked_as_generated(tmp_path: Path) -> None:
     sources = {name for name in names_of(*(f"{one}/**/*" for one in folders)) if name.endswith(suffixes)}
     sources |= names_of("labs/*/reworded_predictions.json")
     assert {"grading/09_raft/b_log/source.py", "labs/09_raft/given.py", "labs/README.md"} <= sources
-    assert marked_as_generated(sources, tmp_path) == {"docs/kit.md"}
+    assert marked_as_generated(sources, tmp_path) == {"docs/kit.md", "docs/kit_authors.md"}
 
 
 def test_the_readme_of_grading_lists_exactly_its_tool_folders() -> None:

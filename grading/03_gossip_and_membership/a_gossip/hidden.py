@@ -37,9 +37,19 @@ from given import (
     messages_between_nodes,
 )
 
-from labkit import Link, System, checks, expect, expect_equal, node_harness, scenarios, seeded_random
-from labkit.runs.network import Stream
-from labkit.runs.simulator.nemesis import LINKS, NODES, calm, swarm
+from labkit import (
+    Link,
+    System,
+    calm,
+    checks,
+    expect,
+    expect_equal,
+    node_harness,
+    scenarios,
+    seeded_random,
+    swarm,
+)
+from labkit.testing import LINKS, NODES, Stream
 
 
 def sightings_of(draw, most=4):

@@ -553,7 +553,7 @@ assert tour.passed, tour
 # A message that carries several rumours counts once for each, so the cost does not depend on how many spread at once.
 
 # %% chart
-from labkit.figures.charts import sweep
+from labkit.figures import sweep
 from measurements import messages_per_rumour
 
 rows = []

@@ -28,7 +28,7 @@ from checks_b_membership import (
 from given import HELPERS, PHI_MAX, SUSPECT_MS, TIMEOUT_MS, Heartbeat, PingRequest, Update, by_number
 
 from labkit import Link, checks, expect, scenarios, seeded_random
-from labkit.runs.network import Stream
+from labkit.testing import Stream
 
 
 @checks("3.6", "exactly the timed-out peers are suspected, with random heartbeats", points=3)

@@ -18,11 +18,10 @@ from labkit import (
     node_harness,
     scenarios,
     seeded_random,
+    swarm,
     walks,
 )
-from labkit.judging.verdict import trial
-from labkit.runs.network import Stream
-from labkit.runs.simulator.nemesis import LINKS, NODES, swarm
+from labkit.testing import LINKS, NODES, Stream, trial
 
 
 @checks("4.1", "random requests get immediate replies and are shipped in order", points=2)

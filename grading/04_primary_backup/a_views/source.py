@@ -110,7 +110,7 @@ predict("4.1", "We ship every 100 ms instead of every 400 ms. How many fewer "
 
 # %% chart
 import pandas
-from labkit.figures.charts import sweep
+from labkit.figures import sweep
 from measurements import crash_run
 
 frame = pandas.DataFrame([crash_run(ms, seed) for ms in (25, 50, 100, 200, 400)
@@ -197,8 +197,7 @@ predict("4.3", "Ann's client gives up on n1, but Bob's does not. "
 
 # %% run
 from diagram_notes import missed_entries
-from labkit.figures import history_figure
-from labkit.consistency.models import KeyValue
+from labkit import KeyValue, history_figure
 
 team = {who: [("append", "list", f"{who[0]}{n} ") for n in range(1, 15)]
              + [("get", "list")] for who in ("ann", "bob")}

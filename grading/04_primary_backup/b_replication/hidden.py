@@ -23,9 +23,20 @@ from checks_b_replication import (
 )
 from given import VIEW_SERVICE, Forward, ForwardReply, Reply, Request, State, StateReply, apply, members
 
-from labkit import Link, System, Walk, checks, expect, expect_equal, scenarios, seeded_random, walks
-from labkit.runs.network import Stream
-from labkit.runs.simulator.nemesis import LINKS, NODES, calm, swarm
+from labkit import (
+    Link,
+    System,
+    Walk,
+    calm,
+    checks,
+    expect,
+    expect_equal,
+    scenarios,
+    seeded_random,
+    swarm,
+    walks,
+)
+from labkit.testing import LINKS, NODES, Stream
 
 
 @checks("4.5", "random new, duplicate and outdated requests are handled correctly", points=3)

@@ -11,12 +11,9 @@
 # | You will be able to | build a linearizable store that survives the crash of one server; compare state-machine replication with state transfer; use fencing to stop a deposed primary, even for reads |
 
 # %% setup
-from labkit import (check, check_linearizable, exercise, hint, history_figure,
-                    predict)
-from labkit import (replay, reveal, show_source, simulate, spacetime,
-                    start_cluster)
-from labkit import use_answers
-from labkit.consistency.models import KeyValue
+from labkit import KeyValue, check, check_linearizable, exercise, hint
+from labkit import history_figure, predict, replay, reveal, show_source
+from labkit import simulate, spacetime, start_cluster, use_answers
 from given import *
 
 use_answers("4.1", "4.2", "4.3", "4.4")

@@ -11,11 +11,9 @@
 # | You will be able to | choose R and W to trade off freshness, availability and latency; write a quorum client with read repair; find stale reads and new-old inversions in a history |
 
 # %% setup
-from labkit import (check, check_linearizable, exercise, hint, predict, replay,
-                    reveal)
-from labkit import show_source, simulate, spacetime
-from labkit.figures import history_figure
-from labkit.consistency.models import Register
+from labkit import Register, check, check_linearizable, exercise, hint
+from labkit import history_figure, predict, replay, reveal, show_source
+from labkit import simulate, spacetime
 from given import *
 
 # %% [markdown]
@@ -469,7 +467,7 @@ assert reads_after("box", run.history, "kim") == [None] and "not linearizable" i
 # %% chart
 from itertools import product
 from demos import trade_offs
-from labkit.figures.charts import quorum_grid
+from labkit.figures import quorum_grid
 
 cells = [{"r": r, "w": w, **trade_offs(globals()[f"OneR{r}W{w}"])}
          for r, w in product((1, 2, 3), repeat=2)]

@@ -29,7 +29,7 @@ from labkit import (
     seeded_random,
     walks,
 )
-from labkit.runs.network import Stream
+from labkit.testing import Stream
 
 PATIENCE_MS = TRIES_MAX * RETRY_MS
 

@@ -66,8 +66,7 @@ assert {(op.client, op.result) for op in run.history if op.f == "read"} == {("an
 
 # %% run
 from demos import reads_after
-from labkit.figures import history_figure
-from labkit.consistency.models import Register
+from labkit import Register, history_figure
 
 run = simulate(NaiveReplica, workload=STATION, **night)
 display(history_figure(run, check_linearizable(run.history, Register())))

@@ -17,7 +17,7 @@ from checks_c_sloppy import (
 from given import HANDOFF_MS, HOMES, NO_TAG, HandoffReply, HintedUpdate, Query, QueryReply, Update
 
 from labkit import Link, Requirement, Walk, checks, expect, expect_equal, scenarios, seeded_random, walks
-from labkit.runs.network import Stream
+from labkit.testing import Stream
 
 
 @checks("5.11", "targets are correct for random failures and preference lists", points=3)

@@ -11,11 +11,9 @@
 # | You will be able to | keep accepting writes when a quorum is unreachable; deliver those writes with hinted handoff; show in a history which guarantee this gives up |
 
 # %% setup
-from labkit import (check, check_linearizable, exercise, hint, predict, replay,
-                    reveal)
-from labkit import show_source, simulate, spacetime, start_cluster, use_answers
-from labkit.figures import history_figure
-from labkit.consistency.models import Register
+from labkit import Register, check, check_linearizable, exercise, hint
+from labkit import history_figure, predict, replay, reveal, show_source
+from labkit import simulate, spacetime, start_cluster, use_answers
 from given import *
 
 use_answers("5.6")
@@ -454,7 +452,7 @@ assert hinted and all(cluster.observe(update.owner)["tag"] >= update.tag for upd
 # %% chart
 import pandas
 from demos import compare
-from labkit.figures.vega import enable, finished
+from labkit.figures import enable, finished
 
 alt = enable()
 frame = pandas.DataFrame([

@@ -24,8 +24,7 @@ from checks import (
 from given import Stamped, as_pairs
 
 from labkit import Link, System, Walk, checks, expect, expect_equal, scenarios, seeded_random, walks
-from labkit.judging.verdict import trial
-from labkit.runs.network import Stream
+from labkit.testing import Stream, trial
 
 
 @checks("6.1", "last writer wins for random timestamps and values", points=3)

@@ -28,7 +28,7 @@ from checks_b_crdts import (
 )
 
 from labkit import System, checks, expect, scenarios, seeded_random
-from labkit.judging.verdict import trial
+from labkit.testing import trial
 
 
 @checks("6.5", "random counters are merged correctly", points=3)

@@ -29,7 +29,7 @@ from checks_c_repair import (
 )
 
 from labkit import System, checks, expect, scenarios, seeded_random
-from labkit.judging.verdict import trial
+from labkit.testing import trial
 
 
 @checks("6.9", "TP1 holds for longer texts and random site ids", points=3)

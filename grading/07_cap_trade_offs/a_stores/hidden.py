@@ -8,8 +8,7 @@ from checks import evidence, expect_level, expect_place, play_store, random_evid
 from given import CLIENTS, KEYS, STORES, Evidence, Measured, evidence_of
 
 from labkit import checks, expect
-from labkit.judging.verdict import trial
-from labkit.runs.network import Stream
+from labkit.testing import Stream, trial
 
 
 @checks("7.1", "the workload is valid for random clients, keys and sizes", points=2)

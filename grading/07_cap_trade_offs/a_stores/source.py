@@ -11,14 +11,12 @@
 # | You will be able to | state the CAP theorem and show it in a run; find the strongest consistency model that a history satisfies; classify a store with PACELC from measurements |
 
 # %% setup
-from labkit import (check, check_linearizable, exercise, hint, history_figure,
-                    predict)
-from labkit import reveal, show_source
+from labkit import Register, check, check_linearizable, exercise, hint
+from labkit import history_figure, predict, reveal, show_source
 from labkit.consistency import (check_causal, check_convergence,
                                 check_sequential)
 from labkit.consistency import check_sessions
 from labkit.figures import charts
-from labkit.consistency.models import Register
 from given import *
 
 # %% [markdown]

@@ -23,8 +23,7 @@ from checks_b_tunable import (
 from given import LEVELS, NO_TAG, Keep, majority
 
 from labkit import Link, checks, expect, expect_equal, scenarios
-from labkit.judging.verdict import trial
-from labkit.runs.network import Stream
+from labkit.testing import Stream, trial
 
 
 def tag_by(draw, least=1, most=12):

@@ -11,12 +11,10 @@
 # | You will be able to | implement per-operation consistency levels; tell a failed operation from one with an unknown outcome; provide read-your-writes and monotonic reads in the client |
 
 # %% setup
-from labkit import (check, check_linearizable, exercise, hint, history_figure,
-                    predict)
-from labkit import reveal, show_source, simulate
+from labkit import Register, check, check_linearizable, exercise, hint
+from labkit import history_figure, predict, reveal, show_source, simulate
 from labkit.consistency import check_bounded_staleness, check_sessions
 from labkit.figures import charts
-from labkit.consistency.models import Register
 from given import *
 
 # %% [markdown]

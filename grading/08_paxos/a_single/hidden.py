@@ -21,10 +21,19 @@ from checks import (
 )
 from given import BACKOFF_MS, DOUBLINGS_MAX, NO_BALLOT, Accept, Accepted, Nack, Prepare, Promise, majority
 
-from labkit import Link, Walk, checks, expect, model_check, node_harness, scenarios, seeded_random, walks
-from labkit.judging.verdict import trial
-from labkit.runs.model_checker.search import Bounds
-from labkit.runs.network import Stream
+from labkit import (
+    Bounds,
+    Link,
+    Walk,
+    checks,
+    expect,
+    model_check,
+    node_harness,
+    scenarios,
+    seeded_random,
+    walks,
+)
+from labkit.testing import Stream, trial
 
 
 def some_ballot(draw, most=12):

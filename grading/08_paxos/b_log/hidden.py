@@ -38,9 +38,8 @@ from given import (
     majority,
 )
 
-from labkit import Walk, checks, expect, expect_equal, scenarios, seeded_random, walks
-from labkit.runs.network import Stream
-from labkit.runs.simulator.nemesis import swarm
+from labkit import Walk, checks, expect, expect_equal, scenarios, seeded_random, swarm, walks
+from labkit.testing import Stream
 
 
 def some_votes(draw, count):

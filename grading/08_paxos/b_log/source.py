@@ -11,12 +11,10 @@
 # | You will be able to | explain state-machine replication; recover the log as a new leader, and fill its gaps with no-ops; garbage-collect the log safely; choose safe quorum sizes other than majorities |
 
 # %% setup
-from labkit import (check, check_linearizable, exercise, history_figure, hint,
-                    predict)
-from labkit import (replay, reveal, show_source, simulate, spacetime,
-                    start_cluster)
+from labkit import KeyValue, check, check_linearizable, exercise, hint
+from labkit import history_figure, predict, replay, reveal, show_source
+from labkit import simulate, spacetime, start_cluster
 from labkit.figures import charts
-from labkit.consistency.models import KeyValue
 from given import *
 
 # %% [markdown]

@@ -21,6 +21,7 @@ from given import (
 from labkit import (
     Link,
     System,
+    Violation,
     Walk,
     checks,
     expect,
@@ -30,7 +31,6 @@ from labkit import (
     seeded_random,
     walks,
 )
-from labkit.nodes.facts import Violation
 
 TIMEOUT_MS = ELECTION_MS[1]
 REST_MS = 1_000

@@ -32,10 +32,8 @@ from checks_b_log import (
 )
 from given import BATCH_MAX, AppendEntries, AppendEntriesReply
 
-from labkit import Walk, checks, expect, expect_equal, seeded_random, walks
-from labkit.runs.network import Stream
-from labkit.runs.simulator.nemesis import LINKS, recovers, swarm
-from labkit.state.mismatch import mismatch
+from labkit import Walk, checks, expect, expect_equal, recovers, seeded_random, swarm, walks
+from labkit.testing import LINKS, Stream, mismatch
 
 
 def terms_up_to(draw, term, length):

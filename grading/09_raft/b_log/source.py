@@ -15,7 +15,7 @@
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
 from labkit import compare_replicas, simulate, spacetime, start_cluster
 from labkit import use_answers
-from labkit.figures.charts import log_table, sweep
+from labkit.figures import log_table, sweep
 from given import *
 
 use_answers("9.1", "9.2", "9.3", "9.4")

@@ -21,9 +21,7 @@ from given import AppendEntries, AppendEntriesReply, RequestVote, RequestVoteRep
 from hidden_b_log import all_sell, terms_up_to
 
 from labkit import Link, Walk, checks, expect, seeded_random, walks
-from labkit.judging.randomized_testing import Liveness, portfolio
-from labkit.runs.network import Stream
-from labkit.runs.simulator.nemesis import LINKS, NODES
+from labkit.testing import LINKS, NODES, Liveness, Stream, portfolio
 
 
 @checks("9.10", "on_start follows its docstring for random disk contents", points=2, source="Figure 2, state")

@@ -15,7 +15,7 @@
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
 from labkit import compare_replicas, panel, simulate, spacetime
 from labkit import start_cluster, use_answers
-from labkit.figures.charts import availability, log_table, sweep
+from labkit.figures import availability, log_table, sweep
 from given import *
 
 use_answers("9.1", "9.2", "9.3", "9.4", "9.5", "9.6", "9.7", "9.8", "9.9")

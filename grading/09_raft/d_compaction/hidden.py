@@ -28,7 +28,7 @@ from checks_d_compaction import (
 from given import AppendEntries, InstallSnapshot
 
 from labkit import Walk, checks, seeded_random, walks
-from labkit.runs.network import Stream
+from labkit.testing import Stream
 
 
 def terms_of(draw, count, least=1):

@@ -14,7 +14,7 @@
 # %% setup
 from labkit import check, exercise, hint, panel, predict, replay, reveal
 from labkit import show_source, simulate, spacetime, start_cluster, use_answers
-from labkit.figures.charts import log_table, sweep
+from labkit.figures import log_table, sweep
 from given import *
 
 use_answers("9.1", "9.2", "9.3", "9.4", "9.5", "9.6", "9.7", "9.8", "9.9",
@@ -347,7 +347,7 @@ check("9.C")
 # The class below takes a snapshot as yours does, but it writes the log and the snapshot one after the other.
 
 # %% run
-from labkit.nodes.node import Storage
+from labkit import Storage
 
 class TwoWrites(CompactingRaft):
     """Saves the log first and the snapshot second."""

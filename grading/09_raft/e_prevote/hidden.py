@@ -18,7 +18,7 @@ from checks_e_prevote import (
 from given import AppendEntries, PreVote, RequestVoteReply, Role
 
 from labkit import System, Walk, checks, expect, seeded_random, walks
-from labkit.runs.network import Stream
+from labkit.testing import Stream
 
 
 def terms_of(draw, term):

@@ -29,9 +29,8 @@ from checks_f_membership import (
 )
 from given import AppendEntries
 
-from labkit import Walk, checks, expect, seeded_random, walks
-from labkit.runs.network import Stream
-from labkit.runs.simulator.nemesis import LINKS, NODES, swarm
+from labkit import Walk, checks, expect, seeded_random, swarm, walks
+from labkit.testing import LINKS, NODES, Stream
 
 NODES_OF = ("n1", "n2", "n3", "n4", "s1", "s2", "s3")
 

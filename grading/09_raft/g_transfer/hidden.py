@@ -26,9 +26,8 @@ from checks_g_transfer import (
 )
 from given import Role, TimeoutNow
 
-from labkit import Walk, checks, expect, seeded_random, walks
-from labkit.runs.network import Stream
-from labkit.runs.simulator.nemesis import LINKS, NODES, swarm
+from labkit import Walk, checks, expect, seeded_random, swarm, walks
+from labkit.testing import LINKS, NODES, Stream
 
 
 def terms_up_to(draw, term, length):

@@ -22,7 +22,7 @@ from checks import (
 from given import NOOP, AppendEntries, LogEntry, Reply, Request
 
 from labkit import Walk, checks, expect, expect_equal, seeded_random, walks
-from labkit.judging.randomized_testing import Liveness, Small, portfolio
+from labkit.testing import Liveness, Small, portfolio
 
 
 class OneStore:

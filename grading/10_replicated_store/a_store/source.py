@@ -12,11 +12,10 @@
 # | Notes | The notes on client sessions state all the rules. Try exercise 10.1 before you read them. |
 
 # %% setup
-from labkit import check, check_linearizable, exercise, hint, history_figure
-from labkit import predict, replay, reveal, show_source, simulate, spacetime
-from labkit import start_cluster
-from labkit.figures.charts import availability, sweep
-from labkit.consistency.models import KeyValue
+from labkit import KeyValue, check, check_linearizable, exercise, hint
+from labkit import history_figure, predict, replay, reveal, show_source
+from labkit import simulate, spacetime, start_cluster
+from labkit.figures import availability, sweep
 from given import *
 
 # %% [markdown]

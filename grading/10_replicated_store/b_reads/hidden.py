@@ -20,7 +20,7 @@ from checks_b_reads import LEASE_MS, MODES, PUT, ask, beat, elected, lease_is, n
 from given import NOOP, LogEntry, Ping, Pong, Reply, Request
 
 from labkit import Walk, checks, expect, expect_equal, seeded_random, walks
-from labkit.runs.network import Stream
+from labkit.testing import Stream
 
 
 @checks("10.4", "a new leader appends and commits a no-op for any log and cluster size", points=2)

@@ -12,11 +12,10 @@
 # | Notes | The notes on ReadIndex and leases state all the rules. Try exercises 10.5 to 10.7 before you read them. |
 
 # %% setup
-from labkit import check, check_linearizable, exercise, hint, history_figure
-from labkit import predict, replay, reveal, show_source, simulate, spacetime
-from labkit import start_cluster, use_answers
-from labkit.figures.charts import sweep
-from labkit.consistency.models import KeyValue
+from labkit import KeyValue, check, check_linearizable, exercise, hint
+from labkit import history_figure, predict, replay, reveal, show_source
+from labkit import simulate, spacetime, start_cluster, use_answers
+from labkit.figures import sweep
 from given import *
 
 use_answers("10.1", "10.2", "10.3")

@@ -12,10 +12,10 @@
 # | Notes | The notes on snapshots of the store state all the rules. Try exercise 10.12 before you read them. |
 
 # %% setup
-from labkit import check, check_linearizable, exercise, hint, predict, replay
-from labkit import reveal, show_source, simulate, start_cluster, use_answers
-from labkit.figures.charts import sweep
-from labkit.consistency.models import KeyValue
+from labkit import KeyValue, check, check_linearizable, exercise, hint, predict
+from labkit import replay, reveal, show_source, simulate, start_cluster
+from labkit import use_answers
+from labkit.figures import sweep
 from given import *
 
 use_answers("10.1", "10.2", "10.3")

@@ -15,7 +15,7 @@
 from labkit import check, check_linearizable, exercise, hint, history_figure
 from labkit import predict, replay, reveal, show_source, simulate, solution
 from labkit import spacetime
-from labkit.judging.verdict import trial
+from labkit.testing import trial
 from given import *
 
 # %% [markdown]

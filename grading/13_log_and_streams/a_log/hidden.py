@@ -24,8 +24,7 @@ from checks import (
 )
 from given import CONTROLLER, Alter, Lead
 
-from labkit import Link, checks, expect, model_based_test, scenarios, seeded_random
-from labkit.runs.simulator.nemesis import Nemesis, calm
+from labkit import Link, Nemesis, calm, checks, expect, model_based_test, scenarios, seeded_random
 
 
 class InSync:

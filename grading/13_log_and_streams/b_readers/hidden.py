@@ -7,8 +7,7 @@ from __future__ import annotations
 
 from checks_b_readers import LOG_INVARIANTS, OFFICE, Desk, Office, Reader, charged_once, service
 
-from labkit import Link, Walk, checks, model_based_test, scenarios, seeded_random, walks
-from labkit.runs.simulator.nemesis import calm
+from labkit import Link, Walk, calm, checks, model_based_test, scenarios, seeded_random, walks
 
 
 @checks("13.5", "records are appended and acknowledged as specified, in long runs with duplicates and failures",

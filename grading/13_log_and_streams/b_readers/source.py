@@ -13,7 +13,7 @@
 # %% setup
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
 from labkit import simulate, solution, spacetime, start_cluster, use_answers
-from labkit.figures.charts import sweep
+from labkit.figures import sweep
 from given import *
 from given_b_readers import *
 
@@ -150,7 +150,7 @@ print(len(values), "records for ten parcels")
 # %% claim solved
 assert values == [f"parcel {number}" for number in range(1, 11)]
 from labkit import node_harness
-from labkit.nodes.program import LocalProgram
+from labkit.testing import LocalProgram
 broker = node_harness(LocalProgram.of(LastingBroker), "LastingBroker", "b1", peers=["b2"], clients=["lima"])
 for epoch in (1, 1, 2):
     broker.deliver("lima", Produce("lima", epoch, 0, "parcel 1", "all"))
@@ -373,7 +373,7 @@ check("13.7")
 # Rejecting requests from an old generation is a form of **fencing**.
 
 # %% run
-from labkit.notebook.demonstrations import your_code
+from labkit import your_code
 
 with your_code():
     print(demos.zombie_commit()[1])

@@ -334,7 +334,7 @@ check("13.10")
 # For comparison, the next cell crashes a processor that has saved its offsets, but not yet its totals.
 
 # %% run
-from labkit.notebook.demonstrations import your_code
+from labkit import your_code
 
 with your_code():
     print(demos.offsets_first()[1])

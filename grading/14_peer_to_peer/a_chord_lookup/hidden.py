@@ -6,13 +6,17 @@ from checks import Ring, expect_next_hop, expect_result, keys_around, run_lookup
 from given import RING_SIZE
 
 from labkit import checks, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("14.1", "the finger starts are valid for any identifier", points=1)
 def valid_starts_everywhere(program: Program) -> None:
     powers = [2**bit for bit in range(16)]
-    for identifier in (*seeded_random().sample(range(RING_SIZE), 50), *powers, *(RING_SIZE - n for n in powers)):
+    for identifier in (
+        *seeded_random().sample(range(RING_SIZE), 50),
+        *powers,
+        *(RING_SIZE - n for n in powers),
+    ):
         starts_of(program)(identifier)
 
 

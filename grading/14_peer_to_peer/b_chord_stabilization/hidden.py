@@ -7,7 +7,7 @@ from checks_b_stabilization import expect_join
 from given_b_stabilization import Reply, ideal_pointers
 
 from labkit import checks, model_based_test, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("14.3", "joining is correct in random rings, including small ones", points=1)

@@ -7,7 +7,7 @@ from checks_c_handoff import expect_handoff, expect_republishing
 from checks_c_kademlia import RandomContacts, expect_lookups
 
 from labkit import checks, model_based_test, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("14.7", "the buckets are correct after long sequences of events", points=2)

@@ -14,7 +14,7 @@
 # %% setup
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
 from labkit import solution
-from labkit.figures.charts import sweep
+from labkit.figures import sweep
 from given import *
 from given_c_kademlia import *
 

@@ -7,7 +7,7 @@ from checks_a_kubelet import RandomKubeletEvents
 from checks_a_system import CLUSTER, SIEVE_PATTERNS, UNRELIABLE, play_sieve_patterns
 
 from labkit import checks, model_based_test, scenarios, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("15.1", "the controller converges from random states, whatever it saw before", points=3)

@@ -18,7 +18,7 @@ from checks_b_rolling_updates import (
 from given_b_rolling_updates import AcquireLease
 
 from labkit import checks, model_based_test, scenarios, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("15.4", "rollouts of 1 to 10 replicas, and from random states, respect their limits", points=3)

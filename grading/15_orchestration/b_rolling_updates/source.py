@@ -148,7 +148,7 @@ predict("15.4", "One limit is 2 and the other is 0. Which rollout is faster?",
 # %% chart
 from math import inf
 
-from labkit.figures.charts import sweep
+from labkit.figures import sweep
 
 took = {}
 for surge in range(4):

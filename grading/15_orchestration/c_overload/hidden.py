@@ -6,7 +6,7 @@ from checks_c_outliers import BalancerTest
 from checks_c_overload import AutoscalerTest, BudgetTest, expect_recovery
 
 from labkit import checks, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("15.7", "the autoscaler is correct for random settings and loads", points=2)

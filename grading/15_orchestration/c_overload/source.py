@@ -235,7 +235,7 @@ assert all(count == 80 for time_s, count in demos.goodput(budgeted) if time_s >=
 assert dict(demos.goodput(budgeted))[3.5] == 0
 
 # %% chart
-from labkit.figures.charts import sweep
+from labkit.figures import sweep
 
 clients = {"three attempts": RetryingClient, "your budget": BudgetedClient}
 rows = [{"client": name, "pause (ms)": pause_ms, "failed requests":

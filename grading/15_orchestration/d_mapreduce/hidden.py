@@ -12,7 +12,7 @@ from checks_d_mapreduce import (
 )
 
 from labkit import checks, scenarios
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("15.10", "tasks are assigned and re-executed correctly in random jobs", points=3)

@@ -12,7 +12,7 @@ from checks import (
 )
 
 from labkit import checks, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("16.1", "random lists have valid, short proofs", points=2)

@@ -13,8 +13,7 @@
 
 # %% setup
 from labkit import check, exercise, hint, predict, reveal, show_source
-from labkit import solution
-from labkit.notebook.demonstrations import your_code
+from labkit import solution, your_code
 from given import *
 
 # %% [markdown]

@@ -9,7 +9,7 @@ from checks_b_models import expect_convergence, expect_probability
 from checks_b_network import run_partitions
 
 from labkit import checks, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("16.4", "large random block trees give the best tip", points=3)

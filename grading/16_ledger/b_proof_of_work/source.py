@@ -15,7 +15,7 @@
 import math
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
 from labkit import simulate, solution, spacetime, start_cluster, use_answers
-from labkit.notebook.demonstrations import your_code
+from labkit import your_code
 from given import *
 from given_b_chain import *
 from given_b_miner import *

@@ -6,7 +6,7 @@ from checks_c_casper import audit_randomly, count_randomly, sign_randomly
 from checks_c_safety import CASPER_INVARIANTS, attack_with_a_minority, attack_with_a_third
 
 from labkit import checks, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("16.8", "long sequences of requests and crashes leave a validator unslashable", points=3)

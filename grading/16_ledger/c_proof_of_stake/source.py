@@ -14,8 +14,7 @@
 # %% setup
 from collections.abc import Sequence
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
-from labkit import solution
-from labkit.notebook.demonstrations import your_code
+from labkit import solution, your_code
 from given_c_casper import *
 
 # %% [markdown]

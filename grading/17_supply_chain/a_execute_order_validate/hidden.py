@@ -6,7 +6,7 @@ from checks import Endorser, expect_truth_table, random_policy, random_script, s
 from checks_a_validation import FAULTY_LINK, PEER_INVARIANTS, RandomBlocks, network, play_hot_key
 
 from labkit import checks, model_based_test, scenarios, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("17.1", "the read-write set is exact for random scripts and states", points=3)

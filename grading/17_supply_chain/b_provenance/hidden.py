@@ -8,7 +8,7 @@ from checks_b_trace import expect_random_graph
 from given_b_custody import Transform
 
 from labkit import checks, model_based_test, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("17.4", "the books balance after long sequences of events", points=3)

@@ -6,7 +6,7 @@ from checks_c_private import DETAILS, certificate_for, expect_binding, expect_di
 from given_c_private import VARIETIES, PrivateRecord, candidate_records
 
 from labkit import checks, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("17.7", "commitments to random records are binding", points=2)

@@ -6,7 +6,7 @@ from checks import expect_optimal, expect_random_optimum, expect_random_predicti
 from given import REGIONS, Constraint
 
 from labkit import checks, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("18.1", "the prediction matches a simulated write for random placements", points=2)

@@ -15,9 +15,8 @@
 from itertools import combinations
 from statistics import mean
 
-from labkit import check, exercise, hint, predict, replay, reveal
-from labkit import show_source, solution, spacetime
-from labkit.notebook.demonstrations import your_code
+from labkit import check, exercise, hint, predict, replay, reveal, show_source
+from labkit import solution, spacetime, your_code
 from given import *
 
 # %% [markdown]
@@ -256,7 +255,7 @@ predict("18.2", "Every two replicas must be at least 60 ms apart. By how much "
                  "two": "120 ms or more"})
 
 # %% chart
-from labkit.figures.charts import sweep
+from labkit.figures import sweep
 
 APART, LATENCY = "minimum RTT between replicas (ms)", "mean latency (ms)"
 with your_code():
@@ -311,7 +310,7 @@ assert min(REGIONS, key=slowest_ms) == "Richmond"
 # ### Going further
 # - 10 min: call `place_replicas` with `regions=EU`. What does full data residency cost the 24 clients?
 # - 30 min: among the placements with the best mean, choose the one with the lowest latency after the failure of any one follower.
-# - An evening: run your store from lab 10 with these link delays (`one_way_ms` in `labkit.notebook.datasets`), and compare its latency with your prediction for the node that wins the election. Its election timeout of 150 to 300 ms is too short for intercontinental links, so divide all delays by ten.
+# - An evening: run your store from lab 10 with these link delays (`one_way_ms` in `labkit.testing`), and compare its latency with your prediction for the node that wins the election. Its election timeout of 150 to 300 ms is too short for intercontinental links, so divide all delays by ten.
 #
 # ### Reading
 # - Corbett et al., *Spanner: Google's Globally-Distributed Database* (2012), for a database in which applications control replica placement.

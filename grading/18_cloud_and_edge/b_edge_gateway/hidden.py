@@ -8,7 +8,7 @@ from checks_b_system import expect_better_than_baselines, expect_disconnected_op
 from given_b_gateway import MAX_SKEW_MS
 
 from labkit import checks, model_based_test, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("18.3", "the buffer is correct for random readings, acknowledgements and outages", points=3)

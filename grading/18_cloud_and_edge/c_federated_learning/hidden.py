@@ -14,7 +14,7 @@ from given_c_model import GREENHOUSES
 from given_c_rounds import ModelUpdate
 
 from labkit import checks, model_based_test, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 class LargerRoundModel(RoundModel):

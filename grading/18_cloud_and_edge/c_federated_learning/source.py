@@ -14,9 +14,8 @@
 # %% setup
 from collections.abc import Sequence
 
-from labkit import check, exercise, hint, predict, replay, reveal
-from labkit import show_source, simulate, solution, spacetime
-from labkit.notebook.demonstrations import your_code
+from labkit import check, exercise, hint, predict, replay, reveal, show_source
+from labkit import simulate, solution, spacetime, your_code
 from given_c_model import *
 from given_c_rounds import *
 

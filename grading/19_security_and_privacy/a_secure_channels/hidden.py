@@ -10,7 +10,7 @@ from given import TODAY, enroll
 from given_a_secure_channels import Policy, Request
 
 from labkit import checks, model_based_test, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("19.1", "a certificate for a similar name is rejected", points=1)

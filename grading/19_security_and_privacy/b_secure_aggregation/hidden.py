@@ -6,7 +6,7 @@ from checks_b_rounds import Rounds
 from checks_b_secure_aggregation import expect_reconstruction, expect_secrecy, expect_sum
 
 from labkit import checks, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("19.4", "secret sharing works in other fields and with other thresholds", points=2)

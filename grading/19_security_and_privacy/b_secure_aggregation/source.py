@@ -37,7 +37,7 @@ predict("19.4", "n3 was only slow, and its input arrives after all. How many "
 
 # %% run
 from random import Random
-from labkit.notebook.demonstrations import your_code
+from labkit import your_code
 import demos
 import diagrams
 

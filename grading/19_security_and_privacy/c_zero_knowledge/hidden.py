@@ -8,7 +8,7 @@ from given import ed25519_public_key
 from given_c_zero_knowledge import GROUP, SMALL_GROUP
 
 from labkit import checks, expect
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("19.8", "ring signatures work in larger rings and groups", points=2)

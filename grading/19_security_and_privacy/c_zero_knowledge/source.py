@@ -32,7 +32,7 @@ predict("19.7", "How many of the 24 dates of birth can Mallory find?",
 # %% run
 from datetime import date, timedelta
 from random import Random
-from labkit.notebook.demonstrations import your_code
+from labkit import your_code
 import demos
 import diagrams
 

@@ -7,7 +7,7 @@ from given import PAGE_BURN_RATE
 from given_a_data import generate_traffic
 
 from labkit import checks, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("20.1", "the detector works for a service with another size and peak hour", points=2)

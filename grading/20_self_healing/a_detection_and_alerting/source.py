@@ -16,8 +16,7 @@ import math
 from statistics import fmean, median, pstdev
 
 from labkit import check, dataset, exercise, hint, predict, replay, reveal
-from labkit import show_source, solution
-from labkit.notebook.demonstrations import your_code
+from labkit import show_source, solution, your_code
 from given import *
 
 # %% [markdown]

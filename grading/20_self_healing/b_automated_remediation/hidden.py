@@ -7,7 +7,7 @@ from checks_b_elections import Follower
 from given_b_retries import MAX_TOKENS
 
 from labkit import checks, expect, model_based_test, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 class OtherClusters(RandomManagerEvents):

@@ -6,7 +6,7 @@ from checks_c_tuning import expect_capacity, expect_even_spread, expect_gain, ex
 from given_c_scaling import FORECAST_STEPS
 
 from labkit import checks, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 MARGIN = 0.02
 """Allows for noise in other months, so that a tuner just within the limits in the notebook still passes."""

@@ -16,8 +16,7 @@ import math
 from statistics import fmean, median
 
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
-from labkit import solution, use_answers
-from labkit.notebook.demonstrations import your_code
+from labkit import solution, use_answers, your_code
 from given_b_chunks import *
 from given_b_elections import *
 from given_b_retries import *

@@ -8,7 +8,7 @@ from checks_a_system_health import check_replication_months, check_tolerance_mon
 from checks_a_system_stability import check_churn_months
 
 from labkit import checks
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 MONTHS = 12
 

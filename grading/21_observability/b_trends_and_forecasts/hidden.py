@@ -11,7 +11,7 @@ from checks_b_trends_and_forecasts import (
 )
 
 from labkit import checks
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 PERIODS = 12
 

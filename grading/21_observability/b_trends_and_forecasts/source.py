@@ -15,9 +15,8 @@
 import numpy as np
 import pandas as pd
 
-from labkit import check, dataset, exercise, hint, predict, reveal
-from labkit import solution
-from labkit.notebook.demonstrations import your_code
+from labkit import check, dataset, exercise, hint, predict, reveal, solution
+from labkit import your_code
 from given import *
 
 Analyses.DataFrame = pd.DataFrame       # the checks build their tables with it

@@ -7,8 +7,7 @@ from checks_a_store import STATES, Leadership, Replica
 from given import CLIENT_REGIONS, Incident, Op
 
 from labkit import checks, expect, seeded_random
-from labkit.judging.verdict import trial
-from labkit.nodes.program import Program
+from labkit.testing import Program, trial
 
 
 @checks("22.1", "exactly the planted violations are found in random histories", points=3)

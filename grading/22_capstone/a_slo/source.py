@@ -17,9 +17,8 @@
 # Without them you can still do exercise 22.1, tune your replica placement, pass all but the last check of exercises 22.2 to 22.4, and do all of part b.
 
 # %% setup
-from labkit import check, exercise, hint, predict, replay, reveal
-from labkit import show_source, solution
-from labkit.notebook.demonstrations import your_code
+from labkit import check, exercise, hint, predict, replay, reveal, show_source
+from labkit import solution, your_code
 from given import *
 from given_a_store import *
 from given_a_world import *

@@ -8,7 +8,7 @@ from typing import Any
 from checks_b_databases import expect_outcome
 
 from labkit import checks, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 REJECTIONS = {"etcd": ("400",), "redis": ("READONLY", "NOREPLICAS"), "postgresql": ("40001", "40P01")}
 OTHER_CODES = {

@@ -13,8 +13,7 @@
 
 # %% setup
 from labkit import check, check_isolation, exercise, hint, predict, replay
-from labkit import reveal, show_source, solution
-from labkit.notebook.demonstrations import your_code
+from labkit import reveal, show_source, solution, your_code
 from given import *
 from given_b_faults import *
 from given_b_redis_model import simulate_redis

@@ -8,7 +8,7 @@ from checks import run_scenario
 from checks_a_leader_election import ORDERS, RANDOM_DELAYS, election, ring_system
 
 from labkit import checks
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("23.1", "rings of other sizes agree on a leader", points=2)

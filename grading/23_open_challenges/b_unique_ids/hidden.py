@@ -6,7 +6,7 @@ from checks import FIVE_NODES, connect_clients, crash_for, drive, random_for, ru
 from checks_b_unique_ids import ID_LINK, MAX_SKEW_MS, expect_valid_ids, generate, jump_clock
 
 from labkit import Simulation, checks
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("23.2", "IDs are valid under frequent clock jumps and crashes", points=2)

@@ -7,7 +7,7 @@ from checks_c_wide_area_broadcast import BROADCAST_SYSTEM, HOMES, NODES, WIDE_AR
 from given_c_wide_area_broadcast import DATACENTERS
 
 from labkit import Simulation, checks
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("23.3", "values reach nodes that were down or partitioned for 4 s", points=2)

@@ -9,7 +9,7 @@ from checks import run_scenario, wait
 from checks_d_durable_storage import REPAIR_MS, SIX_NODES, STORAGE_LINK, STORAGE_SYSTEM, Store
 
 from labkit import NodeId, Simulation, checks, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("23.4", "new and old values survive the loss of any two disks", points=2)

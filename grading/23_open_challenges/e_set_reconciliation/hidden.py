@@ -6,7 +6,7 @@ from checks import run_scenario
 from checks_e_set_reconciliation import SET_LINK, SET_SYSTEM, Replicas, random_sets
 
 from labkit import Simulation, checks
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("23.5", "sets are reconciled when one contains the other", points=2)

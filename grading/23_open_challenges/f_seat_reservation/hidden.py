@@ -6,7 +6,7 @@ from checks import FIVE_NODES, crash_for, drive, random_for, run_scenario
 from checks_f_seat_reservation import INTERVAL_MS, buy, expect_sell_out, seat_system
 
 from labkit import Link, Simulation, checks
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("23.6", "every seat is sold once when all nodes restart again and again", points=2)

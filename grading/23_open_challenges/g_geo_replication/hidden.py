@@ -6,7 +6,7 @@ from checks import FIVE_NODES, run_scenario
 from checks_g_geo_replication import GEO_SYSTEM, OUTAGE_MS, Regions
 
 from labkit import Simulation, checks
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("23.7", "contended keys are linearizable under a random sequence of outages", points=2)

@@ -324,8 +324,7 @@ history = await run_on_processes(GeoNode, 5, SingleAttemptClient, work,
                                  gap_ms=300)
 
 # %% claim solved
-from labkit import check_linearizable
-from labkit.consistency.models import Register
+from labkit import Register, check_linearizable
 assert [op.outcome for op in history] == ["ok"] * 4
 assert check_linearizable(history, Register())
 

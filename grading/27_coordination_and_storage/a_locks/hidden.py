@@ -7,7 +7,7 @@ from checks.a_locks.fencing import RandomFiles
 from checks.a_locks.lock import random_locking
 
 from labkit import checks, model_based_test
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("27.1", "the counter is correct under further random schedules", points=1)

@@ -10,7 +10,7 @@ from checks.b_caching.system import try_look_aside, try_read_leases
 from given_b_database import DATABASE
 
 from labkit import checks, model_based_test, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("27.4", "the requirements hold for further random requests", points=3)

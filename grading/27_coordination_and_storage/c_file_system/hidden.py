@@ -9,7 +9,7 @@ from checks.c_file_system.system import try_outages
 from checks.c_file_system.versions import try_random_versions
 
 from labkit import checks
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 @checks("27.6", "stale replicas are detected under random schedules", points=2)

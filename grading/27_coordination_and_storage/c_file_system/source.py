@@ -300,7 +300,7 @@ predict("27.7", "What does cs3 hold in the end?", key="replica_after_retry",
                  "A-CB": "A zeros C B"})
 
 # %% run
-from labkit.notebook.demonstrations import your_code
+from labkit import your_code
 
 disks = demos.disks(demos.failed_append())
 held = {server: demos.letters(one.data) for server, one in disks.items()}
@@ -487,7 +487,7 @@ check("27.9")
 # Each clone occupies two of the 22 remaining servers.
 
 # %% chart
-from labkit.figures.charts import sweep
+from labkit.figures import sweep
 
 times = demos.recovery_times()
 sweep(times, "limit (clones per round)", "rounds", by="until every chunk has",

@@ -116,5 +116,7 @@ def _of_engine() -> str:
     """Return a digest of the grading code and of the Python version."""
     folders = [Path(labkit.__file__).parent / name for name in KIT_PACKAGES]
     folders += [GRADING / name for name in GRADER_PACKAGES]
-    sources = (path.read_bytes() for folder in folders for path in sorted(folder.rglob("*.py")))
+    paths = sorted(Path(labkit.__file__).parent.glob("*.py"))  # these say what the public names stand for
+    paths += [path for folder in folders for path in sorted(folder.rglob("*.py"))]
+    sources = (path.read_bytes() for path in paths)
     return digest([str(sys.version_info[:2]), *sources])  # another Python can load other programs

@@ -85,6 +85,6 @@ class PredictionPrompt(VerbatimText):
         self._asked.save(matching_keys[0] if matching_keys else guess)
 
     def _repr_mimebundle_(self, **_: Any) -> Any:
-        from labkit.figures import predict_view  # imported late: only a notebook needs widgets
+        from labkit.figures.widgets import predict_view  # imported late: only a notebook needs widgets
 
         return predict_view(self)

@@ -14,9 +14,9 @@ from typing import Any
 
 from labkit.nodes import stops
 from labkit.notebook.course.errors import CourseError
-from labkit.notebook.course.lab import lab_of, load_lab
+from labkit.notebook.course.lab import lab_of
 from labkit.notebook.course.strict import is_strict
-from labkit.notebook.study.guesses import PosedQuestion, read_guess
+from labkit.notebook.study.guesses import PosedQuestion
 from labkit.notebook.study.prediction_views import PredictionPrompt, RevealedOutcome, VerbatimText
 
 _asked: dict[str, PosedQuestion] = {}
@@ -73,8 +73,3 @@ def reveal(key: str, outcome: Any, detail: str = "") -> Any:
         return VerbatimText("No outcome yet: a run stopped with an error. Fix it, and rerun the experiment.")
     outcome = question.option(outcome)
     return RevealedOutcome(question, outcome, detail)
-
-
-def saved_guess(lab: str, key: str) -> Any:
-    """Return the saved guess (an option key or a free-form value) for a lab's question, or None."""
-    return read_guess(load_lab(lab), key)

@@ -15,9 +15,7 @@ from experiments.metrics import availability, during_partition, end_ms, finished
 from experiments.runs import Run, captions
 from experiments.tables import measure, pacelc_table, summary_table
 from labkit import Operation
-from labkit.figures import charts
-from labkit.figures.guide import duration
-from labkit.figures.theme import BAND, INK, NODE_COLOURS, VIOLATION
+from labkit.figures import BAND, INK, NODE_COLOURS, VIOLATION, charts, duration
 
 AXES = {"availability": "availability (%)", "latency": "latency (ms)", "staleness": "staleness (s)"}
 STRIP_COLOURS = {"fresh": GOOD, "stale": WARNING, "unavailable": BAD}

@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from labkit.figures import charts
-from labkit.figures.theme import INK
+from labkit.figures import INK, charts
 
 Row = Mapping[str, Any]
 

@@ -10,9 +10,8 @@ from explorer.availability import share
 from explorer.metrics import request_of
 
 from experiments.runs import Run
-from labkit import Operation, check_linearizable
+from labkit import Operation, Register, check_linearizable
 from labkit.consistency import staleness
-from labkit.consistency.models import Register
 
 
 def finished(run: Run) -> list[Operation]:

@@ -12,7 +12,7 @@ from experiments import recordings
 from experiments.runs import Run, run_scenario, sides
 from experiments.scenarios import AMSTERDAM, ONE_WRITER, READ, SINGAPORE, writes
 from labkit import History, start_cluster
-from labkit.cluster.recording import load_recording
+from labkit.testing import load_recording
 
 SCENARIO = replace(ONE_WRITER, workload={AMSTERDAM: writes(600), SINGAPORE: [READ] * 600}, gap_ms=150)
 """The clients have more work than they need; the run ends when the events below have happened."""

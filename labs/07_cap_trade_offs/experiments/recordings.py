@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from experiments.scenarios import Scenario
-from labkit.nodes.facts import Violation
+from labkit import Violation
 
 FOLDER = Path(__file__).resolve().parent.parent / "recorded"
 LABEL = "Recorded run of the reference solution"

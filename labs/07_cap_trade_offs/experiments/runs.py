@@ -13,8 +13,7 @@ from experiments import recordings
 from experiments.scenarios import Call, Scenario
 from experiments.stores import Store, store_named
 from labkit import History, Operation, Simulation
-from labkit.nodes import stops
-from labkit.notebook.datasets import one_way_ms
+from labkit.testing import ignored, one_way_ms
 
 LOCAL_MS = (0.5, 1.0)
 """The one-way delay within a region."""
@@ -40,7 +39,7 @@ class Run:
 
 def run_scenario(store: str, scenario: Scenario) -> Run:
     """Simulate a scenario on the store with this name, or load its recording if the store cannot run."""
-    with stops.ignored():  # a run that stops at an unwritten exercise is replaced below
+    with ignored():  # a run that stops at an unwritten exercise is replaced below
         simulation = simulate(store_named(store), scenario)
     if simulation.violation is None:
         return Run(store, scenario, plain_history(simulation.history), contents(simulation))

@@ -11,7 +11,7 @@ from itertools import combinations
 
 from given import CLIENTS, KEYS, REGIONS
 
-from labkit.runs.workload import reads_and_writes
+from labkit import reads_and_writes
 
 Call = tuple[object, ...]
 """("read", key) or ("write", key, value)."""

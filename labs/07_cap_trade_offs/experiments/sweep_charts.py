@@ -10,8 +10,7 @@ from explorer.availability import DEFINITION
 
 from experiments.drawing import Row, chart_of, titled
 from experiments.sweeps import Sweep
-from labkit.figures import charts
-from labkit.figures.theme import NODE_COLOURS
+from labkit.figures import NODE_COLOURS, charts
 
 
 def partition_length_chart(sweep: Sweep) -> Any:

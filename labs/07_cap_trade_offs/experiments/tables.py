@@ -18,9 +18,8 @@ from experiments.metrics import (
     staleness_ms,
 )
 from experiments.runs import Run, captions
-from labkit import check_linearizable
+from labkit import Register, check_linearizable
 from labkit.consistency import check_causal, check_convergence, check_sequential, check_sessions
-from labkit.consistency.models import Register
 
 WORDS = {"ok": "yes", "violation": "no", "unknown": "undecided"}
 

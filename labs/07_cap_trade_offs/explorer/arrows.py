@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from labkit.figures.svg import arrow_head, circle, line, rect, tag
+from labkit.figures import arrow_head, circle, line, rect, tag
 
 from .drawing import color, label
 from .geometry import Point, cut_point, lane

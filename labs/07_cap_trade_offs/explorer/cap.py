@@ -9,15 +9,16 @@ from contextlib import suppress
 from copy import copy
 from typing import Any
 
-from labkit.cluster.processes.idle import when_idle
-from labkit.figures.display import image
-from labkit.figures.guide import Narration
-from labkit.figures.html_tree import markup
-from labkit.figures.tour import narration_html
-from labkit.judging.verdicts.watchdog import watched
-from labkit.loading.bundle import loading
-from labkit.notebook.course.lab import is_strict
-from labkit.notebook.start_cluster import close_cluster, has_processes, on_next_cluster
+from labkit.figures import Narration, image, markup, narration_html
+from labkit.testing import (
+    close_cluster,
+    has_processes,
+    is_strict,
+    loading,
+    on_next_cluster,
+    watched,
+    when_idle,
+)
 
 from . import page
 from .deployment import StoreError

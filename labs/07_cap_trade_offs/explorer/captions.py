@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from labkit.figures.guide import counted, duration
+from labkit.figures import counted, duration
 
 from .availability import percent
 from .metrics import Report, Request

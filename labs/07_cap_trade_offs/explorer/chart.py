@@ -6,8 +6,7 @@ from collections.abc import Sequence
 from functools import cache
 from typing import Any, NamedTuple
 
-from labkit.figures.theme import INK
-from labkit.figures.vega import enable
+from labkit.figures import INK, enable
 
 from .availability import LOWEST
 from .experiment import Measurement

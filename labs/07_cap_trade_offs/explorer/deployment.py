@@ -13,15 +13,9 @@ from importlib.util import find_spec
 from itertools import permutations, product
 from typing import Any
 
-from labkit.loading.bundle import Bundle
-from labkit.nodes.handle import is_given
-from labkit.nodes.history import Operation
-from labkit.nodes.message import is_message
-from labkit.nodes.node import Client, Node
-from labkit.nodes.program import LocalProgram, ProgramError
-from labkit.nodes.system import System
-from labkit.runs.network import Link as LinkSettings
-from labkit.runs.simulator.simulation import Simulation
+from labkit import Client, Node, Operation, Simulation, System, is_message
+from labkit import Link as LinkSettings
+from labkit.testing import Bundle, LocalProgram, ProgramError, is_given
 
 from .metrics import Snapshot
 from .regions import NAMES, REGIONS, Link, delays_ms, region_of
@@ -222,8 +216,8 @@ def _cluster(name: str, store: StoreLike, system: System, on: str) -> Any:
             'Ray is not installed here. Call cap_explorer() without on="ray": '
             "the simulator runs the same classes."
         )
-    from labkit.cluster import Cluster, ClusterError
-    from labkit.cluster.processes.ray_refusals import WITHOUT
+    from labkit import Cluster
+    from labkit.testing import WITHOUT, ClusterError
 
     try:
         launcher = "ray" if on == "ray" else "either"
@@ -247,8 +241,8 @@ def _program(store: StoreLike) -> Bundle:
     module, *others = {role.__module__ for role in (*store.nodes.values(), store.client)}
     if not others and not is_given(module) and hasattr(sys.modules.get(module), "__file__"):
         return Bundle(given=inspect.getsource(sys.modules[module]))
-    from labkit.notebook.course.lab import load_lab
-    from labkit.notebook.program.exercise import current_bundle
+    from labkit import load_lab
+    from labkit.testing import current_bundle
 
     return current_bundle(load_lab("07"))
 

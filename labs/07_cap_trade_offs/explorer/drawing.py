@@ -10,9 +10,7 @@ import math
 from collections.abc import Iterator
 from typing import Any
 
-from labkit.figures.guide import duration
-from labkit.figures.svg import circle, line, rect, tag
-from labkit.figures.theme import clean
+from labkit.figures import circle, clean, duration, line, rect, tag
 
 from . import metrics
 from .metrics import Request, Span

@@ -7,8 +7,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from labkit.figures.theme import INK
-from labkit.figures.vega import enable
+from labkit.figures import INK, enable
 
 SIZE = 175
 """The width and height of a grid in pixels, without its axes."""

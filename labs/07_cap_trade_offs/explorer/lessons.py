@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from labkit.figures.guide import counted, duration
+from labkit.figures import counted, duration
 
 from .captions import Verdict, verdicts
 from .race import READER, race_of

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import json
 
-from labkit.figures.svg import circle, line, rect, tag
-from labkit.figures.theme import clean, clip
+from labkit.figures import circle, clean, clip, line, rect, tag
 
 from .arrows import draw_messages
 from .captions import Caption, caption, waiting

@@ -7,8 +7,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any
 
-from labkit.nodes.history import Operation
-from labkit.nodes.trace import ENDS, HANDLERS, Event
+from labkit import Operation
+from labkit.testing import ENDS, HANDLERS, Event
 
 from .deployment import prices_in
 from .regions import REGIONS, region_of

@@ -11,10 +11,8 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
-from labkit.consistency.linearizability import check_linearizable
-from labkit.consistency.models import Register
-from labkit.nodes.history import Operation
-from labkit.nodes.trace import ENDS, Event
+from labkit import Operation, Register, check_linearizable
+from labkit.testing import ENDS, Event
 
 from .availability import LONGEST_WAIT_MS, SideAvailability
 from .regions import NAMES, region_of

@@ -8,9 +8,7 @@ from itertools import product
 from pathlib import Path
 from typing import Any
 
-from labkit.figures.display import image
-from labkit.figures.svg import picture, tag
-from labkit.figures.vega import enable, rendered
+from labkit.figures import enable, image, picture, rendered, tag
 
 from . import grids
 from .chart import GUARANTEED, UNREFUTED, VIOLATED, Point

@@ -6,10 +6,8 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Any
 
-from labkit.figures.display import image
-from labkit.figures.theme import clean
-from labkit.figures.vega import enable, rendered
-from labkit.judging.verdicts.watchdog import watched
+from labkit.figures import clean, enable, image, rendered
+from labkit.testing import watched
 
 from . import overview
 from .availability import DEFINITION, percent

@@ -6,8 +6,7 @@ import json
 from collections.abc import Iterable
 from typing import Any
 
-from labkit.figures.svg import rect, tag
-from labkit.figures.theme import clean
+from labkit.figures import clean, rect, tag
 
 from . import arrows, captions, drawing
 from .availability import DEFINITION

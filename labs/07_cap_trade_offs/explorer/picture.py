@@ -5,9 +5,7 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from labkit.figures.display import Figure, stylesheet
-from labkit.figures.svg import picture, rect, tag
-from labkit.figures.theme import clean, clip
+from labkit.figures import Figure, clean, clip, picture, rect, stylesheet, tag
 
 from . import arrows, captions, drawing
 from .availability import DEFINITION

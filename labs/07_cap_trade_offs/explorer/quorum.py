@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from labkit.nodes.history import Operation
+from labkit import Operation
 
 from .messages import Handler
 from .regions import REGIONS, region_of

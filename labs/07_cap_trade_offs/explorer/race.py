@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import NamedTuple
 
-from labkit.figures.svg import line, rect, tag
+from labkit.figures import line, rect, tag
 
 from .arrows import price_tag, straight
 from .captions import result_of

@@ -6,8 +6,8 @@ from collections.abc import Iterable
 from functools import cache
 from itertools import combinations
 
-from labkit.figures.guide import listed as listed
-from labkit.notebook.datasets import one_way_ms
+from labkit.figures import listed as listed
+from labkit.testing import one_way_ms
 
 REGIONS = {"n1": "Amsterdam", "n2": "Virginia", "n3": "São Paulo", "n4": "Tokyo", "n5": "Singapore"}
 """The region of each replica."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from itertools import pairwise
 
-from labkit.figures.svg import tag
+from labkit.figures import tag
 
 from .geometry import Point
 from .scene import Scene

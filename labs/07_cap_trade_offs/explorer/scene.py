@@ -6,7 +6,7 @@ import math
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from labkit.nodes.history import Operation
+from labkit import Operation
 
 from .deployment import Deployment
 from .messages import Handler, Message, carrier_of, caused_by, handlers_since, messages_of

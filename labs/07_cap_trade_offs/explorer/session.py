@@ -15,7 +15,7 @@ from collections.abc import Collection, Iterator
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from labkit.nodes.history import Operation
+from labkit import Operation
 
 from . import availability, metrics
 from .deployment import FIRST_PRICE, Deployment, StoreError

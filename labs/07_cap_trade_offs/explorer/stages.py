@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from labkit.figures.assets import themed_image
-from labkit.figures.svg import tag
-from labkit.figures.theme import clean
+from labkit.figures import clean, tag, themed_image
 
 from . import page, race, worlds
 from .drawing import WIDTH

@@ -17,9 +17,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, ClassVar, NamedTuple, Protocol
 
-from labkit.nodes.history import Operation
-from labkit.nodes.message import NodeId, message
-from labkit.nodes.node import Client, Node
+from labkit import Client, Node, NodeId, Operation, message
 
 REPLICAS = ("n1", "n2", "n3", "n4", "n5")
 TIMEOUT_MS = 1000

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from labkit.figures.guide import Guide, Narration, duration
+from labkit.figures import Guide, Narration, duration
 
 from .lessons import has_price, lesson
 from .metrics import Report, Request

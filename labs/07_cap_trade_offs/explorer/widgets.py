@@ -6,8 +6,7 @@ from pathlib import Path
 
 import traitlets
 
-from labkit.figures.display import module, stylesheet
-from labkit.figures.live import Linked
+from labkit.figures import Linked, module, stylesheet
 
 from .picture import STYLESHEET
 

@@ -10,12 +10,19 @@ from dataclasses import replace
 from functools import cache
 from typing import NamedTuple
 
-from labkit.figures.diagrams.columns import in_columns
-from labkit.figures.diagrams.message_diagram import Frame, MessageDiagram
-from labkit.figures.diagrams.reading import scene_of
-from labkit.figures.diagrams.scene import Scene, SceneEvent
-from labkit.figures.svg import picture, rect, tag, text_at
-from labkit.nodes.trace import Event, Trace
+from labkit.figures import (
+    Frame,
+    MessageDiagram,
+    Scene,
+    SceneEvent,
+    in_columns,
+    picture,
+    rect,
+    scene_of,
+    tag,
+    text_at,
+)
+from labkit.testing import Event, Trace
 
 from .deployment import Deployment
 from .regions import ASIA, REGIONS

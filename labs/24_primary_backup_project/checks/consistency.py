@@ -12,12 +12,8 @@ from collections.abc import Sequence
 from given import Reply, StoreModel
 
 from labkit import Operation, Violation
-from labkit.consistency.linearizability.attempts import find_order
-from labkit.consistency.linearizability.check import BUDGET
-from labkit.consistency.linearizability.judgement import described, shortened, timeline
-from labkit.judging.verdict import Undecided
-from labkit.runs.runtime import Runtime
-from labkit.state.conflicts import Mark
+from labkit.consistency import BUDGET, described, find_order, shortened, timeline
+from labkit.testing import Mark, Runtime, Undecided
 
 RULE = "property 1.1: the store is linearizable, and exactly-once"
 UNIQUE_VALUE = re.compile(r"\d+;")

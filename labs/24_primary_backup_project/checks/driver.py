@@ -15,11 +15,8 @@ import labkit
 from checks.consistency import judge_history
 from checks.monitor import Monitor, described
 from checks.stability import Stability
-from labkit import NodeId, Requirement, Simulation, System, expect, scenarios
-from labkit.judging.verdict import NotExercised
-from labkit.judging.verdicts.goals import GoalMissed
-from labkit.nodes.program import Program
-from labkit.runs.simulator.interception import Predicate, Rule
+from labkit import GoalMissed, NodeId, Requirement, Simulation, System, expect, scenarios
+from labkit.testing import NotExercised, Predicate, Program, Rule
 
 RECOVERY_MS = 1_500
 LATE_MS = 300

@@ -14,7 +14,7 @@ from given import VIEW_SERVICE
 from checks.driver import Driver
 from checks.phases import LEARN_MS, await_view, block_transfer, probe, reconnect
 from labkit import NodeId
-from labkit.nodes.trace import DATA, ID, KIND, NODE, PEER
+from labkit.testing import DATA, ID, KIND, NODE, PEER
 
 Row = tuple[Any, ...]
 

@@ -12,7 +12,7 @@ from given import VIEW_SERVICE, Ping
 from checks.driver import RECOVERY_MS, WRITERS, Driver
 from checks.monitor import largest_field, size_of
 from labkit import Operation, expect
-from labkit.nodes.trace import DATA, KIND, NODE, PEER
+from labkit.testing import DATA, KIND, NODE, PEER
 
 BUSY_CLIENTS = WRITERS[:3]
 

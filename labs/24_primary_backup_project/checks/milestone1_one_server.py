@@ -9,7 +9,7 @@ from given import Request
 from checks.driver import WRITERS, Driver, checks, run_scenario
 from checks.limits import expect_within_limits, memory_figures, ping_figures
 from checks.unchanged_writes import duplicate_of_unchanged_put
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 on_one_server = partial(run_scenario, milestone=1, servers=1)
 

@@ -10,7 +10,7 @@ from given import Reply, Request
 from checks.driver import AUDITOR, LATE_MS, RECOVERY_MS, WRITERS, Driver, checks, run_scenario
 from checks.limits import busy_figures, expect_within_limits, idle_figures, memory_figures
 from checks.unchanged_writes import duplicate_of_unchanged_put, unchanged_put_across_failover
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 on_two_servers = partial(run_scenario, milestone=2, servers=2)
 

@@ -11,8 +11,7 @@ from checks.driver import WRITERS, Driver, checks, run_scenario
 from checks.limits import busy_figures, expect_within_limits, idle_figures
 from checks.milestone2_backup import audit_before_retries, warm_up
 from checks.sweeps import sweep_crashes
-from labkit.nodes.program import Program
-from labkit.runs.simulator.interception import Rule
+from labkit.testing import Program, Rule
 
 with_restarts = partial(run_scenario, milestone=3)
 CAUSES = ("backup crashes", "primary crashes", "backup restarts", "primary restarts")

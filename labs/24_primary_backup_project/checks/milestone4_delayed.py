@@ -15,10 +15,7 @@ from checks.driver import Driver
 from checks.phases import LEARN_MS, ROUND_MS, VIEW_MS, ask, await_view
 from checks.sweeps import fail_over_at_once, run_sweep
 from labkit import NodeId
-from labkit.judging.directed.sweep_runs import Case, SweepRun
-from labkit.judging.directed.sweeps import Sweep
-from labkit.nodes.program import Program
-from labkit.nodes.trace import DATA, ID, KIND, NODE, PEER
+from labkit.testing import DATA, ID, KIND, NODE, PEER, Case, Program, Sweep, SweepRun
 
 CLASSES_MAX = 4
 """How many classes of message the sweep covers in an operation, and in a state transfer."""

@@ -15,8 +15,7 @@ from checks.milestone4_delayed import sweep_delayed_messages
 from checks.sweeps import sweep_earlier_incarnations, sweep_old_messages
 from checks.unchanged_writes import UNCHANGING, unchanged_write_at_deposed_primary
 from labkit import NodeId
-from labkit.nodes.program import Program
-from labkit.runs.simulator.interception import Rule
+from labkit.testing import Program, Rule
 
 with_partitions = partial(run_scenario, milestone=4)
 BELIEVERS = WRITERS[:3]

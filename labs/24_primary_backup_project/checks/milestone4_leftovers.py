@@ -10,7 +10,7 @@ from checks.driver import WRITERS, Driver
 from checks.milestone2_backup import audit_before_retries, warm_up
 from checks.milestone4_fencing import suspect
 from labkit import NodeId
-from labkit.runs.simulator.interception import Rule
+from labkit.testing import Rule
 
 
 def leave_gap(driver: Driver, source: NodeId, destination: NodeId) -> None:

@@ -15,8 +15,7 @@ from checks.milestone4_fencing import BELIEVERS, suspect, with_partitions
 from checks.milestone4_leftovers import rejoin_after_gap
 from checks.sweeps import sweep_partitions
 from labkit import NodeId
-from labkit.nodes.program import Program
-from labkit.runs.simulator.interception import Rule
+from labkit.testing import Program, Rule
 
 
 def after_role_swaps(driver: Driver, swaps: int, scenario: Callable[..., None], *arguments: str) -> None:

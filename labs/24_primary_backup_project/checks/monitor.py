@@ -7,9 +7,8 @@ from typing import Any
 
 from given import INITIAL_VIEW, VIEW_SERVICE, Ping, Reply, Server, View, ViewReply
 
-from labkit import NodeId, Simulation, expect
-from labkit.nodes.message import is_message
-from labkit.state.conflicts import Mark
+from labkit import NodeId, Simulation, expect, is_message
+from labkit.testing import Mark
 
 STORAGE_BYTES_MAX = 200
 

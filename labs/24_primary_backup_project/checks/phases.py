@@ -10,7 +10,7 @@ from given import PING_MS, VIEW_SERVICE
 
 from checks.driver import WRITERS, Driver
 from labkit import NodeId
-from labkit.judging.directed.sweeps import long_pause
+from labkit.testing import long_pause
 
 ROUND_MS = 30
 """Enough for a request to reach the backup, and for the answers to return."""

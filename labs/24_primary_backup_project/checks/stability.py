@@ -8,8 +8,7 @@ from operator import itemgetter
 from typing import Any
 
 from labkit import Simulation
-from labkit.judging.directed.uptime import Uptime
-from labkit.nodes.trace import KIND, TIME
+from labkit.testing import KIND, TIME, Uptime
 
 HEALTHY_DELAY_MS = 10
 

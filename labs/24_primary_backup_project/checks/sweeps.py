@@ -17,9 +17,7 @@ from checks.driver import AUDITOR, WRITERS, Driver, system_of
 from checks.incarnations import restart_among_old_messages
 from checks.phases import CRASHES, LEARN_MS, OLD_AGE, PARTITIONS, ROTATION, VIEW_MS, probe
 from labkit import Link, NodeId
-from labkit.judging.directed.sweep_runs import Case, Phase, SweepRun
-from labkit.judging.directed.sweeps import Sweep
-from labkit.nodes.program import Program
+from labkit.testing import Case, Phase, Program, Sweep, SweepRun
 
 STEADY = Link(delay_ms=(2, 2))
 OUTAGE_MS = 6_000

@@ -8,9 +8,7 @@ from typing import Any
 from given import ImpatientClient, ViewService, roles
 
 from labkit import load_lab, load_project
-from labkit.loading.bundle import loading
-from labkit.notebook.demonstrations import lab_package
-from labkit.notebook.program.exercise import current_bundle
+from labkit.testing import current_bundle, lab_package, loading
 from support.failover import can_start
 
 

@@ -13,11 +13,7 @@ import given
 from given import VIEW_SERVICE, StoreClient, StoreModel, View, roles
 
 from labkit import Cluster, Node, check_linearizable, simulate, start_cluster
-from labkit.cluster import Recording, load_recording
-from labkit.loading.bundle import Bundle
-from labkit.nodes.message import classes_of
-from labkit.nodes.trace import KIND, NODE, Trace
-from labkit.notebook.course.lab import CourseError
+from labkit.testing import KIND, NODE, Bundle, CourseError, Recording, Trace, classes_of, load_recording
 
 RECORDING = Path(__file__).parents[1] / "recorded" / "failover.json"
 CLIENTS = ("c1", "c2", "c3")

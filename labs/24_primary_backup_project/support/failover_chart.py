@@ -7,8 +7,8 @@ from typing import Any
 
 from given import INITIAL_VIEW, VIEW_SERVICE
 
-from labkit.cluster import Recording
-from labkit.figures.plots.load import Rows, load_chart
+from labkit.figures import Rows, load_chart
+from labkit.testing import Recording
 from support.failover import verdict, views_of
 
 

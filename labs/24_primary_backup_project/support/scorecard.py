@@ -11,8 +11,7 @@ from checks.driver import Driver, system_of
 from checks.limits import LIMITS, busy_figures, failover_figures, idle_figures, memory_figures
 
 from labkit import Simulation
-from labkit.nodes.program import LocalProgram
-from labkit.notebook.study.scorecard import Figures, Scorecard, measuring
+from labkit.testing import Figures, LocalProgram, Scorecard, measuring
 
 RECORDING = Path(__file__).parents[1] / "recorded" / "scorecard.json"
 

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 from typing import Any
 
 from labkit import NodeId
-from labkit.command.serve import Service
+from labkit.testing import Service
 
 
 def role(server: NodeId, sent: Mapping[NodeId, Sequence[Any]]) -> str:

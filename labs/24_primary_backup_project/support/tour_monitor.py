@@ -11,8 +11,7 @@ from weakref import WeakKeyDictionary
 from given import INITIAL_VIEW, VIEW_SERVICE
 
 from labkit import Cluster, NodeId
-from labkit.nodes.trace import Event
-from labkit.state.values import Text
+from labkit.testing import Event, Text
 
 
 class Monitor:

@@ -7,8 +7,7 @@ from typing import Any
 from given import VIEW_SERVICE
 
 from labkit import NodeId, Operation
-from labkit.nodes.trace import Event
-from labkit.notebook.tour import Run, one_per_link
+from labkit.testing import Event, Run, one_per_link
 
 LABELS = {
     "Request": lambda request: f"{request.command.f} {request.command.value or request.command.key}",

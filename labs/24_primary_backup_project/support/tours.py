@@ -8,9 +8,8 @@ from typing import Any
 from given import VIEW_SERVICE, StoreModel, roles
 
 from labkit import Link, Operation, System, Tour, check_linearizable
-from labkit.nodes.trace import Event
-from labkit.notebook.tour import Batch, Run, counted, duration
-from labkit.state.conflicts import Mark
+from labkit.figures import counted, duration
+from labkit.testing import Batch, Event, Mark, Run
 from support import tour_pictures as pictures
 from support.tour_monitor import display, monitor_of, states
 

@@ -21,11 +21,7 @@ from checks.log_view import known_logs
 from checks.service_invariants import MachineMonitor, SessionMonitor
 from checks.uptime import MajorityUptime
 from labkit import Link, NodeId, Operation, Requirement, Simulation, System, expect, linearizable, reach
-from labkit.judging.directed.driver import Condition
-from labkit.judging.directed.series import Series
-from labkit.judging.verdict import NotExercised, trial
-from labkit.nodes.program import Program
-from labkit.runs.simulator.interception import Predicate, Rule
+from labkit.testing import Condition, NotExercised, Predicate, Program, Rule, Series, trial
 
 MONITORS = {1: ElectionMonitor, 2: MachineMonitor, 3: MachineMonitor, 4: SessionMonitor, 5: SessionMonitor}
 """The invariants that apply in each milestone."""

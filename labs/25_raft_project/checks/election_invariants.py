@@ -20,9 +20,7 @@ from given import (
 
 from checks.limits import TIMEOUT_MS, TIMEOUT_SLACK_MS
 from labkit import NodeId, Violation
-from labkit.nodes.trace import HANDLERS
-from labkit.runs.runtime import Runtime
-from labkit.state.conflicts import Mark
+from labkit.testing import HANDLERS, Mark, Runtime
 
 FROM_LEADER = (AppendEntries, InstallSnapshot)
 TO_LEADER = (AppendEntriesReply, InstallSnapshotReply)

@@ -15,7 +15,7 @@ from checks.election_invariants import FROM_LEADER, TO_LEADER
 from checks.limits import TIMEOUT_MS, TIMEOUT_SLACK_MS
 from checks.phases import sent_to
 from labkit import NodeId
-from labkit.nodes.trace import DATA, ID, NODE
+from labkit.testing import DATA, ID, NODE
 
 ASK_AGAIN_MS = 70
 SILENCE_MS = TIMEOUT_MS[1] + TIMEOUT_SLACK_MS + ASK_AGAIN_MS

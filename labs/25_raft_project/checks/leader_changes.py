@@ -9,7 +9,7 @@ from checks.election_invariants import FROM_LEADER, RAFT_MESSAGES, TO_LEADER
 from checks.faults import Faults
 from checks.limits import TIMEOUT_MS, TIMEOUT_SLACK_MS
 from labkit import NodeId, expect
-from labkit.nodes.trace import TIME
+from labkit.testing import TIME
 
 
 def deaf_pre_candidate(driver: Driver) -> None:

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from labkit import Model, Operation
-from labkit.nodes.message import canonical, encode
+from labkit.testing import canonical, encode
 
 PROGRESS_MS = 5_000
 HEALTHY_DELAY_MS = 10

@@ -21,8 +21,7 @@ from checks.election_invariants import (
     advertised_end,
 )
 from labkit import NodeId
-from labkit.runs.runtime import Runtime
-from labkit.state.conflicts import Mark
+from labkit.testing import Mark, Runtime
 
 
 def describe(command: Command | None) -> str:

@@ -11,10 +11,7 @@ from given import RequestVote
 from checks.election_invariants import EMPTY, Position
 from checks.service_invariants import MachineMonitor
 from labkit import NodeId, System, message
-from labkit.state.conflicts import Moment, evidence_for
-from labkit.state.declaration import Show, Snapshot
-from labkit.state.replicas import Replica, compare
-from labkit.state.tables import Table
+from labkit.testing import Moment, Replica, Show, Snapshot, Table, compare, evidence_for
 
 TITLE = "logs as last seen in messages"
 

@@ -19,9 +19,7 @@ from checks.limits import (
     TIMEOUT_SLACK_MS,
 )
 from labkit import Link, expect
-from labkit.nodes.capture.instrumentation import time_ms
-from labkit.nodes.program import Program
-from labkit.nodes.trace import KIND, NODE, PEER, Event, event_of
+from labkit.testing import KIND, NODE, PEER, Event, Program, event_of, time_ms
 
 LARGE_SAMPLE = 45
 

@@ -12,7 +12,7 @@ from checks.faults import random_faults
 from checks.kept_votes import leader_falls_silent, term_without_leader
 from checks.sweeps import sweep_elections
 from labkit import NodeId
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 def campaigns(driver: Driver, id: NodeId) -> int:

@@ -25,8 +25,7 @@ from checks.limits import (
 from checks.milestone1_election import sent_between_servers
 from checks.milestone1_votes import campaigns
 from labkit import Link, expect
-from labkit.nodes.capture.instrumentation import elapsed_ms
-from labkit.nodes.program import Program
+from labkit.testing import Program, elapsed_ms
 
 WRITES = ("put", "append")
 FAST = Link(delay_ms=(2, 2))

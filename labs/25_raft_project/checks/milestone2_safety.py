@@ -18,8 +18,7 @@ from checks.phases import HEARTBEAT_MS
 from checks.second_terms import delayed_acknowledgements, delayed_entries
 from checks.sweeps import sweep_replication
 from labkit import NodeId
-from labkit.nodes.program import Program
-from labkit.runs.simulator.interception import Predicate
+from labkit.testing import Predicate, Program
 
 LONG = 70
 """More entries than most designs put into one message."""

@@ -17,7 +17,7 @@ from checks.milestone2_safety import LONG, figure_8
 from checks.phases import HEARTBEAT_MS
 from checks.sweeps import sweep_restarts
 from labkit import NodeId
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 SAVE_FIRST = "whether every change of the term, the vote and the log is saved before the next send"
 

@@ -17,7 +17,7 @@ from checks.phases import HEARTBEAT_MS
 from checks.second_terms import delayed_confirmations, read_across_terms
 from checks.sweeps import sweep_service
 from labkit import Link, NodeId
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 OPERATIONS = ("get", "get", "append", "append", "put")
 SESSIONS = "the session table: every server must update it when it applies an entry, and keep the result too"

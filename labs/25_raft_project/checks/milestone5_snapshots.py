@@ -23,7 +23,7 @@ from checks.phases import HEARTBEAT_MS
 from checks.second_terms import delayed_snapshots
 from checks.sweeps import bare_majority
 from labkit import NodeId, expect
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 EVENTS_PER_COMMAND = 50
 """Scales the limit on events in a long run, which a correct design could otherwise exceed."""

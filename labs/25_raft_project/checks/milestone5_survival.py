@@ -20,7 +20,7 @@ from checks.milestone5_snapshots import (
     set_threshold,
 )
 from checks.sweeps import sweep_snapshots
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 ATOMIC = "what is saved with a snapshot, whether that takes one save, and what on_start rebuilds from it"
 

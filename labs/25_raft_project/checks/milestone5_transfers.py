@@ -22,8 +22,7 @@ from checks.milestone5_snapshots import (
 from checks.phases import HEARTBEAT_MS
 from checks.uptime import MajorityUptime
 from labkit import NodeId, expect
-from labkit.nodes.program import Program
-from labkit.runs.simulator.interception import Rule
+from labkit.testing import Program, Rule
 
 KEYS = "abcdefgh"
 

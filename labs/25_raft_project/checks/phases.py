@@ -25,9 +25,7 @@ from given import (
 from checks.driver import Driver
 from checks.election_invariants import FROM_LEADER, TO_LEADER
 from labkit import NodeId
-from labkit.judging.directed.sweeps import long_pause
-from labkit.nodes.trace import DATA, ID, KIND, NODE, PEER
-from labkit.runs.simulator.interception import Rule
+from labkit.testing import DATA, ID, KIND, NODE, PEER, Rule, long_pause
 
 Phase = Callable[[Driver], None]
 

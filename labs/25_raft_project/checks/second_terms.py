@@ -24,7 +24,7 @@ from checks.phases import (
 )
 from checks.sweeps import bare_majority, everyone
 from labkit import NodeId
-from labkit.nodes.trace import DATA, ID, NODE
+from labkit.testing import DATA, ID, NODE
 
 WRITES = 8
 

@@ -9,9 +9,7 @@ from given import Applied, Command, MachineState, Result, execute
 
 from checks.log_invariants import LogMonitor, describe
 from labkit import NodeId
-from labkit.nodes.trace import HANDLERS
-from labkit.runs.runtime import Runtime
-from labkit.state.conflicts import Mark
+from labkit.testing import HANDLERS, Mark, Runtime
 
 
 class MachineMonitor(LogMonitor):

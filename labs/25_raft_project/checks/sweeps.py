@@ -27,9 +27,7 @@ from checks.phases import (
     sent_to,
 )
 from labkit import Link, NodeId, Requirement
-from labkit.judging.directed.sweeps import Sweep
-from labkit.nodes.program import Program
-from labkit.nodes.trace import DATA, ID, KIND, NODE
+from labkit.testing import DATA, ID, KIND, NODE, Program, Sweep
 
 STEADY = Link(delay_ms=(2, 2))
 ASK_AGAIN_MS = 25

@@ -7,7 +7,7 @@ from itertools import combinations, permutations
 
 from checks.limits import HEALTHY_DELAY_MS
 from labkit import NodeId, Simulation
-from labkit.judging.directed.uptime import Uptime
+from labkit.testing import Uptime
 
 
 class MajorityUptime(Uptime):

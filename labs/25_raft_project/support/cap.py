@@ -8,9 +8,7 @@ from types import SimpleNamespace
 from typing import Any
 
 from labkit import load_lab, simulate
-from labkit.loading.bundle import Section, loading
-from labkit.notebook.demonstrations import lab_package
-from labkit.notebook.program.exercise import current_bundle
+from labkit.testing import Section, current_bundle, lab_package, loading
 
 SERVER = "class WideAreaRaft(WideAreaServer, Raft):\n    pass\n"
 

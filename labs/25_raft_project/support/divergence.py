@@ -11,7 +11,7 @@ from typing import Any
 from given import KVClient
 
 from labkit import Cluster, Node, start_cluster
-from labkit.notebook.course.lab import CourseError
+from labkit.testing import CourseError
 from support.traces import latest_leader
 from support.under_load import failed_trial
 

@@ -13,8 +13,7 @@ from given import (
     RequestVoteReply,
 )
 
-from labkit.nodes.trace import Trace
-from labkit.notebook.demonstrations import scripted
+from labkit.testing import Trace, scripted
 
 
 def election_and_put() -> Trace:

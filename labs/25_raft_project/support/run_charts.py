@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from labkit.figures.plots.load import load_chart
+from labkit.figures import load_chart
 from support.traces import periods
 
 

@@ -19,9 +19,7 @@ from checks.limits import (
 from given import THRESHOLD_KEY, KVClient
 
 from labkit import CheckViolation, Node, Simulation, simulate
-from labkit.nodes.capture.instrumentation import elapsed_ms
-from labkit.nodes.trace import Event
-from labkit.notebook.study.scorecard import Figures, Scorecard
+from labkit.testing import Event, Figures, Scorecard, elapsed_ms
 from support.traces import latest_leader, periods, time_ms
 
 STORED = Path(__file__).parents[1] / "recorded" / "scorecard.json"

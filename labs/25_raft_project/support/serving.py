@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from labkit import NodeId
-from labkit.command.serve import Service
+from labkit.testing import Service
 
 SENDERS = {
     "AppendEntries": "leader",

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary
 
 from labkit import Cluster, NodeId
-from labkit.nodes.trace import Event
+from labkit.testing import Event
 
 APPLIED = "command applied at index"
 UNCONFIRMED = "log as last known"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from labkit import NodeId, Operation
-from labkit.notebook.tour import Run, one_per_link
+from labkit.testing import Run, one_per_link
 
 
 def card(_id: NodeId, state: Any) -> dict[str, str]:

@@ -6,10 +6,9 @@ from collections.abc import Sequence
 
 from checks.limits import KeyValueModel
 
-from labkit import Link, NodeId, Operation, System, Tour, check_linearizable
-from labkit.nodes.facts import Violation
-from labkit.notebook.tour import Run, StepFailed, counted, duration, listed, one_per_link
-from labkit.state.conflicts import Mark
+from labkit import Link, NodeId, Operation, System, Tour, Violation, check_linearizable
+from labkit.figures import counted, duration, listed
+from labkit.testing import Mark, Run, StepFailed, one_per_link
 from support.tour_monitor import APPLIED, KEY, applied_commands, command_of, display, servers_of, states
 from support.tour_pictures import card, draw_election, draw_refusal, draw_replication, draw_request, request
 

@@ -8,8 +8,8 @@ from __future__ import annotations
 from typing import Any, NamedTuple
 
 from labkit import NodeId
-from labkit.nodes.capture.instrumentation import time_ms as time_ms
-from labkit.nodes.trace import Event, Trace
+from labkit.testing import Event, Trace
+from labkit.testing import time_ms as time_ms
 
 
 class Period(NamedTuple):

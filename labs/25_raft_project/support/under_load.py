@@ -10,11 +10,8 @@ from typing import Any
 import given
 from given import KVClient
 
-from labkit import Node, Simulation, simulate, start_cluster
-from labkit.cluster.recording import Recording, load_recording
-from labkit.loading.bundle import Bundle
-from labkit.nodes.trace import ENDS, Trace
-from labkit.runs.workload import reads_and_writes
+from labkit import Node, Simulation, reads_and_writes, simulate, start_cluster
+from labkit.testing import ENDS, Bundle, Recording, Trace, load_recording
 from support.traces import latest_leader, periods
 
 RECORDING = Path(__file__).parents[1] / "recorded" / "leader_killed.json"

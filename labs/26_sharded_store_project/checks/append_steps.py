@@ -9,7 +9,7 @@ from typing import Any
 from given import ApplyReport, GroupId, group_of
 
 from labkit import NodeId, Operation
-from labkit.state.conflicts import Mark
+from labkit.testing import Mark
 
 Rows = Sequence[tuple[Any, ...]]
 

@@ -16,8 +16,7 @@ from checks.milestone3_handover import NEW, OLD, require_arrival, write_at_owner
 from checks.milestone5_steps import HOP_MS, QUIET_MS, STEPS_MAX
 from checks.phases import KEY, SHARD, join
 from labkit import NodeId
-from labkit.judging.directed.sweep_runs import kind_of
-from labkit.nodes.trace import DATA, ID, KIND, NODE, PEER
+from labkit.testing import DATA, ID, KIND, NODE, PEER, kind_of
 
 Row = tuple[Any, ...]
 

@@ -34,11 +34,7 @@ from checks.monitor import Monitor, mentions
 from checks.shard_view import shard_table
 from checks.stalls import held_entries, repeated_messages
 from labkit import Link, NodeId, Operation, Requirement, Simulation, System, expect, reach
-from labkit.judging.directed.driver import Condition, Parties
-from labkit.judging.directed.series import Series
-from labkit.judging.verdict import NotExercised, trial
-from labkit.nodes.program import Program
-from labkit.runs.simulator.interception import Predicate, Rule
+from labkit.testing import Condition, NotExercised, Parties, Predicate, Program, Rule, Series, trial
 
 PROGRESS = Requirement("progress: an operation completes if the groups that it needs are available")
 ADMIN = "a1"
@@ -267,7 +263,6 @@ class Driver(labkit.Driver):
         self.finish(client, when=when)
 
     # -- faults ------------------------------------------------------------------------------------
-
 
     def depose(self, group: GroupId) -> NodeId:
         """Cut a leader off from its group only, and wait for its successor. Return the old leader.

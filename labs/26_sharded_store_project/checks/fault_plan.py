@@ -16,7 +16,7 @@ from given import CONTROLLER, GroupId
 from checks.driver import Driver
 from checks.traffic import Channel, Packet, Traffic
 from labkit import NodeId
-from labkit.runs.simulator.interception import Rule
+from labkit.testing import Rule
 
 
 class Action(NamedTuple):

@@ -16,8 +16,7 @@ from checks.limits import (
     LATENCY_MS,
 )
 from labkit import Operation, expect
-from labkit.nodes.capture.instrumentation import elapsed_ms
-from labkit.nodes.trace import DATA, KIND, NODE
+from labkit.testing import DATA, KIND, NODE, elapsed_ms
 
 OPERATIONS = ("get", "get", "append", "append", "put")
 

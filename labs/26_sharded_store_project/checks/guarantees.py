@@ -23,7 +23,7 @@ from checks.limits import (
     kind_of,
 )
 from labkit import NodeId, Operation, Simulation
-from labkit.judging.directed.uptime import Uptime
+from labkit.testing import Uptime
 
 
 class Period:

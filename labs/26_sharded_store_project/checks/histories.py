@@ -12,10 +12,8 @@ from given import Command, Step, Transaction, command_for, evaluate
 from checks.append_steps import steps_of_append, wrong_appends
 from checks.limits import ADMIN_OPERATIONS, kind_of
 from labkit import History, Model, Operation, Violation, check_isolation, linearizable
-from labkit.consistency.linearizability.attempts import find_order
-from labkit.consistency.linearizability.check import BUDGET
-from labkit.judging.rules import subjects_of
-from labkit.judging.verdict import Undecided
+from labkit.consistency import BUDGET, find_order
+from labkit.testing import Undecided, subjects_of
 
 
 class KeyModel(Model):

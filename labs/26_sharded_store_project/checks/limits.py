@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from labkit import Link
-from labkit.nodes.message import canonical, encode
+from labkit.testing import canonical, encode
 
 PROGRESS_MS = 5_000
 SETTLING_MS_PER_CONFIG = 1_000

@@ -18,7 +18,7 @@ from checks.lost_entries import retry_lost_command
 from checks.retries import EVENTS, SNAPSHOT_DUE_MS, Call, old_requests, retry_after
 from checks.unchanged_writes import invalid_at_deposed_controller
 from labkit import Link, expect
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 NAMES = tuple(f"g{number}" for number in range(1, 14))
 DUPLICATING = Link(delay_ms=(1, 5), duplication=0.9)

@@ -24,7 +24,7 @@ from checks.unchanged_writes import (
     unchanged_at_deposed_leader,
 )
 from labkit import NodeId, expect
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 def one_key(driver: Driver) -> None:

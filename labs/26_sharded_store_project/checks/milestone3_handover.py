@@ -12,7 +12,7 @@ from given import CONTROLLER, SHARDS, GroupId, group_of
 from checks.driver import ADMIN, PROGRESS, Driver
 from checks.guarantees import Guarantees
 from labkit import NodeId, Requirement, expect
-from labkit.runs.simulator.interception import Rule
+from labkit.testing import Rule
 
 OLD, NEW = "g1", "g2"
 """The old and the new owner in a `Handover`."""

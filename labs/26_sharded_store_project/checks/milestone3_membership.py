@@ -20,7 +20,7 @@ from checks.milestone3_handover import (
     write_every_shard,
 )
 from checks.milestone3_lagging import DETOURS, ROUND_MS, backlog, detour
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 Change = tuple[str, Sequence[GroupId]]
 """A "join" or "leave" with its groups, or a "move" with the old and the new owner."""

@@ -18,7 +18,7 @@ from checks.milestone3_handover import (
     retry,
     write_at_owner,
 )
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 
 def retry_at_later_owner(driver: Driver, route: Sequence[GroupId], restart: bool = False) -> None:

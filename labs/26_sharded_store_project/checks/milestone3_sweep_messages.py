@@ -13,9 +13,7 @@ from checks.driver import Driver, checks, drive
 from checks.milestone3_handover import CLIENTS, COMMIT_MS, NEW, OLD, Handover
 from checks.sweeps import sweep_migration_links
 from labkit import NodeId
-from labkit.nodes.program import Program
-from labkit.nodes.trace import DATA, KIND, NODE, PEER
-from labkit.runs.simulator.interception import Predicate, Rule
+from labkit.testing import DATA, KIND, NODE, PEER, Predicate, Program, Rule
 
 MESSAGES_MAX, CONTROLLER_MESSAGES_MAX = 5, 2
 """How many distinct messages a sweep covers in each direction. The controller also gets polls."""

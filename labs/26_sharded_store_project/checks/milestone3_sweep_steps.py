@@ -23,7 +23,7 @@ from checks.milestone3_handover import (
     require_arrival,
 )
 from labkit import NodeId
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 STEPS_MAX = 10
 QUIET_MS = 450

@@ -44,7 +44,7 @@ from checks.milestone3_sweep_steps import (
 from checks.slow_commits import Call, sweep_slow_commits, sweep_timeouts
 from checks.sweeps import sweep_new_leaders, sweep_old_migration_messages
 from checks.unchanged_writes import WRITES, unchanged_at_old_owner
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 LONG_UPTIME_MS = 20_000
 

@@ -7,7 +7,7 @@ from given import SHARDS
 from checks.driver import ADMIN, Driver, checks, drive
 from checks.faults import queue_operations, random_faults
 from checks.milestone3_handover import read_at_owners, require_arrival
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 KEYS = ("x0", "x3", "x6", "x9")
 

@@ -24,7 +24,7 @@ from checks.milestone3_handover import (
 )
 from checks.milestone3_membership import PARTIAL_MIGRATIONS, Change, request
 from checks.milestone3_sweep_steps import sweep_steps
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 NOTICE_MS = 1_000
 """Long enough for a group to learn of a configuration, and to get stuck in it."""

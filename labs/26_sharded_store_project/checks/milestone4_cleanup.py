@@ -34,8 +34,7 @@ from checks.milestone3_under_faults import changes_under_faults
 from checks.phases import KEY, MOVE_BACK, MOVE_OUT, SHARD, end_move, second_join
 from checks.sweeps import STEADY, WHEN, recover
 from labkit import expect
-from labkit.judging.directed.sweeps import Sweep
-from labkit.nodes.program import Program
+from labkit.testing import Program, Sweep
 
 
 class MarkedShards:

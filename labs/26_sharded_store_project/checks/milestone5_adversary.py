@@ -16,8 +16,7 @@ from checks.driver import ADMIN, Driver, drive
 from checks.fault_plan import Action, Stage
 from checks.milestone5_steps import audit, complete, start
 from checks.traffic import Packet
-from labkit.judging.verdict import trial
-from labkit.nodes.program import Program
+from labkit.testing import Program, trial
 
 SETUPS = (
     ((1, 1, 1), 1_200, 6),

@@ -35,9 +35,7 @@ from checks.milestone5_steps import (
 )
 from checks.slow_commits import TIMEOUT_MS
 from labkit import NodeId
-from labkit.judging.directed.sweep_runs import kind_of
-from labkit.nodes.trace import DATA, ID, KIND, NODE, PEER
-from labkit.runs.simulator.interception import Rule
+from labkit.testing import DATA, ID, KIND, NODE, PEER, Rule, kind_of
 
 
 def send_row(driver: Driver, selected: tuple[NodeId, NodeId, Any]) -> Row:

@@ -36,7 +36,7 @@ from checks.milestone5_steps import (
 )
 from checks.unchanged_writes import unchanged_on_locked_key
 from labkit import Link
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 LOCKSTEP = Link(delay_ms=(5, 5))
 """A healthy network in which no random delay breaks a tie."""

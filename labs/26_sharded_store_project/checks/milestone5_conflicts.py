@@ -36,9 +36,7 @@ from checks.milestone5_steps import (
     sweep_messages,
     transact,
 )
-from labkit.nodes.program import Program
-from labkit.nodes.trace import NODE, PEER
-from labkit.runs.simulator.interception import Rule
+from labkit.testing import NODE, PEER, Program, Rule
 
 WHEN = "after a transaction met a lock, and its client stopped"
 

@@ -31,7 +31,7 @@ from checks.milestone5_steps import (
 )
 from checks.monitor import mentions
 from checks.slow_commits import TIMEOUT_MS
-from labkit.runs.simulator.interception import Rule
+from labkit.testing import Rule
 
 WRITES = (
     ("append",),

@@ -38,8 +38,7 @@ from checks.milestone5_steps import (
 from checks.sweeps import sweep_old_commit_messages
 from checks.unchanged_writes import UNCHANGING_TRANSACTIONS, duplicate_of_unchanged, retry_of_unchanged
 from labkit import NodeId
-from labkit.nodes.program import Program
-from labkit.runs.simulator.interception import Rule
+from labkit.testing import Program, Rule
 
 
 def one_late_message(driver: Driver, *, client_stops: bool, f: str = "append", first: int = 0) -> None:

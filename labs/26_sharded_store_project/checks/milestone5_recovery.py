@@ -39,8 +39,7 @@ from checks.slow_commits import TIMEOUT_MS
 from checks.sweeps import sweep_commit_restarts
 from checks.unchanged_writes import UNCHANGING_TRANSACTIONS, unchanged_at_deposed_leader
 from labkit import NodeId
-from labkit.nodes.program import Program
-from labkit.runs.simulator.interception import Rule
+from labkit.testing import Program, Rule
 
 
 def await_successor(driver: Driver, group: GroupId, leader: NodeId) -> None:

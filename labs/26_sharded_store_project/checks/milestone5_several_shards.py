@@ -28,7 +28,7 @@ from checks.milestone5_steps import (
     sweep_messages,
     transact,
 )
-from labkit.nodes.trace import ID
+from labkit.testing import ID
 
 
 def two_keys_each(driver: Driver, owners: Sequence[GroupId]) -> list[str]:

@@ -18,8 +18,7 @@ from given import SNAPSHOT_MS, GroupId, group_of, shard_of
 from checks.driver import ADMIN, Driver
 from checks.limits import CONTENTION_MS, HEALTHY, PROGRESS_MS, kind_of
 from labkit import NodeId, expect
-from labkit.runs.random_stream import Stream
-from labkit.runs.simulator.interception import Predicate, Rule
+from labkit.testing import Predicate, Rule, Stream
 
 STEPS_MAX = 16
 STEPS_MS = 1_000

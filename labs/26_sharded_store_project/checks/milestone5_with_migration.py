@@ -72,9 +72,7 @@ from checks.unchanged_writes import (
     unchanged_on_locked_key,
 )
 from labkit import expect
-from labkit.nodes.program import Program
-from labkit.nodes.trace import ID
-from labkit.runs.simulator.interception import Rule
+from labkit.testing import ID, Program, Rule
 
 
 def move_at_each_message(

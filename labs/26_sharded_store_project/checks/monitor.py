@@ -33,9 +33,7 @@ from given import (
 from checks.configs import ControllerHistory, describe
 from checks.limits import text_of
 from labkit import NodeId, Violation
-from labkit.nodes.plain_data.plain import words
-from labkit.runs.runtime import Runtime
-from labkit.state.conflicts import Mark
+from labkit.testing import Mark, Runtime, words
 
 AGREEMENT = "replicas agree"
 AGREEMENT_ADVICE = (

@@ -16,8 +16,7 @@ from checks.driver import Driver
 from checks.milestone3_handover import COMMIT_MS, NEW, OLD
 from checks.milestone5_steps import QUIET_MS, each, transact
 from labkit import NodeId
-from labkit.judging.directed.sweep_runs import Phase
-from labkit.judging.directed.sweeps import long_pause
+from labkit.testing import Phase, long_pause
 
 SHARD = 0
 KEY = f"x{SHARD}"

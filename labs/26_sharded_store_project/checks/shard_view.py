@@ -10,7 +10,7 @@ from given import CONTROLLER, SHARDS, GroupId, StoreChange, group_of
 
 from checks.monitor import Monitor
 from labkit import System
-from labkit.state.tables import Cell, Table
+from labkit.testing import Cell, Table
 
 CONFIGS_SHOWN = 4
 

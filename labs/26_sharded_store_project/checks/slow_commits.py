@@ -15,7 +15,7 @@ from given import ApplyReport, GroupId, VRPrepareOk, group_of, is_log_message
 
 from checks.driver import Driver
 from labkit import NodeId
-from labkit.runs.simulator.interception import Rule
+from labkit.testing import Rule
 
 SLOW_MS = 280
 """Longer than an interval between polls, and too short for the leader to stop accepting entries."""

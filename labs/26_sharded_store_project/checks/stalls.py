@@ -15,8 +15,8 @@ from given import CONTROLLER, GroupId, command_for, group_of, shard_of
 
 from checks.limits import ADMIN_OPERATIONS, kind_of
 from labkit import NodeId, Operation, Simulation
-from labkit.judging.directed.sweep_runs import kind_of as kind_of_message
-from labkit.nodes.plain_data.plain import words
+from labkit.testing import kind_of as kind_of_message
+from labkit.testing import words
 
 REPEATS_MIN = 3
 KINDS_SHOWN = 3

@@ -25,9 +25,7 @@ from checks.phases import (
     SHARD,
 )
 from labkit import Link
-from labkit.judging.directed.sweep_runs import Case, Phase, SweepRun
-from labkit.judging.directed.sweeps import Sweep
-from labkit.nodes.program import Program
+from labkit.testing import Case, Phase, Program, Sweep, SweepRun
 
 STEADY = Link(delay_ms=(2, 2))
 OUTAGE_MS = 4_000

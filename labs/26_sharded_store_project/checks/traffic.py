@@ -12,7 +12,7 @@ from given import CONTROLLER, NotLeader, WrongGroup, group_of
 from checks.driver import ADMIN, Driver
 from checks.limits import text_of
 from labkit import NodeId
-from labkit.judging.directed.sweep_runs import kind_of
+from labkit.testing import kind_of
 
 CLIENT_ID = re.compile(r"\bc\d\b")
 

@@ -18,8 +18,7 @@ from given import (
 )
 
 from labkit import message
-from labkit.nodes.trace import Trace
-from labkit.notebook.demonstrations import scripted
+from labkit.testing import Trace, scripted
 
 
 @message

@@ -26,11 +26,19 @@ from given import (
 )
 
 from labkit import Node, NodeId, message
-from labkit.loading.bundle import Bundle
-from labkit.nodes.capture.instrumentation import add_effects, copy_clock, effect_count, take_effects
-from labkit.nodes.message import canonical, decode, encode, plain
-from labkit.nodes.node import make_node
-from labkit.nodes.plain_data.classes import program_classes
+from labkit.testing import (
+    Bundle,
+    add_effects,
+    canonical,
+    copy_clock,
+    decode,
+    effect_count,
+    encode,
+    make_node,
+    plain,
+    program_classes,
+    take_effects,
+)
 
 PROPOSAL_RETRY_MS = 100
 RAFT_PREFIX = "vr_raft "

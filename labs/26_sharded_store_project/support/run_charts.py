@@ -7,9 +7,7 @@ from typing import Any
 
 from given import CONTROLLER, group_of
 
-from labkit.figures.charts import instead
-from labkit.figures.theme import BAND, INK, NODE_COLOURS
-from labkit.figures.vega import WIDTH, enable, finished, tooltip
+from labkit.figures import BAND, INK, NODE_COLOURS, WIDTH, enable, finished, instead, tooltip
 from support.traces import configurations, handoffs, time_ms, view_starts
 from support.under_load import CLIENTS
 

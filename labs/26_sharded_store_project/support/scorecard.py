@@ -15,10 +15,8 @@ from checks.monitor import Monitor
 from given import Aborted, StoreClient, is_log_message
 
 from labkit import Link, Simulation
-from labkit.figures.charts import instead, sweep
-from labkit.nodes.capture.instrumentation import elapsed_ms
-from labkit.nodes.program import LocalProgram
-from labkit.notebook.study.scorecard import Figures, Scorecard, measuring
+from labkit.figures import instead, sweep
+from labkit.testing import Figures, LocalProgram, Scorecard, elapsed_ms, measuring
 
 STORED = Path(__file__).parents[1] / "recorded"
 GROUPS_MAX = 5

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from labkit import NodeId
-from labkit.command.serve import Service
+from labkit.testing import Service
 
 GROUPS = ("g1", "g2")
 CLASSES = {"ctl": "Controller"} | dict.fromkeys(GROUPS, "ShardServer")

@@ -14,7 +14,7 @@ from weakref import WeakKeyDictionary
 from given import CONTROLLER, SHARDS, Config, GroupId, group_of
 
 from labkit import Cluster, NodeId
-from labkit.nodes.trace import Event
+from labkit.testing import Event
 from support.traces import is_report
 
 CHANGES = "store changes"

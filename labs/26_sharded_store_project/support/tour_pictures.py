@@ -10,9 +10,8 @@ from typing import Any
 from given import CONTROLLER, SHARDS, group_of
 
 from labkit import NodeId, Operation
-from labkit.figures.diagrams.causes import with_handlers
-from labkit.nodes.trace import HANDLERS, Event
-from labkit.notebook.tour import Run, one_per_link
+from labkit.figures import with_handlers
+from labkit.testing import HANDLERS, Event, Run, one_per_link
 from support.traces import is_report
 
 

@@ -8,11 +8,9 @@ from typing import Any
 from checks.histories import judge_store, store_operations
 from given import SHARDS, GroupId
 
-from labkit import Link, NodeId, System, Tour
-from labkit.nodes.facts import Violation
-from labkit.nodes.trace import Event
-from labkit.notebook.tour import Run, StepFailed, counted, duration, listed
-from labkit.state.conflicts import Mark
+from labkit import Link, NodeId, System, Tour, Violation
+from labkit.figures import counted, duration, listed
+from labkit.testing import Event, Mark, Run, StepFailed
 from support import tour_pictures as pictures
 from support.tour_monitor import CHANGES, display, monitor_of, states, store_changes
 from support.traces import is_report, latest_leader

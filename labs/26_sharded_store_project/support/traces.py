@@ -10,8 +10,8 @@ from typing import Any, NamedTuple
 from given import GroupId, group_of
 
 from labkit import NodeId
-from labkit.nodes.capture.instrumentation import time_ms as time_ms
-from labkit.nodes.trace import Event
+from labkit.testing import Event
+from labkit.testing import time_ms as time_ms
 
 
 class Handoff(NamedTuple):

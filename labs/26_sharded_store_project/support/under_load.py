@@ -15,11 +15,7 @@ from checks.histories import as_list_appends
 from given import CONTROLLER, SHARDS, Config, StoreClient, VRCommit
 
 from labkit import Link, Simulation, System, check_isolation, start_cluster
-from labkit.cluster.recording import Recording, load_recording
-from labkit.judging.verdicts.watchdog import watched
-from labkit.loading.bundle import Bundle
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.trace import ENDS, Trace
+from labkit.testing import ENDS, Bundle, LocalProgram, Recording, Trace, load_recording, watched
 from support.traces import (
     configurations,
     in_transit,

@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 
 from labkit import NodeId, Requirement, Simulation
-from labkit.judging.directed.uptime import Uptime
-from labkit.judging.verdict import NotExercised
+from labkit.testing import NotExercised, Uptime
 
 POLL_MS = 20
 COMPLETES = Requirement("every operation completes once the faults have ended")

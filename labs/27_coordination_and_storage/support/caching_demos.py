@@ -21,9 +21,7 @@ from given_b_read_leases import (
 )
 
 from labkit import Link, Node, Simulation, System
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.trace import Trace
-from labkit.notebook.demonstrations import scripted
+from labkit.testing import LocalProgram, Trace, scripted
 
 Design = tuple[dict[str, type[Node]], type[Node]]
 """The class of each server, and that of the clients."""

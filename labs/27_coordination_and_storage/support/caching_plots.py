@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from labkit.figures.theme import INK
-from labkit.figures.vega import LINES, enable, finished, tooltip
+from labkit.figures import INK, LINES, enable, finished, tooltip
 
 MEASURES = {
     "hit_rate": "hit rate (%)",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from labkit.nodes.trace import Event
+from labkit.testing import Event
 
 
 def stale_set(event: Event) -> str | None:

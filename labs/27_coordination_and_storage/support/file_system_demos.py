@@ -23,8 +23,7 @@ from given_c_client import GfsClient
 from given_c_master import CloningMaster, GfsMaster, gfs_nodes
 
 from labkit import Simulation, simulate
-from labkit.nodes.trace import Trace
-from labkit.notebook.demonstrations import scripted
+from labkit.testing import Trace, scripted
 
 PATH, CHUNK = "sales", "sales#0"
 

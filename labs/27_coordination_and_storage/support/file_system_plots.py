@@ -7,9 +7,7 @@ from typing import Any
 
 from given_c_api import CHUNK_SIZE, RECORD_HEADER_SIZE, ChunkReplica
 
-from labkit.figures.charts import instead
-from labkit.figures.theme import BAND, INK, NODE_COLOURS
-from labkit.figures.vega import WIDTH, enable, finished
+from labkit.figures import BAND, INK, NODE_COLOURS, WIDTH, enable, finished, instead
 from support.file_system_demos import letters
 
 

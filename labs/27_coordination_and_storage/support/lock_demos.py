@@ -10,7 +10,7 @@ from given_a_naive import SimpleCounter, SimpleLock
 from given_a_zookeeper import ZooKeeper
 
 from labkit import Cluster, Link, Node, Simulation, System
-from labkit.nodes.program import LocalProgram
+from labkit.testing import LocalProgram
 
 
 def _start(client: type[Node], ids: list[str], store: type[Node] | None = None) -> Simulation:

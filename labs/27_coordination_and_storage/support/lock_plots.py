@@ -7,8 +7,7 @@ from typing import Any
 from given_a_api import ZOOKEEPER
 
 from labkit import Operation, Simulation, spacetime
-from labkit.figures.charts import sweep
-from labkit.figures.vega import enable, finished
+from labkit.figures import enable, finished, sweep
 from support.diagram_notes import recipe
 
 

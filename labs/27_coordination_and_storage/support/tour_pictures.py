@@ -10,8 +10,7 @@ from given_b_database import DATABASE
 from given_c_api import GFS_MASTER
 
 from labkit import NodeId, Operation
-from labkit.nodes.trace import Event
-from labkit.notebook.tour import Run, one_per_link
+from labkit.testing import Event, Run, one_per_link
 from support.file_system_demos import letters
 
 

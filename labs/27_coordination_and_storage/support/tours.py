@@ -11,8 +11,8 @@ from given_c_api import GFS_MASTER, REPLICATION_GOAL
 from given_c_master import gfs_nodes
 
 from labkit import KeyValue, Link, NodeId, Operation, System, Tour, check_linearizable
-from labkit.notebook.tour import Run, counted, duration, listed, one_per_link
-from labkit.state.conflicts import Mark
+from labkit.figures import counted, duration, listed
+from labkit.testing import Mark, Run, one_per_link
 from support import tour_monitors as monitors
 from support import tour_pictures as pictures
 from support.file_system_demos import PATH, letters

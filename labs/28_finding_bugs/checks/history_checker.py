@@ -16,7 +16,7 @@ from checks.generated_histories import corrupted, random_history, small_historie
 from checks.linearizability import is_linearizable
 from checks.oracles import finding_of
 from labkit import Requirement, checks, expect, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 NO_FALSE_ALARM = Requirement("a linearizable history is never reported")
 LONG_HISTORY = 120

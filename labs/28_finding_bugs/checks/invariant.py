@@ -15,7 +15,7 @@ from given_suspects import SuspectD, SuspectE
 
 from checks.oracles import finding_of
 from labkit import Requirement, checks, expect
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 NO_FALSE_ALARM = Requirement("the invariant holds in every state of the correct server")
 

@@ -8,7 +8,7 @@ from typing import TypeVar
 from given_observations import Ops, State, finding_error
 
 from labkit import Requirement, expect
-from labkit.nodes.program import Program, ProgramError
+from labkit.testing import Program, ProgramError
 
 Input = TypeVar("Input", Ops, State)
 VALID_RESULT = Requirement("an oracle returns a description of the violation, or None")

@@ -14,7 +14,7 @@ from given_suspects import SuspectD, SuspectF, SuspectG, SuspectH, SuspectI
 
 from checks.linearizability import is_linearizable
 from labkit import Requirement, checks, expect
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 SEEDS = range(200)
 DISTINCT_MIN = 100

@@ -15,9 +15,8 @@ from given_suspects import SUSPECTS
 from IPython.display import display
 
 from labkit import Violation
-from labkit.figures.assets import module
-from labkit.figures.charts import sweep
-from labkit.notebook.display.shell import cell_id, notebook_shell
+from labkit.figures import module, sweep
+from labkit.testing import cell_id, notebook_shell
 from support.shrinking import shrink
 from support.tables import Cell, Table
 from support.views import diagram, timeline

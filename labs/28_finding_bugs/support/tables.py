@@ -6,8 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from html import escape
 
-from labkit.figures.assets import NO_MATH
-from labkit.figures.display import stylesheet
+from labkit.figures import NO_MATH, stylesheet
 
 STYLE = """
 .lk.lk-hunt { overflow-x: auto; }

@@ -11,7 +11,7 @@ from given_schedules import Schedule, type_name, validate_schedule
 from given_simulation import ScheduledRun
 
 from labkit import spacetime
-from labkit.nodes.trace import Event
+from labkit.testing import Event
 from support.tables import Cell, Table
 
 LEGEND = "✓ marks an entry that this server believes to be committed. A shaded cell changed in that step."

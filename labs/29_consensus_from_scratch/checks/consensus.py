@@ -14,11 +14,7 @@ from checks.plans import Plan, choose_plan, choose_rare_plan
 from checks.safety import SafetyMonitor, first_violation
 from checks.turns import Scheduler, Turn
 from labkit import Link, Requirement, System, checks, drive
-from labkit.judging.seeded_runs.experiments import begin_experiment, numbers_to_run
-from labkit.judging.seeded_runs.schedule_failure import fail
-from labkit.judging.verdicts.trials import trial
-from labkit.nodes.program import Program
-from labkit.runs.schedules.experiment import Experiment
+from labkit.testing import Experiment, Program, begin_experiment, fail, numbers_to_run, trial
 
 LINK = Link(delay_ms=(1, 10))
 SIZES = (3, 4, 5)

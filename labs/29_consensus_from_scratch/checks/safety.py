@@ -7,8 +7,7 @@ from typing import NamedTuple
 from given import Decided
 
 from labkit import NodeId, Requirement, Violation
-from labkit.runs.runtime import Runtime
-from labkit.state.conflicts import Mark
+from labkit.testing import Mark, Runtime
 
 AGREEMENT = Requirement("agreement: all Decided messages have the same value")
 VALIDITY = Requirement("validity: the decided value was proposed")

@@ -18,8 +18,7 @@ from typing import Any, NamedTuple
 from given import Decided
 
 from labkit import NodeId
-from labkit.nodes.schedule_step import ScheduleStep
-from labkit.runs.schedules.world import World
+from labkit.testing import ScheduleStep, World
 
 Servers = frozenset[NodeId]
 

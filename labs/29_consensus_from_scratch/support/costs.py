@@ -10,7 +10,7 @@ from checks.timed_scenarios import NAMES
 from given import Asker
 
 from labkit import Node, Simulation, simulate
-from labkit.figures.vega import enable, finished
+from labkit.figures import enable, finished
 
 SERVERS = 5
 RUNS = 15

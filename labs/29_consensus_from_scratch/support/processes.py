@@ -8,7 +8,7 @@ from typing import Any
 from given import Asker
 
 from labkit import Node, simulate, spacetime, start_cluster
-from labkit.notebook.course.lab import CourseError
+from labkit.testing import CourseError
 
 IDLE_CLIENTS: dict[str, list[Any]] = {"c1": [], "c2": [], "c3": []}
 TIME_SCALE = 2

@@ -14,7 +14,7 @@ from labkit import History
 from labkit.consistency.formats import main
 from labkit.consistency.isolation import LEVELS, check_isolation
 from labkit.consistency.transactions import Transactions
-from labkit.figures.graph import Graph
+from tests.testkit.dependency_graph import Graph
 
 FILE = Path(__file__).parents[2] / "data" / "transactions.jsonl"
 KNOWN = [json.loads(line) for line in FILE.read_text().splitlines()]

@@ -9,9 +9,10 @@ from typing import Any
 
 import pytest
 
-from labkit.figures import predict_view, spacetime
+from labkit.figures import spacetime
 from labkit.figures.cluster_panel.panel import Panel
 from labkit.figures.tour import Slides
+from labkit.figures.widgets import predict_view
 from tests.browser.elections import cluster
 
 

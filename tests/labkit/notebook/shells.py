@@ -8,7 +8,6 @@ import sys
 import pytest
 from IPython.core.interactiveshell import InteractiveShell
 
-import labkit
 from labkit.nodes.tracebacks import is_given
 from tests.labkit.notebook.first_lab import LAB
 
@@ -40,8 +39,6 @@ def shell(course, monkeypatch):
     monkeypatch.delenv("JPY_SESSION_NAME", raising=False)
     for name in list(filter(is_given, sys.modules)):  # several labs have a given file of the same name
         monkeypatch.delitem(sys.modules, name)
-    for name in labkit._NEED_CELL_HISTORY:  # the first use of one starts recording cells
-        monkeypatch.delitem(vars(labkit), name, raising=False)
     yield Shell(monkeypatch)
     for name in list(filter(is_given, sys.modules)):
         del sys.modules[name]

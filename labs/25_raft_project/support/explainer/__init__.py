@@ -8,9 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from labkit.judging.verdict import Verdict
-from labkit.judging.verdicts.broken_rule import BrokenRule
-from labkit.nodes.program import Program
+from labkit.testing import BrokenRule, Program, Verdict
 
 from . import elections, followers, leaders, pairs, restarts, service
 from .runner import Runner

@@ -12,11 +12,7 @@ from typing import Any
 from given import Applied
 
 from labkit import NodeId, node_harness
-from labkit.judging.node_harness import NodeHarness
-from labkit.judging.verdicts.cases import RecordedCall
-from labkit.judging.verdicts.trials import trial
-from labkit.nodes.events import Effect
-from labkit.nodes.program import Program
+from labkit.testing import Effect, NodeHarness, Program, RecordedCall, trial
 
 from .scenario import assume
 

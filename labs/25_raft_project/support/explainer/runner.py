@@ -8,11 +8,8 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import cache
 
-from labkit.judging.verdict import CheckViolation, Verdict
-from labkit.judging.verdicts.broken_rule import BrokenRule
-from labkit.judging.verdicts.trials import activated, trial
-from labkit.nodes.handle import origin
-from labkit.nodes.program import Program, Unwritten
+from labkit import CheckViolation
+from labkit.testing import BrokenRule, Program, Unwritten, Verdict, activated, origin, trial
 
 from .scenario import Broken, NotApplicable, Scenario
 from .script import Conventions, Script

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from labkit.judging.verdict import Verdict
+from labkit.testing import Verdict
 
 # The names of the checks' invariants, by topic.
 VOTES = ("one vote per term", "Election Safety: at most one leader per term")

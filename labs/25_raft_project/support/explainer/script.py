@@ -21,7 +21,7 @@ from given import (
 )
 
 from labkit import NodeId
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 from .network import Network
 from .scenario import NotApplicable, assume

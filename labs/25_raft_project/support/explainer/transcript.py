@@ -11,11 +11,17 @@ from typing import Any
 
 from given import AppendEntries, AppendEntriesReply, Applied
 
-from labkit.nodes.plain_data.plain import counted
-from labkit.nodes.trace import events_of
-from labkit.reports.effect_lines import Describer, effect_lines, skipped_effects, skipped_note
-from labkit.reports.formatted_step import FormattedStep, Results
-from labkit.state.text import readable
+from labkit.testing import (
+    Describer,
+    FormattedStep,
+    Results,
+    counted,
+    effect_lines,
+    events_of,
+    readable,
+    skipped_effects,
+    skipped_note,
+)
 
 from .network import Step
 from .script import TOO_SOON_MS, Script, is_private

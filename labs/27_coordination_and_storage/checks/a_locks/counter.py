@@ -20,8 +20,7 @@ from checks.a_locks.harness import (
     Schedule,
 )
 from labkit import Operation, Requirement, checks, seeded_random
-from labkit.judging.verdict import trial
-from labkit.nodes.program import Program
+from labkit.testing import Program, trial
 
 INVOICES, ORDERS = COUNTER_PATHS
 OWN_ZNODE = Requirement("increment sends only GetData and SetData, on the counter's own path")

@@ -8,8 +8,7 @@ from random import Random
 from given_a_files import FILE_STORE, FencedRead, FencedReply, FencedWrite
 
 from labkit import Requirement, checks, expect, model_based_test, node_harness
-from labkit.judging.verdict import Check
-from labkit.nodes.program import Program
+from labkit.testing import Check, Program
 
 SEQUENCERS = "Burrows, The Chubby lock service (2006), section 2.4"
 WORKERS = ("c1", "c2", "c3")

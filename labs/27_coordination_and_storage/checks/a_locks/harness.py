@@ -8,7 +8,7 @@ from typing import Any
 from given_a_api import ZOOKEEPER, SessionExpired, WatchEvent, ZkPacket
 
 from labkit import Operation, Requirement, expect, node_harness
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 RECIPES = "Hunt et al., ZooKeeper (2010), sections 2.2 to 2.4"
 DELIVERED, REQUEST_LOST, REPLY_LOST = "delivered", "request lost", "reply lost"

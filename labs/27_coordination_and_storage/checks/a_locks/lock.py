@@ -18,8 +18,7 @@ from checks.a_locks.harness import (
     Schedule,
 )
 from labkit import Operation, Requirement, checks, seeded_random
-from labkit.judging.verdict import trial
-from labkit.nodes.program import Program
+from labkit.testing import Program, trial
 
 LOCK, OTHER_LOCK = LOCK_PATHS
 CLIENTS = ("c11", "c1", "c3", "c2", "c4")

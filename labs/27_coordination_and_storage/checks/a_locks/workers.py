@@ -8,7 +8,7 @@ from given_a_files import FILE_STORE, edit_under_lock
 from checks.a_locks.fencing import SEQUENCERS, WORKERS
 from checks.progress import COMPLETES, within_limit
 from labkit import Link, Simulation, System, checks, expect, scenarios
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 SERVERS = {ZOOKEEPER: "ZooKeeper", FILE_STORE: "FencedStore"}
 STALL_MS = 10_000

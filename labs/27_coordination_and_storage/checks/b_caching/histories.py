@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from labkit import History, Operation
-from labkit.nodes.capture.instrumentation import elapsed_ms
+from labkit.testing import elapsed_ms
 
 
 def latency_ms(operation: Operation) -> float:

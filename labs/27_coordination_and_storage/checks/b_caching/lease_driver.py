@@ -12,8 +12,7 @@ from given_b_read_leases import MAX_CLOCK_RATIO, WRITE_POLL_MS
 from checks.b_caching.histories import latency_ms, stale_reads
 from checks.progress import cannot_judge, is_fault_free
 from labkit import KeyValue, Link, Requirement, Simulation, System, expect, linearizable, scenarios
-from labkit.nodes.program import Program
-from labkit.runs.simulator.interception import Rule
+from labkit.testing import Program, Rule
 
 ROLES = {200: ("ReadLeaseDatabase", "ReadLeaseClient"), 1_000: ("LongTermDatabase", "LongTermClient")}
 """The database and the client for each lease term."""

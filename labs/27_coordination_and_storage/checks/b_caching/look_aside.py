@@ -18,7 +18,7 @@ from given_b_look_aside import (
 )
 
 from labkit import Requirement, checks, expect, model_based_test, node_harness
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 MEMCACHE_LEASES = "Nishtala et al. 2013, section 3.2.1"
 DAY_MS = 86_400_000

@@ -20,7 +20,7 @@ from checks.b_caching.lease_driver import (
 )
 from checks.b_caching.lease_model import expired_holder, many_leases, random_operations
 from labkit import Requirement, checks, seeded_random
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 READ_LEASES = "Gray & Cheriton 1989"
 CLOCKS = Requirement(

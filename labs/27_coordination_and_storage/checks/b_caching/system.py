@@ -9,9 +9,7 @@ from checks.b_caching.histories import stale_reads
 from checks.b_caching.lease_driver import LINEARIZABLE, MAX_DRIFT_PPM, READERS
 from checks.progress import COMPLETES, within_limit
 from labkit import Link, Simulation, System, Violation, checks, expect, scenarios, seeded_random
-from labkit.nodes.program import Program
-from labkit.runs.network import Stream
-from labkit.runs.runtime import Runtime
+from labkit.testing import Program, Runtime, Stream
 
 UNRELIABLE = Link(delay_ms=(1, 12), loss=0.03, duplication=0.1, tail=0.1, tail_ms=140)
 OPERATIONS = 30

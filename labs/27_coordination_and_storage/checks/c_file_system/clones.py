@@ -9,8 +9,7 @@ from given_c_api import GFS_MASTER, Clone
 from given_c_probes import CallPlanClones
 
 from labkit import Requirement, checks, expect, node_harness, seeded_random
-from labkit.judging.verdict import trial
-from labkit.nodes.program import Program
+from labkit.testing import Program, trial
 
 SOURCE = "Ghemawat et al. 2003, sections 4.2 and 4.3"
 PLACEMENTS = ("1", "12", "14", "123", "124", "146", "1234", "1246")  # 1 to 4 replicas in 1 to 3 racks

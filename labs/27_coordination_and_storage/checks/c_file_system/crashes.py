@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from labkit.judging.node_harness import NodeHarness
+from labkit.testing import NodeHarness
 
 
 def deliver(node: NodeHarness, source: str, message: Any, crash_after: int = 0) -> list[tuple[str, Any]]:

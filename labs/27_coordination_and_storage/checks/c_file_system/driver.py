@@ -22,7 +22,7 @@ from given_c_api import (
 
 from checks.c_file_system.crashes import deliver
 from labkit import Requirement, expect, node_harness
-from labkit.nodes.program import Program
+from labkit.testing import Program
 
 PRIMARY, OTHERS = "cs1", ("cs2", "cs3", "cs4")
 CHUNK, OTHER = "sales#0", "views#0"

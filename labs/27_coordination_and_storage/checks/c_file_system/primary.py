@@ -16,8 +16,7 @@ from given_c_api import (
 
 from checks.c_file_system.driver import CHUNK, EVENTS, OTHER, OTHERS, PADDING, PRIMARY, AppendTest
 from labkit import checks, expect, seeded_random
-from labkit.judging.verdict import trial
-from labkit.nodes.program import Program
+from labkit.testing import Program, trial
 
 
 def try_random_appends(program: Program, count: int) -> None:

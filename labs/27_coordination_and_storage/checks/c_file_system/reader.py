@@ -7,8 +7,7 @@ from collections.abc import Sequence
 from given_c_api import RECORD_HEADER_SIZE, RECORD_MAGIC, encode_record, write_at
 
 from labkit import Requirement, checks, expect, seeded_random
-from labkit.judging.verdict import trial
-from labkit.nodes.program import Program
+from labkit.testing import Program, trial
 
 SOURCE = "Ghemawat et al. 2003, section 2.7.2"
 A, B, C = encode_record(700, b"A"), encode_record(2, b"B"), encode_record(0, b"C")

@@ -9,9 +9,8 @@ from given_c_api import GFS_MASTER, REPLICATION_GOAL
 from given_c_master import gfs_nodes
 
 from checks.progress import within_limit
-from labkit import Link, Requirement, Simulation, System, checks, expect, scenarios
-from labkit.nodes.program import Program
-from labkit.runs.simulator.nemesis import calm
+from labkit import Link, Requirement, Simulation, System, calm, checks, expect, scenarios
+from labkit.testing import Program
 
 SERVERS = ("cs1", "cs2", "cs3", "cs4")
 CLIENTS = ("c1", "c2", "c3")

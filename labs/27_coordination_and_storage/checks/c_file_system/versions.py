@@ -11,8 +11,7 @@ from given_c_probes import CalledGrantLease, CallIsCurrent, CallPrepareLease
 
 from checks.c_file_system.crashes import deliver
 from labkit import Requirement, checks, expect, node_harness, seeded_random
-from labkit.judging.verdict import trial
-from labkit.nodes.program import Program
+from labkit.testing import Program, trial
 
 SOURCE = "Ghemawat et al. 2003, section 4.5"
 SERVERS = ("cs1", "cs2", "cs3", "cs4")

@@ -19,8 +19,7 @@ from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.notebook_file import read_notebook
-from labkit.notebook.study.guesses import REWORDED_FILE, reworded
-from labkit.notebook.study.predictions import saved_guess
+from labkit.notebook.study.guesses import REWORDED_FILE, read_guess, reworded
 from tests.testkit.released_data import RELEASED, unpack
 from tests.testkit.tiny import copy_course
 
@@ -40,7 +39,7 @@ def test_a_guess_survives_rewording_and_reordering(lab: Lab) -> None:
     predict("1.1", "Which value?", OPTIONS, key="read").keep("a stale value")
     again = predict("1.2", "What is read?", {"stale": "old data", "fresh": "new data"}, key="read")
     assert repr(again) == "What is read?\noptions: old data, new data\nyour guess: old data"
-    assert saved_guess("01", "read") == "stale"
+    assert read_guess(load_lab("01"), "read") == "stale"
     assert "no guess yet" in repr(predict("1.2", "What is read?", ["this", "that"], key="read"))
 
 
@@ -53,7 +52,7 @@ def test_a_guess_saved_under_the_old_wording_is_migrated(lab: Lab) -> None:
     asked = predict("1.1", "Which value?", OPTIONS, key="read")
     assert repr(asked).endswith("your guess: a stale value")
     asked.keep("the latest value")
-    assert saved_guess("01", "read") == "fresh"
+    assert read_guess(load_lab("01"), "read") == "fresh"
     assert predict("1.1", "What does the till get?").before == "an old price"
 
 

@@ -1,13 +1,11 @@
-"""Nemeses, Byzantine nodes and recovery: every kind of fault occurs, is counted, and ends."""
+"""Nemeses and recovery: every kind of fault occurs, is counted, and ends."""
 
 from __future__ import annotations
 
 import pytest
-from bugs.bank import GOSSIP, PAXOS, RAFT, RPC, TWO_PHASE
+from bugs.bank import GOSSIP, RAFT, TWO_PHASE
 
-from labkit import Node, Simulation, System, message
-from labkit.nodes.program import LocalProgram
-from labkit.runs.byzantine import Byzantine
+from labkit import Node, Simulation, System
 from labkit.runs.simulator.nemesis import (
     KINDS,
     LINKS,
@@ -121,44 +119,6 @@ def test_a_failure_to_recover_is_detected_in_virtual_time():
     assert run.now_ms == 110.0 or run.now_ms == 10.0 + 100
 
 
-# -- Byzantine nodes --------------------------------------------------------------------------
-
-
-def lying(protocol, behaviours, seed=1, until_ms=1_500):
-    run = Simulation(Byzantine(protocol.program(), behaviours), protocol.system, seed=seed)
-    return run.run(until_ms)
-
-
-@pytest.mark.parametrize("behaviour", ["silent", "lying", "equivocating", "replaying"])
-def test_each_byzantine_behaviour_is_counted_under_its_own_name_only(behaviour):
-    run = lying(PAXOS, {"n1": behaviour})
-    assert run.faults[f"byzantine: {behaviour}"] > 0
-    assert not {name for name in run.faults if "byzantine" in name} - {f"byzantine: {behaviour}"}
-
-
-def test_a_silent_minority_is_tolerated_and_a_silent_majority_blocks_progress():
-    assert all(op.outcome == "ok" for op in lying(PAXOS, {"n1": "silent", "n2": "silent"}).history)
-    assert not any(
-        op.outcome == "ok" for op in lying(PAXOS, dict.fromkeys(("n1", "n2", "n3"), "silent")).history
-    )
-
-
-def test_equivocation_breaks_a_protocol_that_tolerates_only_crashes():
-    found = [lying(RAFT, {"n1": "equivocating"}, seed).violation for seed in range(12)]
-    assert any(found)
-
-
-def test_replayed_messages_are_harmless_with_at_most_once_execution():
-    run = lying(RPC, {"server": "replaying"})
-    assert run.violation is None
-    assert max(op.result for op in run.history) == len(run.history)
-
-
-def test_an_unknown_behaviour_is_rejected():
-    with pytest.raises(ValueError, match="unknown behaviour 'rude'"):
-        Byzantine(RPC.program(), {"server": "rude"})
-
-
 def test_gossip_and_two_phase_commit_recover_from_a_swarm():
     for protocol in (GOSSIP, TWO_PHASE):
         run = Simulation(protocol.program(), protocol.system, seed=3)
@@ -166,13 +126,3 @@ def test_gossip_and_two_phase_commit_recover_from_a_swarm():
         run.run(500)
         liveness = protocol.more["liveness"]
         assert recovers(run, lambda run=run, goal=liveness.goal: goal(run), liveness.within_ms)
-
-
-@message
-class Note:
-    text: str
-
-
-def test_a_byzantine_program_keeps_its_message_classes():
-    program = Byzantine(LocalProgram({"Note": Note}), {})
-    assert program.classes == {"Note": Note}

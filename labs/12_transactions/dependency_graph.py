@@ -10,10 +10,25 @@ import math
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
-from labkit.figures.display import Figure
-from labkit.figures.svg import HALO, arrow_head, circle, heading, line, path, picture, text_at
-from labkit.figures.theme import DASHES, FAINT, INK, NODE_COLOURS, PAPER, VIOLATION, clip
-from labkit.state.text import cut
+from labkit.figures import (
+    DASHES,
+    FAINT,
+    HALO,
+    INK,
+    NODE_COLOURS,
+    PAPER,
+    VIOLATION,
+    Figure,
+    arrow_head,
+    circle,
+    clip,
+    heading,
+    line,
+    path,
+    picture,
+    text_at,
+)
+from labkit.testing import cut
 
 WIDTH = 600
 ELLIPSE_RADIUS = 120

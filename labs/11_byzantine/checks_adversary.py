@@ -12,12 +12,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, cast
 
-from labkit.nodes.events import Effect
-from labkit.nodes.handle import Handle
-from labkit.nodes.message import NodeId
-from labkit.nodes.program import Program
-from labkit.runs.network import corrupted
-from labkit.runs.random_stream import Stream
+from labkit import NodeId
+from labkit.testing import Effect, Handle, Program, Stream, corrupted
 
 TAMPER_RATE = 0.5
 """The probability that a Byzantine node tampers with a send."""

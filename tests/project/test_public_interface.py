@@ -1,0 +1,112 @@
+"""Labs, notebooks, the skeleton and the manual use only the four public modules of the kit."""
+
+import json
+import re
+from functools import cache
+from importlib import import_module
+from pathlib import Path
+
+import pytest
+
+import labkit
+from grading.authoring.reference import PUBLIC_MODULES
+
+ROOT = Path(__file__).parents[2]
+FROM_IMPORT = re.compile(r"\bfrom (labkit[\w.]*) import (\([^)]*\)|[\w ,*]+)")
+DOTTED_PATH = re.compile(r"(?<![\w./-])labkit(?:\.[A-Za-z_]\w*)+")
+FILE_NAME = re.compile(r"labkit\.(json|py|service)")
+PLACES = {
+    "labs": ["labs/**/*.py", "labs/**/*.md", "labs/*/hints.json"],
+    "notebooks": ["labs/*/*.ipynb"],
+    "recordings": ["labs/*/recorded/**/*.json"],
+    "sources": ["grading/[0-9]*/**/*.py"],
+    "skeleton": ["grading/skeleton/*.txt"],
+    "manual": ["README.md", "docs/*.md"],
+}
+ABOUT_INTERNALS = {"docs/upgrading.md", "docs/jupyter.md", "docs/hub.md"}
+"""These pages name the old import paths, and the modules that Jupyter's settings refer to."""
+
+
+def internal_uses(text):
+    """Yield each dotted path in `text` that leads to something other than a public name."""
+    paths = [
+        f"{module}.{alias.split()[0]}"
+        for module, names in FROM_IMPORT.findall(re.sub(r"  # .*", "", text))
+        for alias in names.strip("()").split(",")
+        if alias.strip(" \n*")
+    ]
+    paths += [path for path in DOTTED_PATH.findall(text) if not FILE_NAME.fullmatch(path)]
+    yield from (path for path in dict.fromkeys(paths) if not is_public(path))
+
+
+def is_public(path):
+    module, _, name = path.rpartition(".")
+    if path in PUBLIC_MODULES:
+        return True
+    if module in PUBLIC_MODULES:
+        return name in import_module(module).__all__
+    is_submodule = (ROOT / module.replace(".", "/")).with_suffix(".py").exists()
+    return not is_submodule and is_public(module)  # a member of a public class, such as labkit.System.of
+
+
+def strings_in(value):
+    if isinstance(value, dict):
+        value = ["".join(value["source"])] if "cell_type" in value else list(value.values())
+    if isinstance(value, list):
+        return [text for item in value for text in strings_in(item)]
+    return [value] if isinstance(value, str) else []
+
+
+@cache
+def texts_in(place):
+    texts = {}
+    for path in sorted(path for pattern in PLACES[place] for path in ROOT.glob(pattern)):
+        text = path.read_text(encoding="utf-8")
+        if path.suffix in (".json", ".ipynb") and "labkit" in text:
+            text = "\n".join(one for one in strings_in(json.loads(text)) if "labkit" in one)
+        texts[path.relative_to(ROOT).as_posix()] = text
+    return texts
+
+
+@pytest.mark.parametrize(
+    ("source", "found"),
+    [
+        ("from labkit import (\n    Node,  # a comment (or two)\n    check as c,\n)", []),
+        ("from labkit.figures import charts\nimport labkit.testing\nlabkit.System.of(3)", []),
+        ("from labkit import runs", ["labkit.runs"]),
+        ("from labkit.figures import svg", ["labkit.figures.svg"]),
+        ("from labkit.testing import (\n    Trace,\n    Trial,\n)", ["labkit.testing.Trial"]),
+        ("import labkit.consistency.models", ["labkit.consistency.models"]),
+        ("from labkit.figures.charts import sweep", ["labkit.figures.charts.sweep"]),
+        ("from labkit.consistency.staleness import staleness", ["labkit.consistency.staleness.staleness"]),
+        ("import_module('labkit.runs.network')", ["labkit.runs.network"]),
+    ],
+)
+def test_an_internal_name_is_found_in_every_form(source, found):
+    assert list(internal_uses(source)) == found
+
+
+@pytest.mark.parametrize("place", PLACES)
+def test_only_public_names_are_used(place):
+    texts = texts_in(place)
+    assert any("from labkit" in text for text in texts.values())
+    found = {name: list(internal_uses(text)) for name, text in texts.items() if name not in ABOUT_INTERNALS}
+    assert {name: paths for name, paths in found.items() if paths} == {}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("module", PUBLIC_MODULES)
+def test_every_public_name_can_be_imported(module):
+    namespace = {}
+    exec(f"from {module} import *", namespace)
+    assert namespace.keys() - {"__builtins__"} == set(import_module(module).__all__)
+
+
+def test_labkit_testing_has_only_names_that_a_lab_imports():
+    texts = [text for place in ("labs", "sources") for text in texts_in(place).values()]
+    imports = [names for text in texts for module, names in FROM_IMPORT.findall(text) if "testing" in module]
+    assert set(import_module("labkit.testing").__all__) - set(re.findall(r"\w+", " ".join(imports))) == set()
+
+
+def test_a_students_test_needs_only_labkit():
+    assert {"Nemesis", "calm", "reads_and_writes", "writes", "GoalMissed", "expect"} <= set(labkit.__all__)
