@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
+from functools import lru_cache
 from typing import NamedTuple
 
 RENAMED = {
@@ -39,11 +40,26 @@ RENAMED = {
     "labkit.runs.nemesis": "labkit.runs.simulator.nemesis",
     "labkit.runs.search": "labkit.runs.model_checker.search",
     "labkit.runs.simulation": "labkit.runs.simulator.simulation",
+    # The labs' given code imported these, and every recording has a copy of it.
+    "labkit.message.canonical": "labkit.nodes.message.canonical",
+    "labkit.message.encode": "labkit.nodes.message.encode",
+    "labkit.program": "labkit.nodes.program",
+    "labkit.shrink": "labkit.shrinking.shrink",
+    "labkit.states": "labkit.runs.model_checker.states",
+    "labkit.world": "labkit.runs.schedules.world",
+    "labkit.nodes.background": "labkit.reports.background",
+    "labkit.nodes.formatting.brief": "labkit.state.text.styles.brief",
+    "labkit.nodes.instrumentation": "labkit.nodes.capture.instrumentation",
+    "labkit.nodes.telling.brief": "labkit.state.text.styles.brief",
+    "labkit.runs.shrink": "labkit.shrinking.shrink",
+    "labkit.runs.states": "labkit.runs.model_checker.states",
+    "labkit.runs.world": "labkit.runs.schedules.world",
 }
 """The current dotted name of each module or function that learners may have copied into their own code.
 
-It covers the imports that a released notebook showed, and those that a learner needed to write tests like the
-labs' checks. A current name must never be an old one.
+It covers the imports that a released notebook showed, those that a learner needed to write tests like the
+labs' checks, and those that run when a recording's given code is loaded. A current name must never be an old
+one.
 """
 STAR_IMPORTED = ("all_orders", "by_hand", "dice", "questions")
 """The old names that ``from labkit import *`` defined."""
@@ -89,9 +105,12 @@ def with_current_imports(source: str, renamed: Mapping[str, str] = RENAMED) -> s
     edits = [
         edit for found in _IMPORT_OR_DOTTED_NAME.finditer(code) for edit in _edits(found, source, renamed)
     ]
-    for start, end, text in sorted(edits, reverse=True):
-        source = source[:start] + text + source[end:]
-    return source
+    pieces = []
+    position = 0
+    for start, end, text in sorted(edits):
+        pieces += [source[position:start], text]
+        position = end
+    return "".join([*pieces, source[position:]])
 
 
 def _blanked(text: str) -> str:
@@ -101,9 +120,8 @@ def _blanked(text: str) -> str:
 
 def _current(dotted: str, renamed: Mapping[str, str]) -> str:
     """Replace the longest prefix of a dotted name that has been renamed."""
-    prefix = dotted
-    while prefix and prefix not in renamed:
-        prefix = prefix.rpartition(".")[0]
+    prefixes = [old for old in renamed if dotted == old or dotted.startswith(f"{old}.")]
+    prefix = max(prefixes, key=len, default="")
     return renamed[prefix] + dotted.removeprefix(prefix) if prefix else dotted
 
 
@@ -127,14 +145,18 @@ def _star_import_edits(statement: re.Match[str], renamed: Mapping[str, str]) -> 
     yield _Edit(*statement.span("module"), _current(statement["module"], renamed))
     if statement["module"] != "labkit":
         return
-    code = statement.string
     entries = [
         f"{renamed[f'labkit.{old}'].removeprefix('labkit.')} as {old}"
-        for old in STAR_IMPORTED
-        if re.search(rf"(?<![\w.]){old}\(", code) and not re.search(rf"\b(?:def|as)\s+{old}\b", code)
+        for old in _called_but_undefined(statement.string)
     ]
     if entries:
         yield _Edit(statement.end(), statement.end(), f"; from labkit import {', '.join(entries)}")
+
+
+@lru_cache(maxsize=1)
+def _called_but_undefined(code: str) -> list[str]:
+    called = [old for old in STAR_IMPORTED if re.search(rf"(?<![\w.]){old}\(", code)]
+    return [old for old in called if not re.search(rf"\b(?:def|as)\s+{old}\b", code)]
 
 
 def _from_import_edits(statement: re.Match[str], source: str, renamed: Mapping[str, str]) -> Iterator[_Edit]:

@@ -36,6 +36,7 @@ from labkit.command.update.notes import lab_of_notes, notes_for
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import HANDOUT, lab_folders
 from labkit.notebook.course.lab_files import files_of
+from labkit.notebook.course.minimum_kit import missing_import
 from labkit.notebook.course.prerequisites import read_listing
 from labkit.notebook.program.answers import earlier_labs
 from labkit.notebook.program.earlier_cells import used_answers
@@ -92,6 +93,7 @@ def hand_out(
         yield f"Left out {name}: {reason}.".encode(errors="replace").decode()  # names may be invalid UTF-8
 
     _require_no_secrets(folder, chosen_labs, files)
+    _require_current_imports(folder, chosen_labs)
     plan = HandoutPlan(chosen_labs, solved, files, hints, adaptation)
     yield from write_handout(root, folder, plan, replace=replace)
     yield from handout_settings.summary_lines(chosen_labs, adaptation, scales)
@@ -219,6 +221,19 @@ def _require_no_secrets(folder: Path, labs: Mapping[str, CourseLab], files: Mapp
     if secrets:
         error_class = HandoutConflict if lab_folders(folder) else CourseError  # as in ``require_solvable``
         raise error_class("\n".join([*secrets, ADVICE, "Nothing was changed. Correct this, and run build."]))
+
+
+def _require_current_imports(folder: Path, labs: Mapping[str, CourseLab]) -> None:
+    """Raise CourseError if a lab, such as the instructor's own, imports something that this kit lacks."""
+    for lab in labs.values():
+        if missing := missing_import(lab.lab.folder):
+            error_class = (
+                HandoutConflict if lab_folders(folder) else CourseError
+            )  # as in ``require_solvable``
+            raise error_class(
+                f"In lab {lab.id}, {missing}, which this labkit does not have. Nothing was changed. "
+                "Correct the lab's imports (docs/upgrading.md lists the renames), and run build."
+            )
 
 
 # -- Finding the answers and earlier labs that the labs need ---------------------------------------

@@ -285,15 +285,15 @@ def _without_omitted_labs(
 ) -> list[str]:
     """Filter out the files of the labs that the handout omits, so that the learner keeps those labs.
 
-    If such a lab is updated from the installed course, only its obsolete modules are removed.
+    If such a lab is updated from the installed course, it loses its obsolete files too, but
+    keeps any released solutions.
     """
     handout_labs = _lab_ids(handout)
     omitted_labs = _lab_ids(folder) - handout_labs
-    copied_labs = set(map(lab_of, sources))
-    updated = [
-        name
-        for name in names
-        if lab_of(name) in {*handout_labs, _NO_LAB} or (lab_of(name) in copied_labs and name.endswith(".py"))
+    repaired_labs = set(map(lab_of, sources)) - {*handout_labs, _NO_LAB}
+    updated = [name for name in names if lab_of(name) in {*handout_labs, _NO_LAB}]
+    updated += [
+        name for name in names if lab_of(name) in repaired_labs and not name.endswith("/answers.json")
     ]
     # A lab's notes, such as "labs/notes/09_raft.md", are outside its folder, so they need their own test.
     return [name for name in updated if lab_of_notes(name) not in omitted_labs]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import io
 import pkgutil
+import time
 import tokenize
 from random import Random
 
@@ -78,6 +79,14 @@ def test_a_section_runs_with_an_old_import():
     namespace = {}
     exec(Section("cell", OLD).source, namespace)
     assert namespace["dice"] is labkit.seeded_random
+
+
+@pytest.mark.parametrize("piece", ["from labkit import *\n", f"{OLD}\n", ".dice", "import (", "'\\"])
+def test_a_huge_submission_is_migrated_in_linear_time(piece):
+    source = f"{OLD}\nlabkit" + piece * 20_000
+    start = time.process_time()
+    assert with_current_imports(source).startswith(NEW)
+    assert time.process_time() - start < 3
 
 
 IMPORTABLE = {

@@ -76,6 +76,7 @@ def test_changes_from_the_same_source_are_listed_once(instructor, root):
         f"  changed {CHECKS}",
         "  added   labs/new.md",
         "  removed labs/old.md",
+        f"Students need labkit {INTERFACE_VERSION} or newer.",
         "Lab 90 has 6 points.",
     ]
     Path("course.toml").write_text('[handout]\nwithhold_hints = "all"')
@@ -196,6 +197,13 @@ def test_an_old_lab_that_the_course_lacks_is_not_declared_as_new(instructor):
     shutil.rmtree(HANDOUT / "labs/40_own")
     instructor.run("handout", HANDOUT)
     assert minimum_kit(HANDOUT) == INTERFACE_VERSION
+
+
+def test_a_lab_with_an_old_import_is_not_handed_out(instructor, root):
+    write_files(root, {DECLARATION: f'all = "{INTERFACE_VERSION}"'})
+    append(root / CHECKS, "from labkit import by_hand\n")
+    assert "checks.py imports labkit.by_hand" in instructor.run("handout", HANDOUT, status=2)
+    assert not HANDOUT.exists()
 
 
 @pytest.mark.slow

@@ -147,9 +147,9 @@ def test_an_old_lab_that_no_update_replaces_is_refused_alone():
 
 @pytest.mark.parametrize("killed_at", [0, 2, 3])
 def test_a_partial_handout_also_updates_the_other_old_labs(killed_at, course):
-    write_files(course, {"labs/91_other/given.py": "import labkit\n", "labs/91_other/dropped.py": ""})
+    write_files(course, {"labs/91_other/given.py": "import labkit\n", "labs/91_other/dropped.json": ""})
     copy_as_old(course)
-    (course / "labs/91_other/dropped.py").unlink()
+    (course / "labs/91_other/dropped.json").unlink()
     write_files(MINE, {"labs/91_other/mine.py": "from labkit import dice"})
     if killed_at:
         with killed_at_write(killed_at), pytest.raises(Killed):
