@@ -11,13 +11,14 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
 from labkit.cluster.invariants import check_invariants
 from labkit.cluster.merge import ClientEvent, history_of
 from labkit.loading.bundle import Bundle
+from labkit.loading.renamed import with_current_imports
 from labkit.nodes import stops
 from labkit.nodes.facts import FactBook, Violation
 from labkit.nodes.history import History
@@ -106,7 +107,7 @@ def load_recording(
     reports no violation that depends on them.
     """
     document = json.loads(Path(path).read_text(encoding="utf-8"))
-    bundle = Bundle.from_encoded(document["bundle"])
+    bundle = _with_migrated_given_code(Bundle.from_encoded(document["bundle"]))
     if classes is None:
         classes = {**(others or {}), **LocalProgram(bundle.load().namespace).classes}
     system = System.from_encoded(document["system"], classes)
@@ -130,6 +131,12 @@ def load_recording(
         document["lag_ms"],
         snapshots=document.get("snapshots", []),
     )
+
+
+def _with_migrated_given_code(bundle: Bundle) -> Bundle:
+    """Migrate the old imports in the given code of `bundle` and its bases. ``Section`` migrates the rest."""
+    bases = tuple((lab, _with_migrated_given_code(base)) for lab, base in bundle.bases)
+    return replace(bundle, given=with_current_imports(bundle.given), bases=bases)
 
 
 def _encode_client_event(event: ClientEvent) -> list[Any]:
