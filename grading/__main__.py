@@ -21,17 +21,12 @@ if __name__ == "__main__":  # ``command`` imports this module again, once it han
 from grading.authoring import project_command
 from grading.authoring.answers import AnswersError
 from grading.authoring.attempt import as_json, as_line, try_answers
-from grading.authoring.build import build
-from grading.authoring.build import record_clusters as record
-from grading.authoring.build import stale_files as stale
-from grading.authoring.build import verify_notebooks as both_ways
+from grading.authoring.build import build, record_clusters, stale_files, verify_notebooks
 from grading.authoring.conflicts import require_no_conflicts
 from grading.authoring.counts import write_counts
 from grading.authoring.course_map import write_map
 from grading.authoring.dependencies import import_warnings
-from grading.authoring.kill_matrix import find_kills as kills
-from grading.authoring.kill_matrix import format_matrix as matrix
-from grading.authoring.kill_matrix import late_kill_warnings as late
+from grading.authoring.kill_matrix import find_kills, format_matrix, late_kill_warnings
 from grading.authoring.mutants import survivors
 from grading.authoring.new import write_skeleton
 from grading.authoring.programs import is_project, open_project, open_unbuilt
@@ -39,7 +34,7 @@ from grading.authoring.project_command import BUDGET_HELP, LAB_HELP
 from grading.authoring.project_soak import SEEDS, soak_project, soak_variants
 from grading.authoring.reference import reference
 from grading.authoring.revisions import declarations
-from grading.authoring.soak import soak_and_print as soaked
+from grading.authoring.soak import soak_and_print
 from grading.authoring.validation import require_valid_sources
 from grading.classroom.configuration.settings import configured_roster
 from grading.classroom.reference_grade import verify_reference
@@ -135,10 +130,10 @@ def _build_lab(
     notebook = _notebook(lab, target) if _is_notebook(target) else ""
     for warning in import_warnings(lab):
         print(warning, file=sys.stderr)
-    problems = list(record(lab)) if args.record else []
+    problems = list(record_clusters(lab)) if args.record else []
     if args.check:
-        problems += stale(lab)  # generated files that are out of date
-        problems += both_ways(lab, notebook)  # runs with and without the solutions
+        problems += stale_files(lab)  # generated files that are out of date
+        problems += verify_notebooks(lab, notebook)  # runs with and without the solutions
         if not notebook:
             problems += verify_reference(lab)
         return problems
@@ -216,9 +211,9 @@ def _matrix(args: argparse.Namespace) -> int:
     """Show which check rejects which wrong answer."""
     lab = open_lab(args.lab, args.root)
     _require_exercises(lab, args.exercises)
-    rejections = kills(lab, args.budget, args.exercises)
-    table = matrix(lab, rejections, args.exercises)
-    checks_needing_several_runs = late(lab, rejections)
+    rejections = find_kills(lab, args.budget, args.exercises)
+    table = format_matrix(lab, rejections, args.exercises)
+    checks_needing_several_runs = late_kill_warnings(lab, rejections)
     print("\n".join([table, *checks_needing_several_runs]))
     return 0
 
@@ -262,7 +257,7 @@ def _soak(args: argparse.Namespace) -> int:
     if args.milestone:
         raise CourseError(f"--milestone is only for projects, and lab {lab.id} is not one")
     seeds = LAB_SEEDS if args.seeds is None else args.seeds
-    failures = soaked(lab, seeds, args.budget or "soak")
+    failures = soak_and_print(lab, seeds, args.budget or "soak")
     failures += soak_variants(lab, seeds, args.budget or "public")
     return 1 if failures else 0
 

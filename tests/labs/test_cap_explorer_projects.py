@@ -26,7 +26,7 @@ def test_a_store_with_its_own_bundle_runs_that_bundle_on_ray(monkeypatch):
         started.append(program)
         raise ClusterError("no processes in this test")
 
-    monkeypatch.setattr("labkit.cluster.Cluster", record)
+    monkeypatch.setattr("labkit.Cluster", record)
     monkeypatch.setattr(load("deployment"), "find_spec", lambda name: True)
     names = bundle.load().namespace
     nodes = dict.fromkeys(explorer.REGIONS, names["Server"])

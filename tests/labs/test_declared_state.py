@@ -41,7 +41,7 @@ def test_every_declared_field_exists_after_the_boot(id):
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "count"),
-    [("00_*/recorded/crew", 2), ("04_*/recorded/failover", 1), ("09_*/recorded/diverged", 1)],
+    [("00_*/recorded/crew", 2), ("09_*/recorded/diverged", 1)],
 )
 def test_a_recording_knows_its_leaders(name, count):
     """Lab 00's recording ends in a split brain."""

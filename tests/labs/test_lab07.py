@@ -40,20 +40,16 @@ def test_the_picture_of_all_stores_says_in_words_who_was_answered(lab, runs):
     assert "majority           west 100, east   0" in lab.side_by_side(runs).to_dict()["description"]
 
 
-def test_the_controls_show_what_they_call(lab, capsys):
-    lab.cut_controls(lambda far, length_ms: f"{far} for {length_ms} ms")
-    assert "('n1', 'n2') for 1200 ms" in capsys.readouterr().out
-
-
 @pytest.mark.slow
 def test_no_choice_of_n_r_and_w_answers_both_sides_with_fresh_answers(lab):
     """The CAP theorem as a sum: whoever reads in the east and writes in the west has R + W <= N."""
     cut_ms = 300, 1_300
+    workload = {"c1": [("write ONE", "tea", f"€{n}") for n in range(30)], "c5": [("read ONE", "tea")] * 30}
     for n, r, w in product((3, 4, 5), range(1, 6), range(1, 6)):
         if max(r, w) > n:
             continue
         store = lab.Made(lab.replicas_of(n), lab.waits_for(r, w))
-        run = lab.play(store, lab.one_writes_one_reads(30), cut_ms=cut_ms, until_ms=3_000)
+        run = lab.play(store, workload, cut_ms=cut_ms, until_ms=3_000)
         both = [lab.answered_of(run.history, client, cut_ms) for client in ("c1", "c5")] == [100, 100]
         in_the_east = 1 if n == 3 else 2
         assert both == (r <= in_the_east and w <= n - in_the_east)

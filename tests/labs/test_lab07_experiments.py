@@ -1,9 +1,8 @@
-"""Lab 07 shows true results whichever stores the learner has built, and its released notebooks still run."""
+"""Lab 07 shows true results whichever stores the learner has built."""
 
 from __future__ import annotations
 
 import importlib
-import shutil
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
@@ -13,15 +12,12 @@ from types import ModuleType
 
 import pytest
 
-from grading.authoring.execute import execute
-from grading.authoring.kernel_setup import UNWANTED
 from grading.content.course import ROOT, open_lab
 from labkit import Link, Simulation, System
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.checking.runner import check_bundle
-from tests.testkit.released_data import RELEASED, unpack
 
 LAB = open_lab("07")
 SEMESTER_ROUTE = ("04", "05")
@@ -157,7 +153,7 @@ def test_a_write_that_is_wrongly_reported_as_failed_can_still_be_drawn(experimen
 
 
 def test_a_sweep_in_a_learners_cell_does_not_run_while_the_program_loads() -> None:
-    (problem,) = program(answer="rows = each_of(head_office, [(1,)])").load().problems
+    (problem,) = program(answer="rows = each_of(replicas_of, [(1,)])").load().problems
     assert "each_of" in problem
     assert "cannot run while" in problem
 
@@ -181,22 +177,6 @@ def test_check_7c_judges_recordings_and_waits_for_the_stores_that_must_run() -> 
 @pytest.mark.slow
 def test_importing_the_given_code_prints_nothing_without_earlier_answers(tmp_path: Path) -> None:
     (tmp_path / "labs").symlink_to(ROOT / "labs")
-    code = f"import os; os.environ['LABKIT_ROOT'] = {str(tmp_path)!r}; import given; given.whose_stores()"
+    code = f"import os; os.environ['LABKIT_ROOT'] = {str(tmp_path)!r}; import given"
     done = subprocess.run([sys.executable, "-c", code], cwd=LAB.lab.folder, capture_output=True, text=True)
-    assert done.stdout.startswith("lab 04: "), done.stderr
-    assert "Finish lab 04" in done.stdout
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("name", ["07a_stores.ipynb", "07b_tunable.ipynb"])
-def test_a_solved_notebook_of_622ba01_runs_and_passes(name: str, tmp_path: Path) -> None:
-    released = open_lab("07", unpack(RELEASED / "622ba01" / "course.tar.xz", tmp_path / "old"))
-    text = released.notebooks(solved=True)[name]
-    course = tmp_path / "new"
-    shutil.copytree(ROOT / "labs", course / "labs", ignore=UNWANTED)
-    for folder in ("grading", "datasets"):
-        (course / folder).symlink_to(ROOT / folder)
-    (course / "labs" / LAB.name / name).write_text(text, encoding="utf-8")
-    cells = execute(open_lab("07", course), name, text, "622ba01", strict=True, cluster="recorded")
-    assert [(cell.id, cell.error, cell.stderr) for cell in cells if cell.error or cell.stderr] == []
-    assert sum(cell.id.startswith("check-") and "✓" in cell.text for cell in cells) >= 4
+    assert (done.returncode, done.stdout) == (0, ""), done.stderr

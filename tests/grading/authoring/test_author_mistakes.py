@@ -257,7 +257,7 @@ def test_untracked_notes_and_released_solutions_are_not_leaks(course):
         (HIDDEN, "for n in (1, 2):" + indent(PASSING_CHECK.format("each"), "    "), "the check each at", 9),
         (HIDDEN, '@checks("90.1", "sums", points=1)' + PASSING_CHECK.format("both"), "the check both at", 6),
         (CHECKS, "again = doubles", "two checks are named doubles", 6),
-        ("grading/90_tiny/hidden_old.py", None, "90_tiny/hidden_old.py:13", 6),
+        ("grading/90_tiny/hidden_old.py", None, "90_tiny/hidden_old.py:14", 6),
         ("grading/90_tiny/a_sums/hidden.py", None, "replaces a_sums/hidden.py", 6),
     ],
 )
@@ -411,7 +411,7 @@ def test_build_check_accepts_a_check_without_points_that_fails_on_purpose(course
 
 
 def test_build_check_grades_only_a_whole_lab_and_only_in_a_sandbox(course, monkeypatch):
-    monkeypatch.setattr("grading.__main__.both_ways", lambda _lab, _only: [])
+    monkeypatch.setattr("grading.__main__.verify_notebooks", lambda _lab, _only: [])
     monkeypatch.setattr(sandbox, "lacking", lambda: "bubblewrap is not installed")
     course.edit(SOURCE, "", "# %% part=sums\n")
     course.run("build")

@@ -14,7 +14,7 @@ from grading.oral.changes.bank import read_bank
 from grading.oral.changes.candidates import candidates_in
 from grading.oral.changes.harm import DUPLICATE, LOST_WRITE
 from grading.oral.changes.runs import EventBudget
-from grading.oral.preparation import run_search as prepared_by
+from grading.oral.preparation import run_search
 from grading.oral.sheets import sheet_paths, write_sheets
 from grading.untrusted import sandbox
 from grading.untrusted.judge import judging
@@ -132,7 +132,7 @@ def test_a_checks_remarks_about_the_cause_are_not_printed(judge, monkeypatch, tm
     result.found = [replace(finding, failure=replace(finding.failure, outcome=outcome))]
     monkeypatch.setattr(result, "run", lambda: None)
     paths = sheet_paths(tmp_path, "ada")
-    write_sheets(paths, "Ada", "Lab 92", prepared_by(result, ""), [])
+    write_sheets(paths, "Ada", "Lab 92", run_search(result, ""), [])
     assert "The check reports: n2 voted twice</p>" in paths[1].read_text(encoding="utf-8")
 
 
@@ -162,7 +162,7 @@ def question_for(monkeypatch, check_name, before, after, lab_id="25"):
         one = search.MutantSearch(
             judge, program, checks, lambda *_: "a", EventBudget(bank.budget), bank.synonyms, bank.clients
         )
-        (question,) = prepared_by(one, "")["changes"]
+        (question,) = run_search(one, "")["changes"]
     return lab, program, one.found[0], question
 
 

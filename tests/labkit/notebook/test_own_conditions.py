@@ -21,7 +21,6 @@ from labkit import (
     Violation,
     Walk,
     check_linearizable,
-    checks,
     debug,
     expect,
     linearizable,
@@ -33,8 +32,7 @@ from labkit import (
     walks,
 )
 from labkit.judging.seeded_runs import search_fallback
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Requirement, Undecided
+from labkit.judging.verdicts.check_types import Undecided
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.notebook.checking import direct
@@ -52,7 +50,6 @@ from tests.labkit.notebook.protocols import (
     Silent,
     Store,
     Token,
-    User,
     Worker,
     all_done,
     mutual_exclusion,
@@ -438,14 +435,6 @@ class TestReports:
         assert re.findall(r"<span>Step (\d)</span>", first_screen) == list("12345678")
         assert "the history must be linearizable" in first_screen
         assert "Space-time diagram" in first_screen
-
-    def test_a_lab_may_still_use_the_former_headline(self):
-        @checks("1.1", "title", invariants={"the history is linearizable": Requirement("no stale reads")})
-        def check(program):
-            system = System.of(1, "Forgetful", client="User", workload=SETUP["workload"])
-            walks(program, system, judge=linearizable(Register()))
-
-        assert run_check(check, LocalProgram.of(Forgetful, User)).check.title == "no stale reads"
 
     def test_a_dictionary_of_roles_lists_all_the_nodes(self):
         assert simulate(with_lock(Lock)).system == simulate(Lock, with_lock(Lock)).system

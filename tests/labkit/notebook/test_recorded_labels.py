@@ -16,5 +16,5 @@ def test_a_recorded_cluster_has_the_current_labels(monkeypatch):
     monkeypatch.chdir(Path(__file__).parents[3] / "labs" / "05_quorums")
     monkeypatch.setenv("LABKIT_CLUSTER", "recorded")
     monkeypatch.setitem(sys.modules, "given", SimpleNamespace(Query=Query))
-    arrows = spacetime(start_cluster(Node, recorded="register")).scene.arrows
+    arrows = spacetime(start_cluster(Node, recorded="handoff")).scene.arrows
     assert {arrow.label for arrow in arrows if arrow.type == "Query"} == {"a new label"}

@@ -90,7 +90,7 @@ def test_a_scenario_can_mark_a_missing_entry():
     found = failure(Usurper, lambda program, system: scenarios(program, system, play, runs=1))
     assert conflicts(found.replicas) == [("n2", "b"), ("n3", "(missing)")]
     (origin,) = found.replicas.origins
-    step = found.steps[found.position_of(origin.step) - 1]
+    (step,) = (one for place, one in enumerate(found.steps, start=1) if (one.number or place) == origin.step)
     assert (step.step.data, step.leaders_after) == ("take over", ("n1", "n2"))
 
 

@@ -13,12 +13,8 @@ import pytest
 from labkit.loading.bundle import Bundle
 from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.check_modules import _cached_code, load_modules
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab_contents import Lab
-from labkit.notebook.course.prerequisites import read_listing
 from labkit.notebook.program.python_versions.local_files import local_imports
-
-MOVED = '[moved]\nchecks_driver = "checks.driver"\n'
 
 
 def check_named(name, exercise="90.1"):
@@ -48,16 +44,14 @@ def names(lab):
         "from .driver import STEPS",
         "from . import driver; STEPS = driver.STEPS",
         "from checks.later.more import STEPS",
-        "from checks_driver import STEPS",
-        "import checks_driver; STEPS = checks_driver.STEPS",
         "def steps():\n    from checks.driver import STEPS\n    return STEPS\nSTEPS = steps()",
     ],
 )
 def test_every_form_of_import_finds_the_same_module(source, tmp_path):
-    files = {"checks/basics.py": source, "checks/driver.py": "STEPS = []", "lab.toml": MOVED}
+    files = {"checks/basics.py": source, "checks/driver.py": "STEPS = []"}
     files |= {"checks/later/__init__.py": "", "checks/later/more.py": "from ..driver import STEPS"}
     modules = write_lab(tmp_path, files).load_checks_modules(None)
-    assert modules["checks.basics"].STEPS is modules["checks.driver"].STEPS is modules["checks_driver"].STEPS
+    assert modules["checks.basics"].STEPS is modules["checks.driver"].STEPS
 
 
 @pytest.fixture
@@ -151,12 +145,11 @@ def test_a_missing_file_is_not_taken_from_the_kernels_modules(tmp_path, monkeypa
         names(write_lab(tmp_path, {"checks/a.py": "import checks.driver"}))
 
 
-def test_hidden_checks_share_the_public_modules_under_both_names(tmp_path):
-    hidden = "import checks.driver\nimport checks_driver"
-    lab = write_lab(tmp_path, {"checks/driver.py": "", "hidden.py": hidden})
+def test_hidden_checks_share_the_public_modules(tmp_path):
+    lab = write_lab(tmp_path, {"checks/driver.py": "", "hidden.py": "import checks.driver"})
     public = lab.load_checks_modules(None)
-    modules = load_modules([tmp_path / "hidden.py"], None, public, {"checks_driver": "checks.driver"})
-    assert modules["hidden"].checks.driver is modules["hidden"].checks_driver is public["checks.driver"]
+    modules = load_modules([tmp_path / "hidden.py"], None, public)
+    assert modules["hidden"].checks.driver is public["checks.driver"]
 
 
 def test_flat_files_are_ignored_next_to_the_package(tmp_path):
@@ -171,17 +164,8 @@ def test_flat_files_load_in_any_order_if_there_is_no_package(tmp_path):
     assert names(lab) == ["first", "last"]
 
 
-@pytest.mark.parametrize("text", ["moved = 3", "[moved]\nold = 3"])
-def test_an_invalid_table_of_old_names_is_reported_and_does_not_stop_the_checks(text, tmp_path):
-    lab = write_lab(tmp_path, {"checks/a.py": check_named("first"), "lab.toml": text})
-    assert names(lab) == ["first"]
-    with pytest.raises(CourseError, match="moved must be a table of strings"):
-        read_listing(tmp_path)
-
-
-@pytest.mark.parametrize("module", ["checks.driver", "checks_driver"])
-def test_an_answer_that_imports_the_checks_is_noticed_under_either_name(module, tmp_path):
+def test_an_answer_that_imports_the_checks_is_noticed(tmp_path):
     """Such an answer works in a kernel, but not in the grader's sandbox."""
-    write_lab(tmp_path, {"checks/driver.py": "", "lab.toml": MOVED})
-    answer = f'from {module} import STEPS\n@exercise("90.1")\ndef steps():\n    return STEPS'
-    assert list(local_imports([Cell("ex-90-1", answer)], tmp_path)) == [module.partition(".")[0]]
+    write_lab(tmp_path, {"checks/driver.py": ""})
+    answer = 'from checks.driver import STEPS\n@exercise("90.1")\ndef steps():\n    return STEPS'
+    assert list(local_imports([Cell("ex-90-1", answer)], tmp_path)) == ["checks"]

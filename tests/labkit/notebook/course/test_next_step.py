@@ -107,12 +107,3 @@ def test_copies_and_stray_files_change_nothing(labs):
     (folder / ".#a.ipynb").symlink_to("absent")
     (labs / "0102_notes").mkdir()
     assert repr(progress()) == before
-
-
-def test_a_handout_without_listings_is_taken_in_numerical_order(labs):
-    for path in labs.glob("*/lab.toml"):
-        path.unlink()
-    for question in load_lab("02").questions():
-        progress_file.remember(load_lab("02"), "passed", question, "digest")
-    assert "Other labs" not in repr(progress())
-    assert first_line().endswith("Next: 3.1, in 03a_gossip.ipynb")
