@@ -12,6 +12,7 @@ from typing import NamedTuple, TypedDict
 
 from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.examining.grade import answers_digest, work_of
+from grading.classroom.reading import fingerprints
 from grading.classroom.reading.submissions import Location, read_submission
 from grading.content.course import CourseLab, open_lab
 from grading.oral.change_question import ChangeQuestion, question_about
@@ -55,6 +56,8 @@ class Task:
     location: Location
     digest: str
     """Identifies the graded code."""
+    files_digest: str
+    """Identifies the graded files. Unlike `digest`, it survives a change of the lab's setup cell."""
     passed_checks: tuple[str, ...]
     problem: str
     """The message of the first public check that did not pass."""
@@ -105,7 +108,8 @@ class Preparer:
             return _without_checks(task)
 
         submission = read_submission(task.location, lab, self.settings.timezone)
-        if answers_digest(submission) != task.digest:
+        files_digest = fingerprints.of_files(task.location.folder, task.location.assignment)
+        if files_digest != task.files_digest and answers_digest(submission) != task.digest:
             raise CourseError("the submitted code differs from the code that was graded. Run grade again.")
         last_milestone = checks[-1].exercise
         program = work_of(submission, lab).program(last_milestone)

@@ -73,6 +73,7 @@ class TeamSheets:
         return Task(
             location=location,
             digest=record["digest"],
+            files_digest=record.get("files_digest", ""),
             passed_checks=passed,
             problem=next(problems, ""),
             cache_key=fingerprints.digest(inputs),
