@@ -6,9 +6,9 @@ from functools import cache
 
 import pytest
 
-from tests.project.released.folders import update_handout
+from tests.project.released.folders import NEWER, student_folder, update_handout
 from tests.testkit.released_data import RELEASED, copy_released, unpack
-from tests.testkit.updates import ROOT
+from tests.testkit.updates import ROOT, run_update
 
 FIRST = "8140140"
 
@@ -23,6 +23,18 @@ def released_course(release, tmp_path_factory):
 def updated_handout(release, tmp_path_factory):
     """The handout after an update without a ``course.toml``. Tests share the folder."""
     return _updated_handout(release, tmp_path_factory.mktemp)
+
+
+@pytest.fixture
+def updated_folder(release, updated_handout, tmp_path):
+    """A function that returns a student's course folder, after an update from the updated handout."""
+
+    def update(student):
+        folder = student_folder(release, student, tmp_path / student)
+        run_update(updated_handout, folder, NEWER)
+        return folder
+
+    return update
 
 
 @pytest.fixture

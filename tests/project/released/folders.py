@@ -5,12 +5,14 @@ from __future__ import annotations
 import re
 import shutil
 
+import nbformat
 import pytest
+from nbclient import NotebookClient
 
 from grading.__main__ import main as grader
 from labkit.__main__ import main as labkit
 from tests.testkit.released_data import RELEASED, unpack
-from tests.testkit.updates import cells, run_update, source
+from tests.testkit.updates import cells, source
 
 NEWER = "9999"
 PASSED = {
@@ -31,6 +33,16 @@ PASSED = {
         ("25", "bob"): "25.1 25.2 25.3 25.4 25.5",
     },
     "cc777ccb": {("24", "bob"): "24.1 24.2 24.3"},
+    "0e90a72a": {
+        ("01", "ada"): "1.1 1.2 1.3 1.4 1.5 1.6 1.7 1.8 1.9 1.A 1.D 1.R",
+        ("01", "bob"): "1.1 1.3 1.4",
+        ("08", "ada"): "8.1 8.2 8.3 8.4 8.5 8.S",
+        ("09", "ada"): "9.1 9.2 9.3 9.4 9.5 9.6 9.7 9.8 9.9 9.10 9.11 9.12 9.13 9.14 9.C 9.E 9.L 9.P 9.R",
+        ("10", "ada"): "10.1 10.2 10.3 10.4 10.5 10.6 10.7 10.8 10.R 10.S",
+        ("24", "bob"): "24.1 24.2 24.3 24.4",
+        ("29", "ada"): "29.1",
+        ("29", "bob"): "",
+    },
 }
 """The milestones and exercises that passed each release's public checks, by lab and student."""
 FILES = {
@@ -101,13 +113,6 @@ def update_handout(release, folder):
     return folder
 
 
-def update_from_current_handout(release, folder):
-    """Update the released handout with the current grader, and `folder` from it. Return the handout."""
-    handout = update_handout(release, folder.with_name("handout"))
-    run_update(handout, folder, NEWER)
-    return handout
-
-
 def lab_folder(course, lab):
     """Return a lab's folder in a course folder."""
     (folder,) = course.glob(f"labs/{lab}_*")
@@ -123,6 +128,13 @@ def notebooks(course, lab):
 
 def texts(notebook):
     return {cell["id"]: source(cell) for cell in cells(notebook)}
+
+
+def run_in_kernel(code, folder):
+    """Run each string of `code` as a cell of a notebook in `folder`. Return the cells, with their outputs."""
+    notebook = nbformat.v4.new_notebook(cells=[nbformat.v4.new_code_cell(text) for text in code])
+    NotebookClient(notebook, timeout=300, resources={"metadata": {"path": str(folder)}}).execute()
+    return notebook.cells
 
 
 def marks_of_check(arguments, capsys):

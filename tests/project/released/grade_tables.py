@@ -43,7 +43,7 @@ def summary_of(lab, student):
 def points(lab, student):
     """Return a submission's final score, and the points for each question of its lab."""
     row = summary_of(lab, student)
-    return {key: float(row[key]) for key in row if key == "score" or key.startswith(f"{lab}.")}
+    return {key: float(row[key]) for key in row if key == "score" or key.startswith(f"{int(lab)}.")}
 
 
 def result(lab, student):

@@ -5,42 +5,43 @@ The files are described in ``tests/data/released/README.md``.
 
 from __future__ import annotations
 
+import json
 import re
 import shutil
 from pathlib import Path
 
-import nbformat
 import pytest
-from nbclient import NotebookClient
 
 from labkit.__main__ import main as labkit
 from labkit.notebook.checking.runner import check_bundle
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.program import answers
 from labkit.notebook.program.check_history import awaited_by_pass, failed_check
-from labkit.notebook.study.predictions import saved_guess
+from labkit.notebook.study.guesses import read_guess
 from tests.project.released.folders import (
     ELECTIVE_EXERCISES,
     FILES,
+    NEWER,
     PASSED,
     lab_folder,
     marks_of_check,
     notebooks,
     releases,
+    run_in_kernel,
     student_folder,
     texts,
-    update_from_current_handout,
 )
 from tests.testkit.released_data import copy_released
-from tests.testkit.updates import ROOT, cells, source
+from tests.testkit.updates import ROOT, cells, editing, own_cell, run_update, source
 
 
 def passed_in(folder, lab, capsys):
-    """Run ``labkit check`` on a lab's notebooks, and return the ids whose checks all pass."""
+    """Run ``labkit check`` on a lab's notebooks with exercises, and return the ids whose checks all pass."""
     capsys.readouterr()
     for path in notebooks(folder, lab):
-        assert labkit(["check", "--budget", "small", str(path)]) in (0, 1)
-    marks = re.findall(rf"(?m)^([✓✗○?]) \w+ ({lab}\.\w+)", capsys.readouterr().out)
+        if any(id.startswith("ex-") for id in texts(path)):
+            assert labkit(["check", "--budget", "small", str(path)]) in (0, 1)
+    marks = re.findall(rf"(?m)^([✓✗○?]) \w+ ({int(lab)}\.\w+)", capsys.readouterr().out)
     return {id for _, id in marks} - {id for mark, id in marks if mark != "✓"}
 
 
@@ -129,8 +130,8 @@ def test_saved_answers_are_found(course, id, count):
     ("release", "student"),
     sorted({(release, student) for release in PASSED for _, student in PASSED[release]}),
 )
-def test_progress_is_read(release, student, tmp_path, monkeypatch):
-    monkeypatch.chdir(student_folder(release, student, tmp_path))
+def test_progress_is_read(release, student, updated_folder, monkeypatch):
+    monkeypatch.chdir(updated_folder(student))
     for (lab, name), passed in PASSED[release].items():
         if name == student:
             assert set(answers.kept(load_lab(lab))["passed"]) == set(passed.split())
@@ -139,42 +140,45 @@ def test_progress_is_read(release, student, tmp_path, monkeypatch):
 @releases("3aba0b96")
 @pytest.mark.slow
 @pytest.mark.parametrize("student", ["ada", "bob"])
-def test_answers_and_predictions_are_read(release, student, tmp_path, monkeypatch):
-    monkeypatch.chdir(student_folder(release, student, tmp_path))
+def test_answers_and_predictions_are_read(student, updated_folder, monkeypatch):
+    monkeypatch.chdir(updated_folder(student))
     assert answers.find(load_lab("27"), "27.2")[0] == answers.OWN
-    assert saved_guess("24", "unacknowledged") == "backup"
+    assert read_guess(load_lab("24"), "unacknowledged") == "backup"
+
+
+@releases("0e90a72a")
+@pytest.mark.slow
+def test_every_prediction_is_read(updated_folder):
+    folder = updated_folder("ada")
+    for id, count in (("08", 6), ("10", 12)):
+        saved = json.loads((folder / ".labkit" / "answers" / f"{id}.json").read_bytes())["predictions"]
+        assert len(saved) == count
+        assert {key: read_guess(load_lab(id, folder), key) for key in saved} == saved
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("release", "lab", "student"),
+    [(release, *one) for release in ("3aba0b96", "0e90a72a") for one in PASSED[release]],
+)
+def test_the_same_checks_pass(release, lab, student, updated_folder, capsys):
+    assert passed_in(updated_folder(student), lab, capsys) == set(PASSED[release][lab, student].split())
 
 
 @releases("3aba0b96")
 @pytest.mark.slow
-@pytest.mark.parametrize(("lab", "student"), [one for one in PASSED["3aba0b96"] if one != ("26", "bob")])
-def test_the_same_checks_pass_without_an_update(release, lab, student, tmp_path, capsys):
-    """The half-finished project 26 is slow to fail, so only the kernel test runs it without an update."""
-    assert passed_in(student_folder(release, student, tmp_path), lab, capsys) == set(
-        PASSED[release][lab, student].split()
-    )
-
-
-@releases("3aba0b96")
-@pytest.mark.slow
-@pytest.mark.parametrize(("lab", "student"), PASSED["3aba0b96"])
-def test_the_same_checks_pass_after_an_update(release, lab, student, tmp_path, capsys):
-    update_from_current_handout(release, folder := student_folder(release, student, tmp_path / student))
-    assert passed_in(folder, lab, capsys) == set(PASSED[release][lab, student].split())
-
-
-@releases("3aba0b96")
-@pytest.mark.slow
-@pytest.mark.parametrize("is_updated", [False, True], ids=["released", "updated"])
 @pytest.mark.parametrize(("lab", "student"), [("24", "bob"), ("25", "ada"), ("26", "bob")])
-def test_a_half_finished_project_runs_in_a_kernel(release, lab, student, is_updated, tmp_path, monkeypatch):
-    """An update keeps edited cells, so every import that the released notebook shows must still work."""
+def test_a_half_finished_project_runs_in_a_kernel(
+    release, lab, student, updated_handout, tmp_path, monkeypatch
+):
+    """The student has also copied every import that the released notebook shows into an added cell."""
     folder = student_folder(release, student, tmp_path / student)
     (path,) = notebooks(folder, lab)
     released_code = "\n".join(source(cell) for cell in cells(path) if cell["cell_type"] == "code")
     imports = re.findall(r"(?m)^from \S+ import [\w, ]+$", released_code)
-    if is_updated:
-        update_from_current_handout(release, folder)
+    with editing(path) as notebook:
+        notebook["cells"].append(own_cell("own-imports", "\n".join(imports)))
+    run_update(updated_handout, folder, NEWER)
     last = PASSED[release][lab, student].split()[-1]
     failing = f"{lab}.{int(last[-1]) + 1}"
     own = [text for id, text in texts(path).items() if id.startswith(("setup-", "ex-", "own-messages"))]
@@ -184,23 +188,20 @@ def test_a_half_finished_project_runs_in_a_kernel(release, lab, student, is_upda
         f"assert replay({failing!r}).has_failed",
         f"assert debug({failing!r}).trace",
         "load_project()",
-        *imports,
+        texts(path)["own-imports"],
     ]
     monkeypatch.setenv("PYTHONPATH", str(ROOT))
     monkeypatch.setenv("LABKIT_STRICT", "0")
-    notebook = nbformat.v4.new_notebook(cells=[nbformat.v4.new_code_cell(text) for text in code])
-    NotebookClient(notebook, timeout=300, resources={"metadata": {"path": str(path.parent)}}).execute()
+    run_in_kernel(code, path.parent)
 
 
 @releases("eff5112a")
 @pytest.mark.slow
-@pytest.mark.parametrize("is_updated", [False, True], ids=["released", "updated"])
 @pytest.mark.parametrize(("lab", "student"), PASSED["eff5112a"])
-def test_the_same_milestones_pass(release, lab, student, is_updated, tmp_path, monkeypatch, capsys):
+def test_the_same_milestones_pass(release, lab, student, updated_handout, tmp_path, monkeypatch, capsys):
     folder = student_folder(release, student, tmp_path / student)
     before = own_work(folder, lab, student)
-    if is_updated:
-        update_from_current_handout(release, folder)
+    run_update(updated_handout, folder, NEWER)
     monkeypatch.chdir(folder)
     passed = [id for id, marks in marks_of_check([lab], capsys).items() if marks == {"✓"}]
     assert passed == PASSED[release][lab, student].split()
@@ -209,23 +210,17 @@ def test_the_same_milestones_pass(release, lab, student, is_updated, tmp_path, m
 
 @releases("59056155")
 @pytest.mark.slow
-@pytest.mark.parametrize("is_updated", [False, True], ids=["released", "updated"])
 @pytest.mark.parametrize("lab", ["28"])
-def test_a_solved_lab_still_passes(release, lab, is_updated, tmp_path, capsys):
-    folder = student_folder(release, "ada", tmp_path / "ada")
-    if is_updated:
-        update_from_current_handout(release, folder)
+def test_a_solved_lab_still_passes(lab, updated_folder, capsys):
+    folder = updated_folder("ada")
     saved = set(answers.kept(load_lab(lab, folder))["passed"])
     assert passed_in(folder, lab, capsys) == saved == {f"28.{number}" for number in range(1, 7)}
 
 
 @releases("3f3225f1")
 @pytest.mark.slow
-@pytest.mark.parametrize("is_updated", [False, True], ids=["released", "updated"])
-def test_provisional_passes_and_the_failed_check_are_read(release, is_updated, tmp_path):
-    folder = student_folder(release, "bob", tmp_path / "bob")
-    if is_updated:
-        update_from_current_handout(release, folder)
+def test_provisional_passes_and_the_failed_check_are_read(updated_folder):
+    folder = updated_folder("bob")
     raft = load_lab("09", folder)
     assert set(answers.kept(raft)["passed"]) == {"9.1", "9.2"}
     assert awaited_by_pass(raft, "9.1") == {"9.2", "9.4"}

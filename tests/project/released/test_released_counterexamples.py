@@ -10,7 +10,6 @@ from pathlib import Path
 
 import nbformat
 import pytest
-from nbclient import NotebookClient
 
 from grading.content.course import open_lab
 from labkit.__main__ import main as labkit
@@ -19,7 +18,7 @@ from labkit.nodes.plain_data.classes import program_classes
 from labkit.notebook.checking.runner import check_bundle
 from labkit.notebook.course.lab import lab_of, load_lab
 from labkit.reports.counterexample import Counterexample
-from tests.project.released.folders import releases, student_folder
+from tests.project.released.folders import NEWER, class_folder, releases, run_in_kernel, student_folder
 from tests.testkit.released_data import RELEASED, copy_released, released_names
 from tests.testkit.updates import run_update
 
@@ -43,6 +42,8 @@ COUNTEREXAMPLES = {
     ("9.R", "5002c2c1"): ("bob", "11742268"),  # a schedule
     ("25.4", "5002c2c1"): ("bob", "58a7769f"),  # a timed run that is unsafe
     ("24.1", "3f3225f1"): ("bob", "40bcfca6"),  # a timed run that stalls
+    ("1.2", "0e90a72a"): ("bob", "7bfbb4ee"),  # a unit test
+    ("29.1", "0e90a72a"): ("bob", "1f97e4cf"),  # a run with crashes
 }
 
 
@@ -139,15 +140,13 @@ def test_a_stall_keeps_its_name_and_evidence(release, tmp_path):
     assert "`not source.startswith('c')` was false" in example.text()
 
 
-@pytest.mark.parametrize("is_updated", [False, True], ids=["released", "updated"])
 @pytest.mark.parametrize(("exercise", "release"), COUNTEREXAMPLES)
 def test_a_counterexample_still_fails_the_students_program(
-    exercise, release, is_updated, updated_handout, tmp_path, monkeypatch, capsys
+    exercise, release, updated_handout, tmp_path, monkeypatch, capsys
 ):
     path = unpack_counterexample(release, exercise, tmp_path)
     monkeypatch.chdir(tmp_path)
-    if is_updated:
-        run_update(updated_handout, tmp_path, "9999")
+    run_update(updated_handout, tmp_path, NEWER)
 
     status = labkit(["check", exercise, "--budget", "small", "--replay", str(path)])
 
@@ -156,9 +155,10 @@ def test_a_counterexample_still_fails_the_students_program(
 
 
 @pytest.mark.parametrize(("exercise", "release"), COUNTEREXAMPLES)
-def test_a_counterexample_passes_the_reference_solution(exercise, release, tmp_path):
+def test_a_counterexample_passes_the_reference_solution(exercise, release, updated_handout, tmp_path):
     lab = exercise.partition(".")[0].zfill(2)
     path = unpack_counterexample(release, exercise, tmp_path)
+    run_update(updated_handout, tmp_path, NEWER)
     program = reference_solution(lab)
 
     report = check_bundle(load_lab(lab, tmp_path), program, exercise, budget="small", file=path)
@@ -166,16 +166,38 @@ def test_a_counterexample_passes_the_reference_solution(exercise, release, tmp_p
     assert [verdict.status for verdict in report.verdicts] == ["passed"]
 
 
+@releases("0e90a72a")
+def test_every_counterexample_of_a_student_or_the_grader_replays(
+    release, updated_folder, tmp_path, monkeypatch, capsys
+):
+    monkeypatch.chdir(folder := updated_folder("bob"))
+    graded = class_folder(release, tmp_path / "class") / "grades" / "counterexamples" / "bob"
+    paths = [*folder.glob(".labkit/counterexamples/*.json"), *graded.glob("*/*.json")]
+    assert len(paths) == 9
+    for path in paths:
+        stored = json.loads(path.read_bytes())
+        lab = lab_of(stored["check"], folder)
+        capsys.readouterr()
+
+        labkit(["check", stored["check"], "--budget", "small", "--replay", str(path)])
+
+        output = " ".join(capsys.readouterr().out.split())
+        if stored["setup"]["name"] in open_lab(lab.id).public:
+            assert output.count("✗") == 1, output
+            report = check_bundle(lab, reference_solution(lab.id), stored["check"], budget="small", file=path)
+            assert [verdict.status for verdict in report.verdicts] == ["passed"], path.name
+        else:
+            assert "It comes from a hidden check" in output
+
+
 @releases("3f3225f1")
-def test_the_counterexample_of_a_direct_search_opens_in_the_debugger(release, tmp_path):
-    folder = student_folder(release, "bob", tmp_path) / "labs"
+def test_the_counterexample_of_a_direct_search_opens_in_the_debugger(updated_folder):
+    folder = updated_folder("bob") / "labs"
     (cell,) = nbformat.read(folder / "chain.ipynb", as_version=4).cells
     classes = cell.source.rpartition("\n")[0]
     code = "from labkit import debug\ndebug(file='.labkit/counterexamples/9bb31fbb.json')"
-    notebook = nbformat.v4.new_notebook(cells=[nbformat.v4.new_code_cell(text) for text in (classes, code)])
 
-    NotebookClient(notebook, timeout=120, resources={"metadata": {"path": str(folder)}}).execute()
+    shown = run_in_kernel([classes, code], folder)[-1].outputs[-1].data["text/plain"]
 
-    shown = notebook.cells[-1].outputs[-1].data["text/plain"]
     assert "Step 8 of 8: c3 receives" in shown
     assert "read() = None by c3 cannot be ordered" in shown

@@ -14,9 +14,11 @@ import pytest
 
 from grading.__main__ import main as grader
 from grading.classroom.configuration.settings import read_settings
-from grading.classroom.report import write_views
+from grading.classroom.records.record import checks_of, lab_of
+from grading.content.course import open_lab
 from tests.project.released.folders import class_folder, releases
 from tests.project.released.grade_tables import GRADE, points, rows, run, table
+from tests.testkit.grader_steps import write_views
 from tests.testkit.instructor import lines
 from tests.testkit.released_data import copy_released, read_released
 from tests.testkit.updates import snapshot
@@ -54,10 +56,37 @@ def assert_same_export(name):
     assert len(values(Path(name))) >= 6
 
 
-def assert_same_table(released):
+def with_current_headings(released, records):
+    """Return the rows of a released ``grades.csv``, with each check's column under its current title."""
+    current = {}
+    for record in records:
+        titles = {check.name: check.title for check in open_lab(lab_of(record)).checks}
+        for question, check in checks_of(record):
+            heading = check.get("column", f"{question} {check['title']}")
+            current[heading] = f"{question} {titles[check['name']]}"
+    renamed = [{current.get(column, column): value for column, value in row.items()} for row in released]
+    assert len(renamed[0]) == len(released[0])
+    return renamed
+
+
+def assert_same_table(released, current):
     """Every released column of ``grades.csv``, which has one for each check, has the same values."""
-    current = values(Path("grades", "grades.csv"))
     assert [{column: row[column] for column in released[0]} for row in current] == released
+
+
+def results_by_check(folder):
+    """Return Gradescope's results by each check's function, because its title and position may change."""
+    records = map(json.loads, lines("grades/grades.jsonl"))
+    names = {f"{id} {check['title']}": check["name"] for record in records for id, check in checks_of(record)}
+    results = {}
+    for path in Path(folder).rglob("results.json"):
+        result = json.loads(path.read_bytes())
+        tests = [
+            (names.get(test["name"], test["name"]), test["score"], test["max_score"], test["status"])
+            for test in result["tests"]
+        ]
+        results[path.relative_to(folder)] = result["score"], sorted(tests)
+    return results
 
 
 def test_settings_and_grades_load_and_export_unchanged(tmp_path: Path) -> None:
@@ -72,7 +101,7 @@ def test_settings_and_grades_load_and_export_unchanged(tmp_path: Path) -> None:
         list(csv.DictReader(text.splitlines()))
         for text in (read_released("graded/grades.csv").decode(), (tmp_path / "grades.csv").read_text())
     )
-    assert [{column: row[column] for column in old[0]} for row in new] == old
+    assert_same_table(with_current_headings(old, records), new)
 
 
 @releases("142a993")
@@ -109,7 +138,7 @@ def test_the_grades_and_marks_of_projects_export_the_same_values(graded, count, 
 
 
 @pytest.mark.slow
-@releases("3ab2a09b", "0bbb2870")
+@releases("3ab2a09b", "0bbb2870", "0e90a72a")
 def test_the_grades_are_exported_without_regrading(graded):
     (released,) = Path("exports").glob("nbgrader*")
 
@@ -158,9 +187,13 @@ def test_regrading_gives_the_same_points_and_keeps_the_history(graded):
     run("grade submitted --out grades --budget small --host local --force")
     assert lines("grades/grades.jsonl")[: len(history)] == history
     assert len(lines("grades/grades.jsonl")) >= len(history) + len(released)
-    assert_same_table(released)
-    for name in EXPORTS:
+    assert_same_table(
+        with_current_headings(released, map(json.loads, history)), values(Path("grades/grades.csv"))
+    )
+    for name in ("canvas.csv", "moodle.csv", "nbgrader.csv"):
         assert_same_export(name)
+    run("export gradescope grades --to gradescope")
+    assert results_by_check("gradescope") == results_by_check("exports/gradescope") != {}
 
 
 @releases("3aba0b96")
@@ -174,9 +207,21 @@ def test_a_collected_project_is_regraded_with_the_same_points_and_history(graded
     assert points(lab, student) == released
 
 
-@releases("3ab2a09b", "0bbb2870")
+@releases("3ab2a09b", "0bbb2870", "0e90a72a")
 @pytest.mark.slow
 def test_regrading_gives_the_same_points(graded):
     assert grader(["grade", "submitted", "--out", "new", "--budget", "small", "--host", "local"]) == 0
 
     assert table("new/summary.csv") == table("grades/summary.csv")
+
+
+@releases("0e90a72a")
+@pytest.mark.slow
+def test_a_partly_regraded_class_has_one_column_with_the_same_points_for_each_check(graded):
+    records = list(map(json.loads, lines("grades/grades.jsonl")))
+    released = with_current_headings(values(Path("grades/grades.csv")), records)
+    Path("grades/grades.csv").unlink()
+
+    run(f"{GRADE} --lab 01 --student ada --force")
+
+    assert values(Path("grades/grades.csv")) == released

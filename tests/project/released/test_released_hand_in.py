@@ -20,7 +20,7 @@ from tests.project.released.folders import (
     releases,
     student_folder,
 )
-from tests.project.released.grade_tables import GRADE, POINTS, points, result, run, summary_of
+from tests.project.released.grade_tables import GRADE, POINTS, points, result, run, summary_of, table
 from tests.testkit.instructor import lines
 from tests.testkit.released_data import RELEASED, unpack
 from tests.testkit.updates import snapshot
@@ -88,13 +88,13 @@ def test_a_hand_in_file_is_graded_without_collecting(release, lab, student, tmp_
 
 @releases("3aba0b96")
 @pytest.mark.parametrize(("lab", "student"), [("24", "bob")])
-def test_a_released_folder_is_handed_in_again_for_the_same_points(
-    release, lab, student, tmp_path, monkeypatch
+def test_an_updated_folder_is_handed_in_again_for_the_same_points(
+    lab, student, updated_folder, tmp_path, monkeypatch
 ):
     released, target = points(lab, student), tmp_path / "new.zip"
     forget_grade(lab, student)
     with monkeypatch.context() as patch:
-        patch.chdir(student_folder(release, student, tmp_path / student))
+        patch.chdir(updated_folder(student))
         assert labkit(["hand-in", lab, "--budget", "small", "--to", str(target)]) in (0, 1)
     collect(lab, student, target)
     run(f"{GRADE} --lab {lab} --student {student}")
@@ -120,11 +120,11 @@ def test_a_hand_in_file_is_collected_whole_and_earns_the_same_points(release, la
 @releases("eff5112a")
 @pytest.mark.parametrize(("lab", "student"), [("24", "ada"), ("24", "bob")])
 def test_a_project_of_several_files_is_handed_in_again_for_the_same_points(
-    release, lab, student, tmp_path, monkeypatch
+    lab, student, updated_folder, tmp_path, monkeypatch
 ):
     start_again()
     with monkeypatch.context() as patch:
-        patch.chdir(student_folder(release, student, tmp_path / student))
+        patch.chdir(updated_folder(student))
         assert labkit(["hand-in", lab, "--budget", "small", "--to", str(tmp_path / "new.zip")]) in (0, 1)
     collect(lab, student, tmp_path / "new.zip")
     run(GRADE)
@@ -143,6 +143,20 @@ def test_a_hand_in_file_earns_the_same_points(release, tmp_path):
 
     assert summary_of("24", "ada")["score"] == "100.0"
     assert summary_of("24", "ada")["flags"] == ""
+
+
+@releases("0e90a72a")
+def test_the_hand_in_files_of_a_class_earn_the_same_points():
+    """Ada's answers to 1.7 and 1.9 call a helper from a cell with old imports."""
+    released = table("grades/summary.csv")
+    shutil.rmtree("submitted")
+    shutil.rmtree("grades")
+
+    run("collect downloads")
+    run(GRADE)
+
+    assert table("grades/summary.csv") == released
+    assert summary_of("01", "ada")["score"] == "80.0"
 
 
 @releases("3aba0b96", "eff5112a")

@@ -1,4 +1,4 @@
-"""The handouts of earlier releases can be copied and updated, and an update keeps a student's work.
+"""The handouts of earlier releases can be updated, and an update keeps a student's work.
 
 The files are described in ``tests/data/released/README.md``.
 """
@@ -17,7 +17,6 @@ from grading.content.course import open_lab
 from grading.teaching.handouts.handout_source import stored_source
 from labkit.__main__ import main as labkit
 from labkit.command.update.course_files import learners_files
-from labkit.command.update.folder import installed_version
 from labkit.notebook.course import minimum_kit
 from labkit.notebook.course.settings import CourseSettings, read_course_settings
 from tests.project.released.folders import (
@@ -27,10 +26,9 @@ from tests.project.released.folders import (
     releases,
     student_folder,
     texts,
-    update_from_current_handout,
 )
 from tests.testkit.released_data import RELEASED, unpack
-from tests.testkit.updates import ROOT, run_update, snapshot, sources
+from tests.testkit.updates import ROOT, cells, run_update, snapshot, sources
 
 pytestmark = pytest.mark.slow
 
@@ -48,6 +46,18 @@ SETTINGS = {
     ),
 }
 PROGRAM_FILES = {"ada": ["raft.py", "sharded_store.py"], "bob": ["primary_backup.py"]}
+MIGRATED_IMPORTS = {
+    "from labkit import by_hand, dice": "from labkit import node_harness as by_hand, seeded_random as dice",
+    "from labkit import by_hand, load_project": "from labkit import node_harness as by_hand, load_project",
+    "from labkit.judging.goals import": "from labkit.judging.verdicts.goals import",
+    "from checks import KeyValueModel": "from checks.limits import KeyValueModel",
+    "from checks_driver import": "from checks.driver import",
+    "from failover import": "from support.failover import",
+    "from normal_case import": "from support.normal_case import",
+    "from scorecard import": "from support.scorecard import",
+    "from traces import": "from support.traces import",
+}
+"""The old imports in the archived students' own code, and what an update replaces them with."""
 
 
 @pytest.fixture(scope="module")
@@ -75,39 +85,44 @@ def student(handout, saved, tmp_path_factory):
     return folder
 
 
+def migrated(code):
+    for old, new in MIGRATED_IMPORTS.items():
+        code = code.replace(old, new)
+    return code
+
+
 def solutions(folder: Path) -> set[str]:
     return {id for path in folder.glob("labs/*/answers.json") for id in json.loads(path.read_bytes())}
 
 
-@releases("cc777ccb", "0bbb2870")
-def test_the_handout_is_copied_whole(release, tmp_path):
-    handout = handout_folder(release, tmp_path / "handout")
+@releases("cc777ccb", "0bbb2870", "0e90a72a")
+def test_the_updated_handout_is_copied_whole(updated_handout, tmp_path):
+    run_update(updated_handout, tmp_path, NEWER)
 
-    run_update(handout, tmp_path / "course", "9999")
-
-    for name, data in snapshot(handout / "labs").items():
-        copy = tmp_path / "course" / "labs" / name
+    for name, data in snapshot(updated_handout / "labs").items():
+        copy = tmp_path / "labs" / name
         if copy.suffix == ".ipynb":  # its metadata gets the kit's version
-            assert sources(copy) == sources(handout / "labs" / name)
+            assert sources(copy) == sources(updated_handout / "labs" / name)
         else:
             assert copy.read_bytes() == data
 
 
-@pytest.mark.parametrize(
-    ("release", "minimum", "too_old"),
-    [("3ab2a09b", "2026.12.30.2340", "2026.12.30.2339"), ("0bbb2870", "2027.01.01.0048", "2027.01.01.0047")],
-)
-def test_a_copy_of_the_handout_has_its_settings_and_minimum_kit(
-    release, minimum, too_old, tmp_path, monkeypatch
-):
-    course = tmp_path / "course"
+@releases(*SETTINGS)
+def test_a_copy_of_the_updated_handout_has_its_settings(release, updated_handout, tmp_path):
+    run_update(updated_handout, tmp_path, NEWER)
 
-    run_update(handout_folder(release, tmp_path / "handout"), course, "9999")
+    assert read_course_settings(tmp_path) == SETTINGS[release]
+    assert minimum_kit.kit_problem(tmp_path) == ""
 
-    assert read_course_settings(course) == SETTINGS[release]
-    assert minimum_kit.kit_problem(course) == ""
-    monkeypatch.setattr(minimum_kit, "SUPPORTED", too_old)
-    assert minimum in minimum_kit.kit_problem(course)
+
+@releases("3aba0b96", "0e90a72a")
+def test_a_folder_that_waits_for_a_new_handout_is_unchanged(release, tmp_path):
+    before = snapshot(student_folder(release, "ada", tmp_path))
+
+    (notice,) = run_update(ROOT, tmp_path, NEWER)
+
+    assert "Ask your instructor for a new handout" in notice
+    assert snapshot(tmp_path) == before
 
 
 @releases("3ab2a09b")
@@ -121,7 +136,7 @@ def test_the_handouts_source_is_read(release, tmp_path):
 def test_an_update_keeps_the_settings_and_the_answers(release, updated_handout, tmp_path, monkeypatch):
     monkeypatch.chdir(student_folder(release, "ada", tmp_path))
 
-    run_update(updated_handout, tmp_path, "9999")
+    run_update(updated_handout, tmp_path, NEWER)
 
     assert read_course_settings(updated_handout) == read_course_settings(tmp_path) == SETTINGS[release]
     assert labkit(["check", "01", "--budget", "small"]) == 0
@@ -137,19 +152,16 @@ def test_the_handout_is_updated_and_keeps_its_solutions(released_course, handout
             continue  # a later lab, or a page whose links depend on the labs that were handed out
         if name.endswith(".ipynb"):
             assert texts(handout / name) == texts(path), name
-        elif name == str(minimum_kit.DECLARATION):  # a handout declares only the highest minimum of its labs
-            assert minimum_kit.minimum_kit(handout) == max(
-                minimum_kit.minimum_kit(ROOT, f"{lab:02}") for lab in range(24)
-            )
+        elif name == str(minimum_kit.DECLARATION):
+            assert minimum_kit.minimum_kit(handout) == minimum_kit.INTERFACE_VERSION
         else:
             assert (handout / name).read_bytes() == path.read_bytes(), name
 
 
-@releases("142a993")
-def test_a_student_can_still_copy_the_old_handout(released_course, tmp_path):
-    run_update(released_course, tmp_path, installed_version())
-    assert solutions(tmp_path) == solutions(released_course) >= {"9.1", "14.1"}
-    assert learners_files(tmp_path).keys() == learners_files(released_course).keys()
+def test_a_new_student_gets_the_released_solutions(handout, tmp_path):
+    run_update(handout, tmp_path, NEWER)
+    assert solutions(tmp_path) == solutions(handout) >= {"9.1", "14.1"}
+    assert learners_files(tmp_path).keys() == learners_files(handout).keys()
 
 
 def test_an_update_keeps_the_students_work_and_replaces_the_rest(saved, handout, student):
@@ -176,9 +188,11 @@ def test_the_solved_notebooks_pass_after_the_update(student, id, capsys):
 
 @releases("3aba0b96")
 @pytest.mark.parametrize("student", PROGRAM_FILES)
-def test_an_update_keeps_the_students_projects_and_replaces_the_rest(release, student, tmp_path):
-    old, folder = (student_folder(release, student, tmp_path / name) for name in ("old", "updated"))
-    handout = update_from_current_handout(release, folder)
+def test_an_update_keeps_the_students_projects_and_replaces_the_rest(
+    release, student, updated_folder, updated_handout, tmp_path
+):
+    old, folder = student_folder(release, student, tmp_path / "old"), updated_folder(student)
+    handout = updated_handout
 
     own_files = [path for name in ["*.zip", *PROGRAM_FILES[student]] for path in old.glob(f"labs/*/{name}")]
     assert len(own_files) == 4 + len(PROGRAM_FILES[student])
@@ -189,7 +203,7 @@ def test_an_update_keeps_the_students_projects_and_replaces_the_rest(release, st
     released = handout_folder(release, tmp_path / "released")
     for name in (path.relative_to(old) for path in old.glob("labs/2*/*.ipynb")):
         stubs = texts(released / name)
-        own = {id: text for id, text in texts(old / name).items() if text != stubs.get(id)}
+        own = {id: migrated(text) for id, text in texts(old / name).items() if text != stubs.get(id)}
         assert texts(folder / name) == texts(handout / name) | own, name
         nbformat.validate(json.loads((folder / name).read_bytes()))
 
@@ -199,3 +213,34 @@ def test_an_update_keeps_the_students_projects_and_replaces_the_rest(release, st
         code.pop(path.relative_to(old / "labs").as_posix(), None)
     assert code == {name: data for name, data in snapshot(handout / "labs").items() if name.endswith(".py")}
     assert run_update(handout, folder, NEWER) == []
+
+
+@releases("0e90a72a")
+@pytest.mark.parametrize(("student", "experiments"), [("ada", 9), ("bob", 1)])
+def test_an_update_keeps_edited_experiments_and_changes_only_old_imports(
+    release, student, experiments, updated_folder, updated_handout, released_course, tmp_path
+):
+    old = unpack(RELEASED / release / "students.tar.xz", tmp_path / "old", student)
+    folder = updated_folder(student)
+
+    edited = []
+    for name in (path.relative_to(old) for path in old.glob("labs/*/*.ipynb")):
+        stubs = texts(released_course / name)
+        own = {id: migrated(text) for id, text in texts(old / name).items() if text != stubs.get(id)}
+        assert texts(folder / name) == texts(updated_handout / name) | own, name
+        assert [id for id in texts(folder / name) if id in own] == list(own), name
+        outputs = {cell["id"]: cell.get("outputs") for cell in cells(folder / name)}
+        assert all(
+            outputs[cell["id"]] == cell.get("outputs") for cell in cells(old / name) if cell["id"] in own
+        )
+        nbformat.validate(json.loads((folder / name).read_bytes()))
+        edited += [id for id in own if id.startswith(("run-", "chart-"))]
+    assert len(edited) == experiments
+
+    for name, data in snapshot(old).items():
+        if name.endswith(".py"):
+            assert (folder / name).read_text(encoding="utf-8") == migrated(data.decode()), name
+        elif not name.endswith((".ipynb", "lock", ".labkit/course.json")):
+            assert (folder / name).read_bytes() == data, name
+    assert not list(folder.rglob("*.old"))
+    assert run_update(updated_handout, folder, NEWER) == []

@@ -12,12 +12,7 @@ import pytest
 from grading.__main__ import main as grader
 from labkit import hint
 from labkit.notebook.course.lab import load_lab
-from tests.project.released.folders import (
-    handout_folder,
-    releases,
-    student_folder,
-    update_from_current_handout,
-)
+from tests.project.released.folders import handout_folder, releases
 from tests.testkit.released_data import RELEASED, unpack
 from tests.testkit.updates import ROOT
 
@@ -35,11 +30,12 @@ def assert_policy_is_applied(folder):
 
 
 @releases("3aba0b96")
-def test_a_student_sees_only_the_allowed_hints(release, tmp_path, monkeypatch):
-    monkeypatch.chdir(student_folder(release, "ada", tmp_path))
+@pytest.mark.slow
+def test_a_student_sees_only_the_allowed_hints(updated_folder, monkeypatch):
+    monkeypatch.chdir(updated_folder("ada"))
     for id, count in ALLOWED.items():
         shown = "".join(repr(hint(f"{id}.1", 3)).split())
-        texts = ["".join(text.split()) for text in load_lab(id).hints()[f"{id}.1"]]
+        texts = ["".join(text.split()) for text in load_lab(id, ROOT).hints()[f"{id}.1"]]
         assert [text in shown for text in texts] == [number < count for number in range(3)], id
 
 
@@ -63,6 +59,5 @@ def test_an_updated_handout_follows_the_released_policy(release, kept_in, tmp_pa
 
 @releases("3aba0b96")
 @pytest.mark.slow
-def test_updating_a_students_folder_releases_no_hints(release, tmp_path):
-    update_from_current_handout(release, folder := student_folder(release, "ada", tmp_path / "ada"))
-    assert_policy_is_applied(folder)
+def test_updating_a_students_folder_releases_no_hints(updated_folder):
+    assert_policy_is_applied(updated_folder("ada"))

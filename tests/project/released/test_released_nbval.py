@@ -5,13 +5,14 @@ The files are described in ``tests/data/released/README.md``.
 
 from __future__ import annotations
 
+import shutil
 import subprocess
 import sys
 
 import pytest
 
-from tests.project.released.folders import class_folder
-from tests.project.released.grade_tables import table
+from tests.project.released.folders import class_folder, releases
+from tests.project.released.grade_tables import points, rows, table
 
 pytestmark = pytest.mark.slow
 
@@ -36,3 +37,17 @@ def test_nbval_writes_the_same_tables(release, options):
         cat = [(column, "" if value == "0" and column != "1.2" else value) for column, value in cat]
     assert table("new_students.csv") == [ada, bob, cat]
     assert table("new_points.csv") == table("points.csv")
+
+
+@releases("0e90a72a")
+def test_nbval_gives_full_points_to_a_hand_in_file_with_old_imports():
+    """Ada's added cells run too: one has the helper of 1.7 and 1.9, and the other her own test."""
+    shutil.rmtree("downloads/bob")
+    command = f"{NBVAL} --full-points --students-csv students.csv"
+
+    done = subprocess.run([sys.executable, "-m", *command.split()], capture_output=True, text=True)
+
+    assert done.returncode == pytest.ExitCode.OK, done.stdout + done.stderr
+    graded = points("01", "ada")
+    del graded["score"]
+    assert {id: float(row[id]) for row in rows("students.csv") for id in graded if row[id]} == graded

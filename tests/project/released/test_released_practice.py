@@ -5,23 +5,19 @@ The files are described in ``tests/data/released/README.md``.
 
 from __future__ import annotations
 
-import shutil
-
 import pytest
 
 from labkit import practice
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.study.question_format import read_practice
-from tests.project.released.folders import releases, student_folder, update_from_current_handout
-from tests.testkit.updates import ROOT
+from tests.project.released.folders import lab_folder, releases
 
 pytestmark = pytest.mark.slow
 
 
 @pytest.fixture(autouse=True)
-def folder(release, tmp_path, monkeypatch):
-    monkeypatch.chdir(student_folder(release, "ada", tmp_path / "ada"))
-    return tmp_path / "ada"
+def in_adas_folder(updated_folder, monkeypatch):
+    monkeypatch.chdir(updated_folder("ada"))
 
 
 @releases("3aba0b96")
@@ -38,11 +34,9 @@ def test_new_questions_come_first_then_the_skipped_one_then_the_answered_ones():
 
 
 @releases("3aba0b96")
-def test_the_history_still_applies_after_an_update_has_reworded_the_questions():
-    path = load_lab("27").folder / "practice.json"
-    released = read_practice(path)
-    shutil.copy(ROOT / "labs" / path.parent.name / path.name, path)
-    updated = read_practice(path)
+def test_the_history_still_applies_after_an_update_has_reworded_the_questions(released_course):
+    released = read_practice(lab_folder(released_course, "27") / "practice.json")
+    updated = read_practice(load_lab("27").folder / "practice.json")
     assert updated != released
     assert [question.fingerprint for question in updated] == [question.fingerprint for question in released]
     assert practice("27").number == 4
@@ -56,14 +50,9 @@ def test_an_answer_applies_to_the_question_that_was_shown_last():
 
 
 @releases("eff5112a")
-@pytest.mark.parametrize("is_updated", [False, True], ids=["released", "updated"])
 @pytest.mark.parametrize("schedules", [False, True], ids=["short questions", "schedules"])
-def test_practice_continues_with_new_then_skipped_then_answered_questions(
-    release, schedules, is_updated, folder
-):
+def test_practice_continues_with_new_then_skipped_then_answered_questions(schedules):
     """In both kinds of practice, the student answered question 1 and skipped question 2."""
-    if is_updated:
-        update_from_current_handout(release, folder)
     session, order = practice("01", schedules=schedules), []
     count = len(session.questions)
     for _ in range(count):

@@ -21,7 +21,7 @@ from labkit.notebook.checking.runner import check_bundle
 from labkit.notebook.course.lab import lab_of, load_lab
 from labkit.notebook.program import answers
 from labkit.notebook.program.projects.project import program_bundle, project_of
-from tests.project.released.folders import marks_of_check, notebooks, releases, student_folder
+from tests.project.released.folders import marks_of_check, notebooks, releases
 from tests.testkit.project_experiments import experiments_of
 from tests.testkit.released_data import RELEASED, unpack
 from tests.testkit.updates import ROOT, cells, source
@@ -120,10 +120,8 @@ def test_the_latest_failure_is_the_recorded_one_and_not_the_newest_file(release,
 @releases("eff5112a")
 @pytest.mark.slow
 @pytest.mark.parametrize("milestone", ["24.3", "24.4"])
-def test_a_counterexample_fails_until_the_program_is_complete(
-    release, milestone, tmp_path, monkeypatch, capsys
-):
-    ada, bob = (student_folder(release, student, tmp_path / student) for student in ("ada", "bob"))
+def test_a_counterexample_fails_until_the_program_is_complete(milestone, updated_folder, monkeypatch, capsys):
+    ada, bob = updated_folder("ada"), updated_folder("bob")
     monkeypatch.chdir(bob)
     assert marks_of_check([milestone, "--replay"], capsys) == {milestone: {"✗"}}
     latest = (bob / ".labkit" / "latest_failures" / f"{milestone}.txt").read_text()
@@ -134,9 +132,9 @@ def test_a_counterexample_fails_until_the_program_is_complete(
 
 @releases("eff5112a")
 @pytest.mark.slow
-def test_the_saved_run_of_a_students_test_opens_in_the_debugger(release, tmp_path, monkeypatch):
-    monkeypatch.chdir(student_folder(release, "bob", tmp_path))
-    saved = tmp_path / ".labkit" / "counterexamples" / "5e2196c8.json"
+def test_the_saved_run_of_a_students_test_opens_in_the_debugger(updated_folder, monkeypatch):
+    monkeypatch.chdir(folder := updated_folder("bob"))
+    saved = folder / ".labkit" / "counterexamples" / "5e2196c8.json"
     assert "sources" in json.loads(saved.read_bytes())["setup"]
     assert "Reply(3, 'aa')" in repr(debug(file=saved))
 

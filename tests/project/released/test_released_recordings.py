@@ -1,4 +1,6 @@
-"""The recordings of clusters and tours that earlier releases made open whole, and their tours still play.
+"""The recordings of clusters and tours that earlier releases made open whole.
+
+A recording has a copy of its release's given code, and no update replaces a recording of one's own.
 
 The files are described in ``tests/data/released/README.md``.
 """
@@ -8,79 +10,86 @@ from __future__ import annotations
 import html
 import json
 import re
-import subprocess
-import sys
 from pathlib import Path
 
-import nbformat
 import pytest
-from nbclient import NotebookClient
 
 from labkit import message
 from labkit.cluster.recording import load_recording
-from tests.project.released.folders import (
-    handout_folder,
-    lab_folder,
-    labs_of,
-    notebooks,
-    releases,
-    student_folder,
-)
+from labkit.notebook.tour.recording import load_tour
+from labkit.notebook.tour.start import Tour
+from tests.project.released.folders import lab_folder, labs_of, releases
 from tests.testkit.released_data import copy_released, released_names
 
-SHOW_RECORDING = """
-import asyncio, json
-from {module} import {name}
+TOURS = [("00", "naive_election"), ("09", "election"), ("09", "replication")]
 
-tour = asyncio.run({name}.start(recorded=True))
-print(json.dumps(dict(tour.data(), passed=tour.passed, text=tour.text(), svg=tour.svg())))
-"""
 
-TOURS = [("00", "tours", "naive_election"), ("09", "tours", "election"), ("09", "tours", "replication")]
-OTHER_TOURS = [("01", "tours", "retries"), ("24", "support.tours", "failover")]
+def assert_loads_whole(path, tmp_path, **options):
+    """Saving the loaded recording again gives the same trace, history, observations and snapshots."""
+    recording = load_recording(path, **options)
+    recording.save(tmp_path / "saved_again.json")
+    stored, again = (json.loads(one.read_bytes()) for one in (path, tmp_path / "saved_again.json"))
+    del stored["bundle"]  # its imports are migrated
+    assert {key: again[key] for key in stored} == stored, path.name
+    assert recording.bundle.load().problems == [], path.name
 
 
 @pytest.mark.parametrize("name", released_names("recorded"), ids=lambda name: Path(name).stem)
 def test_a_recording_loads_with_its_trace(name: str, tmp_path: Path) -> None:
-    recording = load_recording(copy_released(name, tmp_path / name))
-    assert len(recording.trace) > 50
+    path = copy_released(name, tmp_path / name)
+    assert len(load_recording(path).trace) > 50
+    assert_loads_whole(path, tmp_path)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("id", "release"),
-    [*labs_of("622ba01", 0, 13), *labs_of("3aba0b96", 24, 27), ("28", "59056155")],
+    [
+        *labs_of("622ba01", 0, 13),
+        *((id, "142a993") for id in ("14", "15", "16", "17", "18", "19", "20", "23")),
+        *labs_of("3aba0b96", 24, 27),
+        ("28", "59056155"),
+        ("09", "3f3225f1"),
+        *((id, "0e90a72a") for id in ("00", "01", "08", "09", "10", "24", "29")),
+    ],
 )
-def test_recordings_load_with_all_their_events(id, released_course):
+def test_recordings_load_with_all_their_events(id, released_course, tmp_path):
     measurements = ("scorecard", "transaction_latency")  # only the lab's own code reads these
     paths = [
         path for path in released_course.glob(f"labs/{id}_*/recorded/*.json") if path.stem not in measurements
     ]
     assert paths
     for path in paths:
-        assert load_recording(path).trace.encoded() == json.loads(path.read_bytes())["trace"], path.name
+        assert_loads_whole(path, tmp_path)
 
 
 @pytest.mark.slow
 @releases("3f3225f1")
 @pytest.mark.parametrize("name", ["serve_200", "serve_800"])
-def test_a_recording_loads_with_the_message_class_of_its_notebook(name, release, released_course):
+def test_a_recording_loads_with_the_message_class_of_its_notebook(name, released_course, tmp_path):
     @message
     class Packet:
         kind: str
         value: int | None = None
 
     path = lab_folder(released_course, "07") / "recorded" / f"{name}.json"
-    recording = load_recording(path, others={"Packet": Packet})
-    assert recording.trace.encoded() == json.loads(path.read_bytes())["trace"]
+    assert_loads_whole(path, tmp_path, others={"Packet": Packet})
 
 
-def show_recording(release, lab, module, name, tmp_path):
-    """Return the saved snapshots, and how they are shown. A process can import the tours of only one lab."""
-    folder = lab_folder(handout_folder(release, tmp_path), lab)
-    saved = json.loads((folder / "recorded" / f"{name}_tour.json").read_bytes())["snapshots"]
-    command = [sys.executable, "-c", SHOW_RECORDING.format(module=module, name=name)]
-    shown = json.loads(subprocess.check_output(command, cwd=folder))
+async def never_run(run):
+    raise AssertionError("a recorded tour runs no step")
+
+
+def show_recording(course, lab, name, tmp_path):
+    """Return the saved snapshots, and how a script with the same number of steps shows them."""
+    path = lab_folder(course, lab) / "recorded" / f"{name}_tour.json"
+    assert_loads_whole(path, tmp_path)
+    saved = json.loads(path.read_bytes())["snapshots"]
+    script = Tour(path.stem, "A tour", "It has already run.", load_recording(path).system)
+    for number in range(1, len(saved)):
+        script.step(f"Step {number}")(never_run)
+    tour = load_tour(script, path, "")
+    shown = json.loads(json.dumps(dict(tour.data(), passed=tour.passed, text=tour.text(), svg=tour.svg())))
 
     assert shown["passed"] == (saved[-1]["tone"] == "passed")
     for step, slide in zip(saved, shown["snapshots"], strict=True):
@@ -91,27 +100,35 @@ def show_recording(release, lab, module, name, tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("release", "lab", "module", "name"),
+    ("release", "lab", "name"),
     [
-        *((release, *tour) for release in ("cc777ccb", "3ab2a09b") for tour in TOURS + OTHER_TOURS),
-        *(("0bbb2870", *tour) for tour in TOURS),
+        *((release, *tour) for release in ("cc777ccb", "3ab2a09b", "0bbb2870") for tour in TOURS),
+        *((release, "01", "retries") for release in ("cc777ccb", "3ab2a09b")),
+        *((release, "24", "failover") for release in ("cc777ccb", "3ab2a09b")),
     ],
 )
 @pytest.mark.slow
-def test_a_recorded_tour_shows_every_step(lab, module, name, release, tmp_path):
-    saved, shown = show_recording(release, lab, module, name, tmp_path)
+def test_a_recorded_tour_shows_every_step(lab, name, released_course, tmp_path):
+    saved, shown = show_recording(released_course, lab, name, tmp_path)
 
     for node in saved[0]["panel"]["nodes"]:
         assert node["name"] in shown["svg"]
 
 
 @pytest.mark.slow
-@releases("5002c2c1", "59056155")
 @pytest.mark.parametrize(
-    ("lab", "module", "name"), [*TOURS, ("24", "support.tours", "failover"), ("25", "support.tours", "raft")]
+    ("release", "lab", "name"),
+    [
+        *((release, *tour) for release in ("5002c2c1", "59056155", "0e90a72a") for tour in TOURS),
+        *((release, "24", "failover") for release in ("5002c2c1", "59056155", "0e90a72a")),
+        *((release, "25", "raft") for release in ("5002c2c1", "59056155")),
+        ("0e90a72a", "01", "retries"),
+        ("0e90a72a", "08", "recovery"),
+        ("0e90a72a", "10", "sessions"),
+    ],
 )
-def test_a_recorded_tour_draws_every_picture(lab, module, name, release, tmp_path):
-    saved, shown = show_recording(release, lab, module, name, tmp_path)
+def test_a_recorded_tour_draws_every_picture(lab, name, released_course, tmp_path):
+    saved, shown = show_recording(released_course, lab, name, tmp_path)
 
     pictures = [
         (step["step"], slide["picture"])
@@ -125,28 +142,3 @@ def test_a_recorded_tour_draws_every_picture(lab, module, name, release, tmp_pat
         callouts = [note for _, _, _, note, _ in stored["events"]]
         gaps = [text for _, text in stored.get("gaps", ())]
         assert set(" ".join([*names, *callouts, *gaps]).split()) <= drawn
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("release", "student", "lab"),
-    [("0bbb2870", "", "00"), ("5002c2c1", "", "00"), ("5002c2c1", "ada", "25"), ("59056155", "", "00")],
-)
-def test_a_tour_plays_live_from_its_own_script(release, student, lab, tmp_path, monkeypatch):
-    course = student_folder(release, student, tmp_path) if student else handout_folder(release, tmp_path)
-    path = notebooks(course, lab)[0]
-    notebook = nbformat.read(path, as_version=4)
-    start = next(cell for cell in notebook.cells if cell.id.startswith("cluster-"))
-    earlier = notebook.cells[: notebook.cells.index(start)]
-    outcome = nbformat.v4.new_code_cell("print(type(tour).__name__, tour.passed)")
-    notebook.cells = [
-        *(cell for cell in earlier if cell.id.startswith(("setup-", "predict-"))),
-        start,
-        outcome,
-    ]
-    monkeypatch.setenv("LABKIT_CLUSTER", "subprocess")
-    monkeypatch.setenv("LABKIT_STRICT", "1")  # plays all steps
-
-    NotebookClient(notebook, timeout=600, resources={"metadata": {"path": str(path.parent)}}).execute()
-
-    assert outcome.outputs[0].text == "LiveTour True\n"
