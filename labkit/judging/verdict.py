@@ -22,7 +22,6 @@ from labkit.judging.seeded_runs.experiments import share
 from labkit.judging.verdicts.assertions import monitored as monitored
 from labkit.judging.verdicts.causes import explained
 from labkit.judging.verdicts.check_types import Check as Check
-from labkit.judging.verdicts.check_types import CheckViolation as CheckViolation
 from labkit.judging.verdicts.check_types import NotExercised as NotExercised
 from labkit.judging.verdicts.check_types import Undecided as Undecided
 from labkit.judging.verdicts.check_types import Verdict as Verdict
