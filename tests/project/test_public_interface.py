@@ -23,7 +23,7 @@ PLACES = {
     "skeleton": ["grading/skeleton/*.txt"],
     "manual": ["README.md", "docs/*.md"],
 }
-ABOUT_INTERNALS = {"docs/upgrading.md", "docs/jupyter.md", "docs/hub.md"}
+ABOUT_INTERNALS = {"docs/upgrading.md", "docs/updating.md", "docs/jupyter.md"}
 """These pages name the old import paths, and the modules that Jupyter's settings refer to."""
 
 
