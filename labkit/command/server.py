@@ -19,6 +19,7 @@ from urllib.parse import quote
 from labkit.interpreter.atomic_file import open_atomic
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import HOME_PAGE
+from labkit.notebook.course.minimum_kit import KitMismatch
 from labkit.notebook.study.home_page import write_home_page
 from labkit.notebook.study.overview import labs_in, read_overview
 
@@ -77,6 +78,8 @@ def prepare_start_page(labs: Path) -> str:
         return FIRST_PAGE
     try:
         write_home_page(labs.parent)
+    except KitMismatch:  # the update has said what to do
+        return FIRST_PAGE
     except Exception as error:  # the student needs the server to repair a damaged folder
         reason = f"{labs}: {error.strerror}." if isinstance(error, OSError) else error
         print(f"The home page cannot be written, so the course map opens. {reason}", file=sys.stderr)

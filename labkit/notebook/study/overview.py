@@ -121,6 +121,7 @@ def labs_in(root: Path) -> list[Lab]:
 
 def read_overview(labs: Sequence[Lab]) -> Overview:
     """Read the learner's progress in one or more labs of a course."""
+    labs[0].require_matching_kit()
     settings = read_course_settings(labs[0].root)
     without_points = {question for question, points in settings.points.items() if not points}
     ungraded = settings.optional_questions | without_points

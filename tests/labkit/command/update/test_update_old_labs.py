@@ -8,9 +8,11 @@ from types import SimpleNamespace
 
 import pytest
 
+from labkit import progress
 from labkit.__main__ import main
 from labkit.command import open as opening
 from labkit.command import singleuser
+from labkit.command.server import FIRST_PAGE, prepare_start_page
 from labkit.command.update import folder as updater
 from labkit.command.update.folder import lay
 from labkit.notebook.course import minimum_kit
@@ -112,6 +114,18 @@ def test_the_first_cell_of_an_old_notebook_shows_only_the_message(course, monkey
     with pytest.raises(KitMismatch, match=TOO_OLD) as raised:
         exercise.record_cells()
     assert raised.value._render_traceback_() == [str(raised.value)]
+
+
+def test_progress_in_an_old_copy_gives_the_same_message_whatever_its_listings_hold(
+    course, monkeypatch, capsys
+):
+    copy_as_old(course)
+    write_files(MINE, {f"labs/{LAB}/lab.toml": '[moved]\nold = "new"\n'})
+    monkeypatch.chdir(MINE / "labs" / LAB)
+    with pytest.raises(KitMismatch, match=TOO_OLD):
+        progress()
+    assert prepare_start_page(Path.cwd().parent) == FIRST_PAGE
+    assert capsys.readouterr().err == ""
 
 
 def test_a_hub_opens_an_old_folder_with_one_message(monkeypatch):
