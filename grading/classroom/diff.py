@@ -149,6 +149,8 @@ def _checks(record: Record) -> dict[tuple[str, str], CheckResult]:
 def _cause(old: Record, new: Record, check_points_changed: bool) -> str:
     """Say which inputs differ. New code or checks are named only if some check's points have changed."""
     causes = {"digest": "the submission", "checks_digest": "the checks"} if check_points_changed else {}
+    if "files_digest" in old and old["files_digest"] == new.get("files_digest"):
+        causes.pop("digest", None)  # the same files count as other code once the lab's own cells have changed
     causes["timestamp"] = "the submission time"
     changed = [name for field, name in causes.items() if old.get(field) != new.get(field)]
     subject = " and ".join(changed) or "the settings"

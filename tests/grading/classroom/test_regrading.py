@@ -39,6 +39,17 @@ def test_only_a_changed_submission_is_graded_again(three):
     assert three.run("diff", "grades").startswith("bob/90_tiny: 1 -> 6 (the submission changed)")
 
 
+def test_a_change_of_the_lab_is_not_blamed_on_the_submission(three):
+    three.grade()
+    for path in (*three.lab.own.glob("source.py"), three.lab.lab.folder / "checks.py"):
+        text = path.read_text().replace("from given import", "import math\nfrom given import")
+        path.write_text(text.replace("points=1", "points=2"))
+    before = three.records()["ada"]
+    three.grade()
+    assert three.records()["ada"]["digest"] != before["digest"]  # her setup cell is no longer the lab's
+    assert "(the checks changed)" in three.run("diff", "grades").splitlines()[0]
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("files", "options"),
