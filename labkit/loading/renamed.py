@@ -27,39 +27,61 @@ RENAMED = {
     "labkit.models": "labkit.consistency.models",
     "labkit.nemesis": "labkit.runs.simulator.nemesis",
     "labkit.network": "labkit.runs.network",
+    "labkit.program": "labkit.nodes.program",
     "labkit.search": "labkit.runs.model_checker.search",
+    "labkit.shrink": "labkit.shrinking.shrink",
+    "labkit.states": "labkit.runs.model_checker.states",
     "labkit.workload": "labkit.runs.workload",
+    "labkit.world": "labkit.runs.schedules.world",
+    "labkit.cluster.idle": "labkit.cluster.processes.idle",
+    "labkit.cluster.launchers": "labkit.cluster.processes.launchers",
+    "labkit.cluster.ray_refusals": "labkit.cluster.processes.ray_refusals",
+    "labkit.figures.history": "labkit.figures.diagrams.history",
+    "labkit.figures.load": "labkit.figures.plots.load",
+    "labkit.judging.broken_rule": "labkit.judging.verdicts.broken_rule",
     "labkit.judging.by_hand": "labkit.judging.node_harness",
     "labkit.judging.by_hand.ByHand": "labkit.judging.node_harness.NodeHarness",
+    "labkit.judging.cases": "labkit.judging.verdicts.cases",
     "labkit.judging.driver": "labkit.judging.directed.driver",
+    "labkit.judging.error_attribution": "labkit.judging.verdicts.error_attribution",
     "labkit.judging.goals": "labkit.judging.verdicts.goals",
+    "labkit.judging.portfolio": "labkit.judging.randomized_testing",
+    "labkit.judging.series": "labkit.judging.directed.series",
+    "labkit.judging.sweep_runs": "labkit.judging.directed.sweep_runs",
     "labkit.judging.sweeps": "labkit.judging.directed.sweeps",
+    "labkit.judging.trials": "labkit.judging.verdicts.trials",
+    "labkit.judging.uptime": "labkit.judging.directed.uptime",
     "labkit.judging.verdict.Broken": "labkit.CheckViolation",
+    "labkit.judging.watchdog": "labkit.judging.verdicts.watchdog",
+    "labkit.message.canonical": "labkit.nodes.message.canonical",
+    "labkit.message.encode": "labkit.nodes.message.encode",
+    "labkit.nodes.background": "labkit.reports.background",
+    "labkit.nodes.bundle": "labkit.loading.bundle",
+    "labkit.nodes.classes": "labkit.nodes.plain_data.classes",
+    "labkit.nodes.counterexample": "labkit.reports.counterexample",
+    "labkit.nodes.formatting": "labkit.reports.formatting",
+    "labkit.nodes.instrumentation": "labkit.nodes.capture.instrumentation",
+    "labkit.nodes.plain": "labkit.nodes.plain_data.plain",
+    "labkit.nodes.telling": "labkit.reports.formatting",
+    "labkit.notebook.answers": "labkit.notebook.program.answers",
+    "labkit.notebook.exercise": "labkit.notebook.program.exercise",
+    "labkit.notebook.lab": "labkit.notebook.course.lab",
+    "labkit.notebook.predictions": "labkit.notebook.study.predictions",
     "labkit.runs.explorer": "labkit.runs.schedules.explorer",
+    "labkit.runs.frozen": "labkit.runs.model_checker.frozen",
     "labkit.runs.interception": "labkit.runs.simulator.interception",
     "labkit.runs.nemesis": "labkit.runs.simulator.nemesis",
     "labkit.runs.search": "labkit.runs.model_checker.search",
-    "labkit.runs.simulation": "labkit.runs.simulator.simulation",
-    # The labs' given code imported these, and every recording has a copy of it.
-    "labkit.message.canonical": "labkit.nodes.message.canonical",
-    "labkit.message.encode": "labkit.nodes.message.encode",
-    "labkit.program": "labkit.nodes.program",
-    "labkit.shrink": "labkit.shrinking.shrink",
-    "labkit.states": "labkit.runs.model_checker.states",
-    "labkit.world": "labkit.runs.schedules.world",
-    "labkit.nodes.background": "labkit.reports.background",
-    "labkit.nodes.formatting.brief": "labkit.state.text.styles.brief",
-    "labkit.nodes.instrumentation": "labkit.nodes.capture.instrumentation",
-    "labkit.nodes.telling.brief": "labkit.state.text.styles.brief",
     "labkit.runs.shrink": "labkit.shrinking.shrink",
+    "labkit.runs.simulation": "labkit.runs.simulator.simulation",
     "labkit.runs.states": "labkit.runs.model_checker.states",
     "labkit.runs.world": "labkit.runs.schedules.world",
 }
 """The current dotted name of each module or function that learners may have copied into their own code.
 
-It covers the imports that a released notebook showed, those that a learner needed to write tests like the
-labs' checks, and those that run when a recording's given code is loaded. A current name must never be an old
-one.
+It covers the imports that a released notebook or the API reference showed, those that a learner needed to
+write tests like the labs' checks, and those that run when a recording's given code is loaded. A current name
+must never be an old one.
 """
 STAR_IMPORTED = ("all_orders", "by_hand", "dice", "questions")
 """The old names that ``from labkit import *`` defined."""
@@ -86,6 +108,7 @@ _IMPORT_OR_DOTTED_NAME = re.compile(
     """,
     re.VERBOSE,
 )
+_KIT_IMPORT = re.compile(r"(?m)^[ \t]*from (labkit(?:\.\w+)*) import (\((?:#.*|[\w\s,])*+\)|[\w ,]+)")
 
 
 class _Edit(NamedTuple):
@@ -101,7 +124,7 @@ def with_current_imports(source: str, renamed: Mapping[str, str] = RENAMED) -> s
     """
     if not any(old.partition(".")[0] in source and old.rpartition(".")[2] in source for old in renamed):
         return source
-    code = _NOT_CODE.sub(lambda text: _blanked(text[0]), source)
+    code = only_code(source)
     edits = [
         edit for found in _IMPORT_OR_DOTTED_NAME.finditer(code) for edit in _edits(found, source, renamed)
     ]
@@ -111,6 +134,22 @@ def with_current_imports(source: str, renamed: Mapping[str, str] = RENAMED) -> s
         pieces += [source[position:start], text]
         position = end
     return "".join([*pieces, source[position:]])
+
+
+def only_code(source: str) -> str:
+    """Return `source` with its comments and strings blanked out."""
+    return _NOT_CODE.sub(lambda text: _blanked(text[0]), source)
+
+
+def kit_imports(source: str) -> Iterator[tuple[str, str]]:
+    """Yield the module and the name of each ``from labkit... import`` that starts a line of `source`.
+
+    >>> [*kit_imports("from labkit import (Node,  # (a comment)\\n check as c)")]
+    [('labkit', 'Node'), ('labkit', 'check')]
+    """
+    for module, entries in _KIT_IMPORT.findall(source):
+        for entry in _ENTRY.finditer(re.sub("#.*", "", entries)):
+            yield module, entry["name"]
 
 
 def _blanked(text: str) -> str:

@@ -11,9 +11,9 @@ pytestmark = pytest.mark.slow
 LABS = ["24", "25", "26"]
 SETUP = "from labkit import load_project\n"
 RELEASED_CELLS = {
-    "24": "from scorecard import scorecard\nfigures = scorecard(load_project())",
-    "25": "from scorecard import scorecard\nprint(scorecard(load_project().Raft))",
-    "26": "from scorecard import latency_chart, scorecard, transaction_latency\n"
+    "24": "from support.scorecard import scorecard\nfigures = scorecard(load_project())",
+    "25": "from support.scorecard import scorecard\nprint(scorecard(load_project().Raft))",
+    "26": "from support.scorecard import latency_chart, scorecard, transaction_latency\n"
     "print(scorecard(load_project()))",
 }
 """The cells of release 3aba0b96, with `print` in place of the notebook's display."""

@@ -134,7 +134,8 @@ def test_a_package_imports_its_names_on_first_use():
     script = """
 from labkit import consistency, figures
 for package in consistency, figures:
-    assert all(name in dir(package) and getattr(package, name) for name in package.__all__)
+    assert set(package.__all__) <= set(dir(package))
+    assert all(getattr(package, name) for name in package.__all__ if name != "Linked")  # that is a widget
 assert not hasattr(figures, "missing")
 """
     assert within(modules_after(script), "altair", "ipywidgets") == []

@@ -16,7 +16,7 @@ from tests.testkit import shards
 from tests.testkit.course_files import NOTEBOOKS, ROOT
 from tests.testkit.shards import COUNT, PINNED, SHARDS, chosen_shard, group_of, shard_of
 
-INHERITED = ("SHARD", "FULL", "BASE", "PASSED", "LAB", "TEST_ARGS", "MAKEFLAGS", "LABKIT_PASSED")
+INHERITED = ("SHARD", "FULL", "PASSED", "LAB", "TEST_ARGS", "MAKEFLAGS", "LABKIT_PASSED")
 INHERITED += ("PYTEST_XDIST_WORKER", "QUICK")
 """The settings of the test run itself, which must not reach the runs that these tests start."""
 MARKERS = ("", "ray", "slow", "slow ray", "browser", "browser ray", "slow browser", "slow browser ray")
@@ -106,10 +106,9 @@ def test_ci_runs_each_test_in_one_shard_and_reports_how_many_it_left_out(project
 
 
 @pytest.mark.slow
-def test_full_runs_every_test_once_and_base_only_prints_a_notice(project):
-    done, ran = project.make("check-all", "FULL=1", "BASE=HEAD~3")
+def test_full_runs_every_test_once(project):
+    done, ran = project.make("check-all", "FULL=1")
     assert (done.returncode, ran) == (0, Counter(project.tests))
-    assert "BASE no longer has an effect" in done.stdout
     assert f"All {COUNT} shards" in done.stdout
 
 

@@ -33,10 +33,11 @@ from grading.teaching.handouts.handout_solutions import solutions_to_release
 from grading.teaching.handouts.handout_writing import HandoutPlan, write_handout
 from labkit.command.update.course_files import learners_files
 from labkit.command.update.notes import lab_of_notes, notes_for
+from labkit.command.update.unreleased import lab_of
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import HANDOUT, lab_folders
 from labkit.notebook.course.lab_files import files_of
-from labkit.notebook.course.minimum_kit import missing_import
+from labkit.notebook.course.minimum_kit import missing_import_in
 from labkit.notebook.course.prerequisites import read_listing
 from labkit.notebook.program.answers import earlier_labs
 from labkit.notebook.program.earlier_cells import used_answers
@@ -93,7 +94,7 @@ def hand_out(
         yield f"Left out {name}: {reason}.".encode(errors="replace").decode()  # names may be invalid UTF-8
 
     _require_no_secrets(folder, chosen_labs, files)
-    _require_current_imports(folder, chosen_labs)
+    _require_current_imports(folder, chosen_labs, files)
     plan = HandoutPlan(chosen_labs, solved, files, hints, adaptation)
     yield from write_handout(root, folder, plan, replace=replace)
     yield from handout_settings.summary_lines(chosen_labs, adaptation, scales)
@@ -223,10 +224,12 @@ def _require_no_secrets(folder: Path, labs: Mapping[str, CourseLab], files: Mapp
         raise error_class("\n".join([*secrets, ADVICE, "Nothing was changed. Correct this, and run build."]))
 
 
-def _require_current_imports(folder: Path, labs: Mapping[str, CourseLab]) -> None:
+def _require_current_imports(folder: Path, labs: Mapping[str, CourseLab], files: Mapping[str, Path]) -> None:
     """Raise CourseError if a lab, such as the instructor's own, imports something that this kit lacks."""
     for lab in labs.values():
-        if missing := missing_import(lab.lab.folder):
+        modules = [path for name, path in files.items() if lab_of(name) == lab.id and path.suffix == ".py"]
+        missing = missing_import_in(modules, lab.lab.folder)
+        if missing := missing or missing_import_in(sorted(lab.own.rglob("source*.py")), lab.own):
             error_class = (
                 HandoutConflict if lab_folders(folder) else CourseError
             )  # as in ``require_solvable``

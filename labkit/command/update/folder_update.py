@@ -33,14 +33,14 @@ from labkit.command.update.notebook_plan import ReleasedNotebook
 from labkit.command.update.notebooks import back_up, update_notebook
 from labkit.command.update.notes import lab_of_notes
 from labkit.command.update.notices import Notice
-from labkit.command.update.old_imports import migrated_file, python_files, renames_for
+from labkit.command.update.old_imports import code_files, migrated_file, migrated_notebook, renames_for
 from labkit.command.update.record import WHOLE_FILE, UpdateRecord, early_digests, is_newer, read_record
 from labkit.command.update.unreleased import lab_of
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.notebook.course.cell_digests import digest_of
 from labkit.notebook.course.folder import RECORD, lab_folders
 from labkit.notebook.course.lab_files import CHECKS
-from labkit.notebook.course.minimum_kit import DECLARATION
+from labkit.notebook.course.minimum_kit import DECLARATION, missing_import_in
 
 BACKUPS = Path(".labkit", "backups")
 NAMES_MAX = 3
@@ -99,11 +99,11 @@ class FolderUpdate:
         for name in self.obsolete:
             with self._collecting_failure(name):
                 yield from self._retire(name)
-        yield from self._migrate_own_files()
         # The declaration vouches for the labs, so it is written only after all of them have been updated.
         if declaration in self.sources and not self._failed_by_cause:
             with self._collecting_failure(declaration):
                 self._declare(declaration)
+        yield from self._migrate_own_files()
 
         for cause, names in self._failed_by_cause.items():
             yield _failure_notice(names, cause)
@@ -171,10 +171,14 @@ class FolderUpdate:
         self.record.delivered[name] = digest_of(content)
 
     def _replace_file(self, name: str, content: bytes) -> Iterator[Notice]:
-        """Replace a file that is not a notebook. An edited one stays until the course has a new version."""
+        """Replace a file that is not a notebook.
+
+        An edited one stays until the course has a new version, unless it was written for another kit.
+        """
         target = self.folder / name
         if self._is_edited(name):
-            if self.record.delivered.get(name) == digest_of(content):
+            cannot_run = target.suffix == ".py" and missing_import_in([target], self.folder)
+            if self.record.delivered.get(name) == digest_of(content) and not cannot_run:
                 return
             copy = files.copy_aside(target)
             yield Notice(
@@ -222,11 +226,11 @@ class FolderUpdate:
                 target.parent.rmdir()
 
     def _migrate_own_files(self) -> Iterator[Notice]:
-        """Replace the old imports in the learner's own Python files, in the labs that are being updated."""
+        """Replace the old imports in the learner's own modules and notebooks, in the updated labs."""
         labs = {"/".join(name.split("/")[:2]) for name in self.sources if lab_of(name)}
         for lab in sorted(labs):
             renames = self._renames(lab)
-            for path in python_files(self.folder / lab):
+            for path in code_files(self.folder / lab):
                 name = path.relative_to(self.folder).as_posix()
                 if name not in self.sources and os.access(path, os.R_OK):
                     with self._collecting_failure(name):
@@ -235,7 +239,7 @@ class FolderUpdate:
     def _migrate_file(self, name: str, renames: Mapping[str, str]) -> Iterator[Notice]:
         target = self.folder / name
         content = target.read_bytes()
-        migrated = migrated_file(content, renames)
+        migrated = (migrated_notebook if target.suffix == ".ipynb" else migrated_file)(content, renames)
         if migrated != content:
             backups = (self.folder / BACKUPS / name).parent
             back_up(target, content, backups)

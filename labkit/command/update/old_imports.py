@@ -7,6 +7,7 @@ knows whether a file such as ``scorecard.py`` came with the lab or is the learne
 
 from __future__ import annotations
 
+import json
 import os
 from collections.abc import Callable, Container, Iterator, Mapping
 from pathlib import Path
@@ -65,12 +66,24 @@ def migrated_file(content: bytes, renames: Mapping[str, str]) -> bytes:
     return with_current_imports(source, renames).encode(errors="surrogateescape")
 
 
-def python_files(lab_folder: Path) -> Iterator[Path]:
-    """Yield the Python files in a lab's folder, except those in hidden folders and Python environments."""
+def migrated_notebook(content: bytes, renames: Mapping[str, str]) -> bytes:
+    """Return a notebook's content with current imports. A file that is no notebook is returned as it is."""
+    try:
+        notebook = json.loads(content)
+        cells = [migrated_cell(raw, renames) for raw in notebook["cells"]]
+    except (ValueError, LookupError, TypeError, AttributeError, RecursionError):
+        return content
+    if cells == notebook["cells"]:
+        return content
+    return f"{json.dumps(notebook | {'cells': cells}, indent=1)}\n".encode()
+
+
+def code_files(lab_folder: Path) -> Iterator[Path]:
+    """Yield the modules and notebooks in a lab's folder, except in hidden folders and Python environments."""
     for parent, folders, names in os.walk(lab_folder):
         if "pyvenv.cfg" in names or "conda-meta" in folders:
             folders.clear()
             continue
         folders[:] = sorted(name for name in folders if not name.startswith("."))
-        paths = (Path(parent, name) for name in sorted(names) if name.endswith(".py"))
+        paths = (Path(parent, name) for name in sorted(names) if name.endswith((".py", ".ipynb")))
         yield from filter(os.path.isfile, paths)

@@ -13,6 +13,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from pathlib import Path
 
 from labkit.command.update.notes import notes_for
+from labkit.notebook.course.minimum_kit import missing_import_in
 from labkit.notebook.program.answers import earlier_labs
 
 
@@ -29,7 +30,7 @@ def lab_of(name: str) -> str:
 def files_to_restore(
     installed: Mapping[str, Path], folder: Path, *, apart_from: Collection[str], are_old: bool = False
 ) -> dict[str, Path]:
-    """Return the entries of `installed` that belong to labs with missing files in `folder`.
+    """Return the entries of `installed` that belong to labs with missing or old files in `folder`.
 
     `installed` maps names such as "labs/09_raft/given.py" to their paths in the installed course. If the
     folder's labs `are_old`, each of them counts as incomplete, and gets its current notes too.
@@ -46,7 +47,7 @@ def files_to_restore(
     while pending:
         lab_id = pending.pop()
         lab_files = unvisited_labs.pop(lab_id, {})
-        if are_old or _is_incomplete(folder, lab_files):
+        if are_old or _needs_repair(folder, lab_files):
             to_copy |= lab_files
             pending.extend(_prerequisite_labs(lab_files.values()))
 
@@ -66,9 +67,11 @@ def _files_by_lab(installed: Mapping[str, Path], apart_from: Collection[str]) ->
     return labs
 
 
-def _is_incomplete(folder: Path, names: Iterable[str]) -> bool:
-    required = [name for name in names if not name.endswith(".ipynb")]
-    return not all(os.path.lexists(folder / name) for name in required)
+def _needs_repair(folder: Path, names: Iterable[str]) -> bool:
+    """Whether one of a lab's files is missing, or imports something that the kit no longer has."""
+    required = [folder / name for name in names if not name.endswith(".ipynb")]
+    modules = [path for path in required if path.suffix == ".py"]
+    return not all(map(os.path.lexists, required)) or bool(missing_import_in(modules, folder))
 
 
 def _prerequisite_labs(lab_files: Iterable[Path]) -> Iterator[str]:

@@ -3,24 +3,24 @@
 A course *declares* the interface version that its labs were written for. A handout declares that of the kit
 that built it. The kit runs the versions from ``OLDEST_INTERFACE`` to ``INTERFACE_VERSION``.
 
-A declaration says nothing about a lab that was copied out of its course, or that an update could not replace.
-Such a lab runs if the kit has everything that its code imports.
+A declaration says nothing about a lab that was copied out of its course or into it, or that an update could
+not replace. So a lab also runs only if the kit has everything that its code imports.
 """
 
 from __future__ import annotations
 
-import ast
 import os
 import re
 import shlex
 import tomllib
 from collections.abc import Iterable
 from contextlib import suppress
-from functools import lru_cache
+from functools import cache
 from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
 
+from labkit.loading.renamed import kit_imports, only_code
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import HANDOUT, has_record, lab_folders
 from labkit.notebook.course.lab_files import CHECKS, files_of
@@ -100,14 +100,13 @@ def lab_problem(folder: Path, course: Path | None) -> str:
         with suppress(DamagedDeclaration):  # ``labkit lab`` reports it, and the checks may still work
             if problem := _version_problem(course):
                 return problem
-        if (installed_course() / "labs" / folder.name).is_dir():  # every update replaces these labs
-            return ""
     missing = missing_import(folder)
     if not missing:
         return ""
     problem = f"The lab in {folder} was written for another version of labkit ({missing}). Your work is safe."
     if course:
-        return f"{problem} {_how_to_get_a_handout()}"
+        is_installed = (installed_course() / "labs" / folder.name).is_dir()  # so an update can replace it
+        return f"{problem} {_how_to_repair(course) if is_installed else _how_to_get_a_handout()}"
     return (
         f"{problem} Run labkit lab outside this folder, with --from HANDOUT if your class has a handout. "
         "Copy your notebooks and own files to this lab's folder in that course, and repeat the command."
@@ -136,6 +135,17 @@ def _how_to_update(course: Path) -> str:
     return f"To update them, run: labkit lab {shlex.quote(str(course))}"
 
 
+def _how_to_repair(course: Path) -> str:
+    """Say how to replace an old lab's files in a course whose other labs are current."""
+    if not os.path.exists(course / HANDOUT):
+        return _how_to_update(course)
+    return (
+        "To update it, restart your server."
+        if _is_on_hub()
+        else "To update it, run: labkit lab --from HANDOUT"
+    )
+
+
 def _how_to_get_a_handout() -> str:
     if _is_on_hub():
         return "Ask your instructor for a new handout on this hub, then restart your server."
@@ -159,31 +169,32 @@ def _is_on_hub() -> bool:
     return "JUPYTERHUB_API_URL" in os.environ
 
 
-# -- Labs that no declaration covers ---------------------------------------------------------------
+# -- Code that no declaration covers ---------------------------------------------------------------
 
 
 def missing_import(lab_folder: Path) -> str:
     """Describe the first import from the kit that fails in a lab's given code or checks, or return ""."""
-    for path in [*files_of(lab_folder, "given"), *files_of(lab_folder, CHECKS)]:
-        with suppress(OSError, SyntaxError, ValueError):  # loading the lab reports a damaged file
-            for module, name in _kit_imports(path.read_bytes()):
-                if not _kit_has(module, name):
-                    return f"{path.relative_to(lab_folder).as_posix()} imports {module}.{name}"
+    return missing_import_in([*files_of(lab_folder, "given"), *files_of(lab_folder, CHECKS)], lab_folder)
+
+
+def missing_import_in(paths: Iterable[Path], lab_folder: Path) -> str:
+    """Like ``missing_import``, for these Python files of the lab."""
+    for path in paths:
+        with suppress(OSError):  # loading the lab reports an unreadable file
+            source = path.read_text(encoding="utf-8", errors="replace")
+            # Blanking the strings is slow, so it only confirms what the quick scan has found.
+            if _first_missing(source) and (missing := _first_missing(only_code(source))):
+                return f"{path.relative_to(lab_folder).as_posix()} imports {missing}"
     return ""
 
 
-@lru_cache(maxsize=512)
-def _kit_imports(source: bytes) -> Iterable[tuple[str, str]]:
-    """Return the module and the name of each top-level ``from labkit... import`` in a file."""
-    return tuple(
-        (statement.module, alias.name)
-        for statement in ast.parse(source).body
-        if isinstance(statement, ast.ImportFrom) and statement.module and not statement.level
-        if statement.module.partition(".")[0] == "labkit"
-        for alias in statement.names
+def _first_missing(source: str) -> str:
+    return next(
+        (f"{module}.{name}" for module, name in kit_imports(source) if not _kit_has(module, name)), ""
     )
 
 
+@cache
 def _kit_has(module_name: str, name: str) -> bool:
     try:
         module = import_module(module_name)

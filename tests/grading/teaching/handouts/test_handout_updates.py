@@ -199,10 +199,13 @@ def test_an_old_lab_that_the_course_lacks_is_not_declared_as_new(instructor):
     assert minimum_kit(HANDOUT) == INTERFACE_VERSION
 
 
-def test_a_lab_with_an_old_import_is_not_handed_out(instructor, root):
+@pytest.mark.parametrize("name", ["checks.py", "demos.py"])
+def test_a_lab_with_an_old_import_is_not_handed_out(instructor, root, name):
     write_files(root, {DECLARATION: f'all = "{INTERFACE_VERSION}"'})
-    append(root / CHECKS, "from labkit import by_hand\n")
-    assert "checks.py imports labkit.by_hand" in instructor.run("handout", HANDOUT, status=2)
+    append(root / CHECKS, "\ndef draw():\n    import demos\n")
+    (root / CHECKS).with_name("demos.py").touch()
+    append((root / CHECKS).with_name(name), "from labkit import by_hand\n")
+    assert f"{name} imports labkit.by_hand" in instructor.run("handout", HANDOUT, status=2)
     assert not HANDOUT.exists()
 
 

@@ -6,7 +6,7 @@ import nbformat
 import pytest
 
 from labkit.notebook.course.cell_kinds import kind_of
-from tests.project.released.folders import student_folder, update_from_current_handout
+from tests.project.released.folders import NEWER, student_folder, update_handout
 from tests.testkit.updates import (
     NOTEBOOK,
     build_release,
@@ -75,7 +75,7 @@ def test_every_experiment_of_a_released_folder_is_unlocked(tmp_path):
     paths = sorted(folder.glob("labs/[0-9]*/*.ipynb"))
     assert all(any(kind_of(id) in EXPERIMENTS for id in locked(path)) for path in paths)
 
-    update_from_current_handout("3f3225f1", folder)
+    run_update(update_handout("3f3225f1", tmp_path / "handout"), folder, NEWER)
 
     for path in paths:
         assert {kind_of(id) for id in locked(path)}.isdisjoint(EXPERIMENTS)

@@ -101,6 +101,20 @@ def test_own_files_are_migrated_with_their_encoding_and_line_endings(course, min
     assert run_update(course, mine) == []
 
 
+def test_own_notebooks_are_migrated_unless_they_need_nothing_or_are_damaged(course, mine):
+    def notebook(source):
+        return json.dumps({"cells": [{"cell_type": "code", "source": source}], "metadata": {"é": 1}})
+
+    untouched = {f"{LAB}/current.ipynb": notebook(NEW), f"{LAB}/damaged.ipynb": notebook(OLD)[:-1]}
+    write_files(mine, untouched | {f"{LAB}/scratch.ipynb": notebook(OLD)})
+
+    (notice,) = run_update(course, mine)
+    assert "scratch.ipynb: old imports were replaced" in notice
+    assert json.loads((mine / LAB / "scratch.ipynb").read_bytes()) == json.loads(notebook([NEW]))
+    assert list(snapshot(mine / BACKUPS).values()) == [notebook(OLD).encode()]
+    assert {name: (mine / name).read_text() for name in untouched} == untouched
+
+
 @pytest.mark.parametrize("is_edited", [True, False])
 def test_the_import_of_a_moved_module_follows_it(course, mine, is_edited):
     add_cell(mine, "from scorecard import released\nimport scorecard, traces")

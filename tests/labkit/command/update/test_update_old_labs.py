@@ -14,6 +14,7 @@ from labkit.command import open as opening
 from labkit.command import singleuser
 from labkit.command.server import FIRST_PAGE, prepare_start_page
 from labkit.command.update import folder as updater
+from labkit.command.update import folder_update
 from labkit.command.update.folder import lay
 from labkit.notebook.course import minimum_kit
 from labkit.notebook.course.lab import load_lab
@@ -39,6 +40,7 @@ def opened(instructor, monkeypatch, tmp_path):
     course = write_files(instructor.lab.lab.root, {DECLARATION: minimum_kit.declaration_text()})
     monkeypatch.setattr(opening, "_default_source", lambda: course)
     monkeypatch.setattr(updater, "installed_course", lambda: course)
+    monkeypatch.setattr(minimum_kit, "installed_course", lambda: course)
     return folders
 
 
@@ -157,6 +159,50 @@ def test_an_old_lab_that_no_update_replaces_is_refused_alone():
     assert all(load_lab(number, MINE).given_source for number in ("41", "90"))
     with pytest.raises(KitMismatch, match=NEW_HANDOUT):
         load_lab("40", MINE).load_checks(None)
+
+
+@pytest.mark.parametrize("old_code", [OLD_GIVEN, f"def later():\n    {OLD_GIVEN}"])
+def test_an_old_file_in_a_current_folder_is_named_and_set_aside(old_code, course):
+    lay(course, MINE)
+    given = MINE / "labs" / LAB / "given.py"
+    current = given.read_text()
+    given.write_text(current + old_code)
+    with pytest.raises(KitMismatch, match=r"given.py imports labkit.runs.explorer.Walk.*run: labkit lab"):
+        load_lab("90", MINE).load_checks(None)
+
+    (notice,) = lay(course, MINE)
+    assert "Yours is saved as given.py.old" in notice
+    assert (given.read_text(), given.with_suffix(".py.old").read_text()) == (current, current + old_code)
+
+
+@pytest.mark.parametrize("edit", ["from labkit.runs.network import Link\n", f"NOTE = '''\n{OLD_GIVEN}'''\n"])
+def test_an_edit_that_runs_is_neither_refused_nor_replaced(edit, course):
+    lay(course, MINE)
+    given = MINE / "labs" / LAB / "given.py"
+    given.write_text(given.read_text() + edit)
+    assert lay(course, MINE) == []
+    assert load_lab("90", MINE).given_source.endswith(edit)
+
+
+def test_an_old_lab_is_repaired_after_an_early_kit_has_copied_the_new_declaration(course):
+    write_files(course, {"labs/91_other/given.py": "import labkit\n"})
+    copy_as_old(course)
+    write_files(MINE, {DECLARATION: minimum_kit.declaration_text()})
+    lay(HANDOUT, MINE)
+    assert load_lab("91", MINE).given_source == "import labkit\n"
+
+
+def test_an_own_file_that_cannot_be_migrated_does_not_block_the_labs(monkeypatch):
+    copy_as_old(HANDOUT)
+    write_files(MINE, {f"labs/{LAB}/mine.py": "from labkit import dice"})
+
+    def refuse(*_):
+        raise PermissionError(13, "Permission denied")
+
+    monkeypatch.setattr(folder_update, "back_up", refuse)
+    (notice,) = lay(HANDOUT, MINE)
+    assert "mine.py: Permission denied" in notice
+    assert load_lab("90", MINE).given_source
 
 
 @pytest.mark.parametrize("killed_at", [0, 2, 3])

@@ -20,7 +20,7 @@ from labkit.notebook.course.lab import load_lab
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.notebook_file import read_notebook
 from labkit.notebook.study.guesses import REWORDED_FILE, read_guess, reworded
-from tests.testkit.released_data import RELEASED, unpack
+from tests.testkit.released_data import RELEASED
 from tests.testkit.tiny import copy_course
 
 ROOT = Path(__file__).resolve().parents[4]
@@ -133,19 +133,14 @@ def questions(folder: Path) -> dict[str, list[Any]]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("archives", "least"), [(["course.tar.xz", "notebooks.tar.xz"], 57), (["622ba01/course.tar.xz"], 179)]
-)
-def test_every_released_question_is_unchanged_or_migrated(
-    archives: list[str], least: int, tmp_path: Path
-) -> None:
-    for archive in archives:
-        unpack(RELEASED / archive, tmp_path)
+@pytest.mark.parametrize(("release", "least"), [("8140140", 57), ("622ba01", 179)])
+def test_every_released_question_is_unchanged_or_migrated(release: str, least: int) -> None:
+    released = json.loads((RELEASED / "questions.json").read_bytes())[release]
     missing, count = {}, 0
-    for folder in sorted(tmp_path.glob("labs/[0-9]*")):
-        lab = load_lab(folder.name[:2], ROOT)
+    for lab_id, asked in released.items():
+        lab = load_lab(lab_id, ROOT)
         current, entries = questions(lab.folder), reworded(lab)
-        for old, options in questions(folder).items():
+        for old, options in asked.items():
             count += 1
             entry = entries.get(old, {"key": old})
             if entry is not None:
