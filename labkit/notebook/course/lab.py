@@ -68,7 +68,7 @@ def _load_from(root: Path, id: str | int) -> Lab:
 
     folders = [folder for folder in lab_folders(root) if folder.name.startswith(f"{number}_")]
     if not folders:
-        available = ", ".join(folder.name for folder in lab_folders(root)) or "none"
+        available = ", ".join(sorted({folder.name[:2] for folder in lab_folders(root)})) or "none"
         raise CourseError(f"there is no lab {id!r} under {root / 'labs'}; available labs: {available}")
     if len(folders) == 1:
         return Lab(number, folders[0])
