@@ -49,6 +49,9 @@ DATE_AND_CLOCK = re.compile(
     r" ?(?:(?P<half>[ap])\.? ?m\.?)?)?"  # am or p.m.
 )
 """Matches a date with an optional time of day. In file names, Brightspace writes 8:15 PM as "815 PM"."""
+OFFSET = re.compile(r"(?:GMT|UTC)(?P<sign>[+-])(?P<hours>1[0-4]|0?\d)(?::?(?P<minutes>[0-5]\d))?")
+"""Matches a zone that is written as an offset, such as GMT+1 or UTC-05:00."""
+NUMERIC_DATE = re.compile(r"\d\d?[-/.]\d\d?[-/.](?P<year>\d{4}|\d\d)\b")
 NO_PENALTY = "so no late penalty was applied"
 PLAUSIBLE_YEARS = range(1971, 9000)
 
@@ -88,8 +91,8 @@ def _timestamp_text(folder: Path) -> str:
 def parse_time(text: str, zone: tzinfo | None = None) -> tuple[datetime | None, str]:
     """Parse `text`, and return (time in UTC, warning).
 
-    The time is None if `text` is invalid. The warning is empty unless the time is invalid or its time zone is
-    uncertain. `zone` is the default time zone. For a date without a time, see ``is_whole_day``.
+    The time is None if `text` is invalid or ambiguous, and the warning then says why. `zone` is the default
+    time zone. For a date without a time, see ``is_whole_day``.
 
     nbgrader writes "%Y-%m-%d %H:%M:%S.%f %Z" in a configurable time zone (nbgrader/exchange/abc/exchange.py),
     so the last word may be UTC, CEST or America/New_York.
@@ -97,16 +100,33 @@ def parse_time(text: str, zone: tzinfo | None = None) -> tuple[datetime | None, 
     time_text, zone_name = _split_zone_name(text)
     when = written_time(time_text)
     if when is None or when.year not in PLAUSIBLE_YEARS:
-        warning = f"timestamp.txt says {text!r}, which is not a time, {NO_PENALTY}"
-        if "/" in time_text:
-            warning += "; write it as 2027-02-01 23:59"
-        return None, warning
+        return None, _unreadable(text, _cause(time_text))
+    if when.tzinfo:
+        return when.astimezone(UTC), ""
 
-    warning = ""
-    if when.tzinfo is None:
-        chosen_zone, warning = _choose_zone(zone_name, zone)
-        when = when.replace(tzinfo=chosen_zone)
-    return when.astimezone(UTC), warning
+    if not zone_name and not zone:
+        warning = "the submission time names no time zone, so UTC was assumed; set timezone in course.toml"
+        return when.replace(tzinfo=UTC), warning
+    chosen_zone = _zone(zone_name) if zone_name else zone
+    if not chosen_zone and zone and zone.tzname(when) == zone_name:  # CST in a course in Chicago
+        chosen_zone = zone
+    if not chosen_zone:
+        return None, _unreadable(text, f"has the unknown time zone {zone_name}")
+    return when.replace(tzinfo=chosen_zone).astimezone(UTC), ""
+
+
+def _unreadable(text: str, cause: str) -> str:
+    return f"the submission time is {text!r}, which {cause}, {NO_PENALTY}; write it as 2027-02-01 23:59"
+
+
+def _cause(text: str) -> str:
+    """Say why `text` has no single reading as a time."""
+    date = NUMERIC_DATE.match(text)
+    if date and len(date["year"]) == 2:
+        return "has a two-digit year"
+    if date and len(_readings(date[0], EITHER_ORDER)) > 1:
+        return "could start with the day or with the month"
+    return "is not a time"
 
 
 def _split_zone_name(text: str) -> tuple[str, str]:
@@ -115,17 +135,6 @@ def _split_zone_name(text: str) -> tuple[str, str]:
     if written_time(text) or not last_word[:1].isalpha():
         return text, ""
     return time_text, last_word
-
-
-def _choose_zone(name: str, default: tzinfo | None) -> tuple[tzinfo, str]:
-    """Return the time zone to use, and a warning if it is only assumed."""
-    zone = _zone(name) if name else default
-    if zone:
-        return zone, ""
-    if not name:
-        return UTC, "timestamp.txt names no time zone, so UTC was assumed; set timezone in course.toml"
-    assumed = default or UTC
-    return assumed, f"timestamp.txt names the time zone {name}, which is unknown; {assumed} was assumed"
 
 
 def is_whole_day(when: datetime) -> bool:
@@ -205,6 +214,9 @@ def _zone(name: str) -> tzinfo | None:
     """Return the named time zone, or None if the name is unknown or ambiguous (CST, IST)."""
     if name in SUMMER_HOURS:
         return timezone(timedelta(hours=SUMMER_HOURS[name]))
+    if offset := OFFSET.fullmatch(name):
+        distance = timedelta(hours=int(offset["hours"]), minutes=int(offset["minutes"] or 0))
+        return timezone(distance if offset["sign"] == "+" else -distance)
     try:
         return ZoneInfo("UTC" if name == "Z" else name)
     except (KeyError, ValueError, OSError):

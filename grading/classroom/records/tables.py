@@ -61,13 +61,12 @@ def heading_key(heading: str) -> str:
     return re.sub(rf"[^{word_characters(text)}]|[_{JOINERS}]", "", text)
 
 
-def read_table(path: Path, is_header: Callable[[Sequence[str]], bool] = lambda _: False) -> Table:
+def read_table(path: Path, header_score: Callable[[Sequence[str]], int] = lambda _: 0) -> Table:
     """Read a CSV file, detecting its encoding and separator.
 
-    The header is the first row that satisfies `is_header` or, failing that, the first row with several
-    non-empty cells.
+    The header is the first row with the highest `header_score`, preferably one with several non-empty cells.
     """
-    header, *rows = _best_reading(path, is_header)
+    header, *rows = _best_reading(path, header_score)
     named_columns = [column for column, heading in enumerate(header) if heading]
 
     body = []
@@ -81,7 +80,7 @@ def read_table(path: Path, is_header: Callable[[Sequence[str]], bool] = lambda _
     return Table(path.name, [header[column] for column in named_columns], body)
 
 
-def _best_reading(path: Path, is_header: Callable[[Sequence[str]], bool]) -> list[list[str]]:
+def _best_reading(path: Path, header_score: Callable[[Sequence[str]], int]) -> list[list[str]]:
     """Return the rows from the header on, split at the separator that gives the most plausible header."""
     text = _text_of(path)
     separators = SEPARATORS
@@ -89,13 +88,17 @@ def _best_reading(path: Path, is_header: Callable[[Sequence[str]], bool]) -> lis
         separators = declaration[1]
         text = text[declaration.end() :]
 
-    readings = []
+    readings = {}
     for separator in separators:
         if rows := _rows(text, separator):
-            readings.append(_from_header(rows, is_header))
+            readings[separator] = _from_header(rows, header_score)
     if not readings:
-        raise CourseError(f"{path.name} is empty, or has a quotation mark that is never closed.")
-    return max(readings, key=lambda rows: (is_header(rows[0]), _count_filled(rows[0])))
+        raise CourseError(f"{path.name} is empty.")
+    headers = {separator: rows[0] for separator, rows in readings.items()}
+    best = max(headers, key=lambda one: (header_score(headers[one]), _count_filled(headers[one])))
+    if _has_unclosed_quote(text, best):
+        raise CourseError(f"{path.name} has a quotation mark that is never closed. Remove it, or close it.")
+    return readings[best]
 
 
 def write_table(path: Path, rows: Iterable[Sequence[Any]]) -> None:
@@ -149,22 +152,30 @@ def _text_of(path: Path) -> str:
     raise CourseError(f"{path.name} is not a CSV file. In your spreadsheet, save it as CSV UTF-8.")
 
 
+def _parsed(text: str, separator: str, *, strict: bool = False) -> list[list[str]]:
+    csv.field_size_limit(BYTES_MAX)  # a comment in a Moodle worksheet may contain a picture
+    lines = io.StringIO(text, newline="")
+    return list(csv.reader(lines, delimiter=separator, skipinitialspace=True, strict=strict))
+
+
 def _rows(text: str, separator: str) -> list[list[str]]:
-    """Parse the non-blank rows. Return [] if the text is not valid CSV with this separator."""
-    has_unclosed_quote = text.count('"') % 2 == 1
-    reader = csv.reader(io.StringIO(text, newline=""), delimiter=separator, skipinitialspace=True)
-    try:
-        rows = [list(map(str.strip, row)) for row in reader]
-    except csv.Error:
-        return []
-    if has_unclosed_quote:
-        return []
+    """Parse the non-blank rows."""
+    rows = (list(map(str.strip, row)) for row in _parsed(text, separator))
     return [row for row in rows if any(row)]
 
 
-def _from_header(rows: list[list[str]], is_header: Callable[[Sequence[str]], bool]) -> list[list[str]]:
+def _has_unclosed_quote(text: str, separator: str) -> bool:
+    """Whether a stray quotation mark swallows a line break. The one in ``27" screen`` is only text."""
+    try:
+        _parsed(text, separator, strict=True)
+    except csv.Error:  # also raised for harmless text after a closing quotation mark
+        return any("\n" in cell or "\r" in cell for row in _parsed(f"{text}\n", separator) for cell in row)
+    return False
+
+
+def _from_header(rows: list[list[str]], header_score: Callable[[Sequence[str]], int]) -> list[list[str]]:
     """Drop the rows above the header. Of equally plausible headers, the first one wins."""
-    plausibility = [(is_header(row), _count_filled(row) > 1) for row in rows[:TITLE_ROWS_MAX]]
+    plausibility = [(header_score(row), _count_filled(row) > 1) for row in rows[:TITLE_ROWS_MAX]]
     header_index = plausibility.index(max(plausibility))
     return rows[header_index:]
 

@@ -296,7 +296,8 @@ class GradescopeExports:
         export/submission_metadata.yml
         export/submission_1234567/lab.ipynb
 
-    A group's file gives one upload for each submitter.
+    An entry may also be a single file, such as ``9001.ipynb``. A group's file gives one upload for each
+    submitter.
     """
 
     def __init__(self, files_by_path: Mapping[Parts, File]) -> None:
@@ -314,8 +315,14 @@ class GradescopeExports:
         folder = file.parts[:depth]
         name = file.parts[depth]
         metadata = self._by_path.get((*folder, GRADESCOPE_METADATA))
-        if metadata and file.parts == metadata.parts and folder in self._export_folders:
-            return [Upload(file, is_metadata=True)]
+        if metadata:
+            self._load_metadata(folder, metadata)
+        entries = self._metadata.get(folder, {})
+        if metadata and file.parts == metadata.parts:
+            is_export = folder in self._export_folders or any(map(_submitters, entries.values()))
+            return [Upload(file, is_metadata=True)] if is_export else []
+        if _submitters(entries.get(name)):
+            return _uploads_from_entry(file, entries[name])
         if not GRADESCOPE.fullmatch(name) or not is_folder_at(file, depth):
             return []
 
@@ -325,10 +332,9 @@ class GradescopeExports:
             problem = f"it looks like Gradescope's export, but {GRADESCOPE_METADATA} is missing"
             return [] if is_named_by_student else [Upload(file, problem=problem)]
 
-        self._load_metadata(folder, metadata)
         if folder in self._errors:
             return [Upload(file, problem=self._errors[folder])]
-        return _uploads_from_entry(file, self._metadata[folder].get(name))
+        return _uploads_from_entry(file, entries.get(name))
 
     def _load_metadata(self, folder: Parts, metadata: File) -> None:
         """Read an export's metadata once. An error is fatal only if the download contains nothing else."""

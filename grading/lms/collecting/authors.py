@@ -73,6 +73,8 @@ class ClassList:
             identifier for person in roster.people for identifier in person.identifiers
         )
         self._knows_cache: dict[str, bool] = {}
+        self.problem = ""
+        """Why ``identify`` could not use the roster at all, if so."""
 
     def knows(self, name: str) -> bool:
         """Return True if this file or folder name matches a student or group on the roster."""
@@ -98,7 +100,15 @@ class ClassList:
     def identify(self, authors: Sequence[Author], folders: StudentFolders) -> None:
         """Update each author in place with their roster row, its identifiers and a proposed folder name."""
         individuals = [author for author in authors if not author.group]  # a group's members have their rows
-        for author, found in zip(individuals, find_rows(individuals, self._roster), strict=True):
+        rows = find_rows(individuals, self._roster)
+        if self._lacks_needed_names(individuals, rows):
+            table = self._roster.table
+            self.problem = (
+                f"{table.name} matches no submission, and has no column Name, or First name and Last name. "
+                f"It has: {', '.join(table.header)}. Rename or add the columns, and collect again."
+            )
+            rows = [RosterRow(None, []) for _ in individuals]
+        for author, found in zip(individuals, rows, strict=True):
             author.row = found.index
             author.doubts += found.warnings
 
@@ -109,8 +119,17 @@ class ClassList:
                     author.origin = self._completed_origin(author, author.row)
                     author.student = self._folder_name(author, author.row, folders_by_row.get(author.row, {}))
 
+    def _lacks_needed_names(self, authors: Sequence[Author], rows: Sequence[RosterRow]) -> bool:
+        """Return True if nobody matched, because the download has only names and the roster has none."""
+        if self._roster.has_names or any(row.index is not None for row in rows):
+            return False
+        # One unknown login is more likely a student who is missing from the roster.
+        return len(authors) > 1 or any(author.origin.service == "moodle" for author in authors)
+
     def absent(self, folders: StudentFolders, assignment: str) -> list[str]:
         """Return the names of the students on the roster who have no folder for `assignment`."""
+        if self.problem:
+            return []
         present = [
             (folder, origins[assignment])
             for folder, origins in folders.origins.items()

@@ -75,6 +75,8 @@ class OwnerAssignment:
         """Update the authors in place, so that each has a `folder`, or a `problem` that says why not."""
         if self.roster:
             self.roster.identify(authors, folders)  # sets `row`, and proposes a folder name
+            if self.roster.problem:
+                self.ledger.say(self.roster.problem)
         if self.student:
             self._assign_named_folder(authors, folders)
         assign_folders(authors, folders)  # for those who have none yet

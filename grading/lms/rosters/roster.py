@@ -15,6 +15,7 @@ from urllib.parse import unquote
 
 from grading.classroom.people.identity import Directory, Origin
 from grading.classroom.people.matching import Match, match
+from grading.classroom.people.names import words
 from grading.classroom.people.person import Person
 from grading.classroom.records.tables import Table, heading_key, read_table
 from labkit.notebook.course.errors import CourseError
@@ -28,9 +29,11 @@ NAMES = (
     "Nom complet",
     "Nombre completo",
 )
+FIRST_NAMES = ("First name", "Given name", "Forename", "Vorname", "Prénom")
+LAST_NAMES = ("Last name", "Surname", "Family name", "Nachname", "Nom de famille")
 EMAILS = ("Email", "Email address", "E-Mail-Adresse")
 ID_COLUMNS = {
-    "student": ("Student ID", "SIS User ID", "SID", "ID number", "OrgDefinedId"),
+    "student": ("Student ID", "SIS User ID", "SID", "ID number", "OrgDefinedId", "Matrikelnummer"),
     "login": ("Username", "Login", "SIS Login ID"),
     "id": ("ID",),
     "canvas": ("Canvas ID",),
@@ -47,7 +50,7 @@ NOT_STUDENTS = ("pointspossible", "studenttest", "teststudent")
 PARTICIPANT = re.compile(r"[^\d@]+?(\d+)")
 """Matches a Moodle identifier such as "Participant 657742". The prefix depends on the site's language."""
 PARTICIPANT_PREFIX_MIN = 5
-"""The shortest prefix of a Moodle identifier, so that student IDs such as S001 do not qualify."""
+"""The shortest prefix of a Moodle identifier, in UTF-8 bytes: 参加者101 qualifies, and S101 does not."""
 WORKSHEET_COLUMNS_MIN = 6
 
 
@@ -55,7 +58,7 @@ class Roster:
     """The students in a CSV file. Raises CourseError if no column identifies them."""
 
     def __init__(self, path: Path | Table) -> None:
-        self.table = path if isinstance(path, Table) else read_table(path, _is_header)
+        self.table = path if isinstance(path, Table) else read_table(path, _header_score)
         self._name_columns = self._find_name_columns()
         self.is_moodle = self._is_moodle_worksheet()
         self._kind_by_column = self._find_identifier_columns()
@@ -73,7 +76,7 @@ class Roster:
         self._test_students: list[Person] = []
         for row in self.table.rows:
             person = self.person(row)
-            if not person.identifiers:
+            if not person.identifiers or self._is_summary(row):
                 continue
             if self._is_added_by_canvas(row):
                 self._test_students.append(person)
@@ -81,6 +84,11 @@ class Roster:
                 self.rows.append(row)
                 self.people.append(person)
         self._names = Directory((str(index), [self.name(row)]) for index, row in enumerate(self.rows))
+
+    @property
+    def has_names(self) -> bool:
+        """Whether the students' full names were found."""
+        return bool(self._name_columns)
 
     def person(self, row: Sequence[str]) -> Person:
         """Return a Person with all the identifiers in a row."""
@@ -153,9 +161,17 @@ class Roster:
         return [column for column in map(self.table.column, names) if column is not None]
 
     def _find_name_columns(self) -> list[int]:
-        """Return the column of the full name, or else those of the first and last name."""
-        full_name = self.table.column(*NAMES)
-        return self._columns("First name", "Last name") if full_name is None else [full_name]
+        """Return the column of the full name, or those of the first and last name, but never half a name."""
+        full, first, last = (self.table.column(*names) for names in (NAMES, FIRST_NAMES, LAST_NAMES))
+        if first is not None and last is None and full is not None and self._columns("Name") == [full]:
+            # Beside a column of first names, "Name" may be the last name.
+            rows = self.table.rows
+            repeating = [row for row in rows if set(words(row[first])) & set(words(row[full]))]
+            if 2 * len(repeating) < len(rows):
+                return [first, full]
+        if full is not None:
+            return [full]
+        return [] if first is None or last is None else [first, last]
 
     def _find_identifier_columns(self) -> dict[int, str]:
         """Map each column that holds an identifier, other than a name, to the identifier's kind."""
@@ -193,10 +209,18 @@ class Roster:
             return False
 
         first_cells = [row[0] for row in self.table.rows]
+        while first_cells and not PARTICIPANT.fullmatch(first_cells[-1]):  # totals below the students
+            first_cells.pop()
         if not all(map(PARTICIPANT.fullmatch, first_cells)):
             return False
         prefixes = {re.sub(r"\d+$", "", cell).casefold() for cell in first_cells}
-        return len(prefixes) == 1 and len(prefixes.pop()) >= PARTICIPANT_PREFIX_MIN
+        return len(prefixes) == 1 and len(prefixes.pop().encode()) >= PARTICIPANT_PREFIX_MIN
+
+    def _is_summary(self, row: Sequence[str]) -> bool:
+        """Return True for a gradebook's row without an ID, such as a total added in a spreadsheet."""
+        if self.is_moodle:
+            return not PARTICIPANT.fullmatch(row[0])
+        return not any(row[column] for column in self._kind_by_column) and self._is_canvas()
 
     def _full_name(self, row: Sequence[str]) -> str:
         return " ".join(row[column] for column in self._name_columns).strip()
@@ -224,6 +248,9 @@ class Roster:
         return heading_key(row[0]) in NOT_STUDENTS or heading_key(self._full_name(row)) in NOT_STUDENTS
 
 
-def _is_header(row: Sequence[str]) -> bool:
-    known_headings = {heading_key(heading) for heading in (*NAMES, *EMAILS, *IDS, "Last name")}
-    return any(heading_key(cell) in known_headings for cell in row)
+def _header_score(row: Sequence[str]) -> int:
+    """Rate a row by its known headings. A title such as "ID,40312" or "Name:,CS 425" loses a tie."""
+    known = map(heading_key, (*NAMES, *FIRST_NAMES, *LAST_NAMES, *EMAILS, *IDS, *ALIASES, *GROUPS))
+    count = len(set(known).intersection(map(heading_key, row)))
+    is_title = any(cell.isdecimal() or cell.endswith(":") for cell in row)
+    return 2 * count - is_title if count else 0

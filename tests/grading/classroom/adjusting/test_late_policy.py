@@ -72,9 +72,10 @@ def test_an_entry_that_fits_two_students_is_refused_before_grading(instructor):
     ("time", "flag"),
     [
         ("", "the submission time is unknown"),
-        ("03/02/2027 12:00", "which is not a time, so no late penalty was applied; write it as"),
+        ("03/02/2027 12:00", "with the day or with the month, so no late penalty was applied; write it as"),
+        ("2/13/27 20:15", "which has a two-digit year"),
         ("0001-01-01 00:00:00 CET", "which is not a time"),
-        ("2027-02-01 12:00 IST", "time zone IST, which is unknown; Europe/Berlin was assumed"),
+        ("2027-02-01 12:00 IST", "which has the unknown time zone IST"),
     ],
 )
 def test_an_uncertain_submission_time_is_flagged_once(instructor, time, flag):

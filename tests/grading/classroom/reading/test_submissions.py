@@ -97,7 +97,8 @@ def test_a_late_submission_gets_the_configured_penalty(lab: CourseLab, tmp_path:
         ("2027-07-01 08:01:00 America/New_York", 2, ""),
         ("2027-07-01 12:01:00Z", 2, ""),
         ("2027-07-01T11:59:00Z", 0, ""),
-        ("2027-07-01 20:01:00 CST", 2, "time zone CST, which is unknown; UTC was assumed"),
+        ("2027-07-01 20:01:00 CST", 0, "which has the unknown time zone CST"),
+        ("2027/07/13 8:15:00 PM GMT+1", 2, ""),
         ("yesterday", 0, "'yesterday', which is not a time, so no late penalty was applied"),
     ],
 )
