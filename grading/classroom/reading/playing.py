@@ -1,7 +1,7 @@
 """Find the code cells with which a student only plays. They cannot change a grade, so they are not work.
 
 These are the cells outside the program, such as experiments, and the added cells of which the loader runs
-nothing except imports of labkit's interactive functions::
+nothing except imports from labkit that no answer needs::
 
     from labkit import replay      # playing
     replay("1.2")                  # playing
@@ -17,8 +17,7 @@ from collections.abc import Mapping, Sequence, Set
 from grading.classroom.reading.optional import ignored_notebooks
 from grading.content.course import CourseLab
 from labkit.loading.analysis.selection import SKIP_SILENTLY, Choice, select
-from labkit.loading.analysis.statement_kinds import NOTEBOOK_API
-from labkit.loading.analysis.statements import parsed
+from labkit.loading.analysis.statements import names_read_by, parsed, uses
 from labkit.loading.analysis.syntax import package_of
 from labkit.notebook.course.cell_answers import answered_in
 from labkit.notebook.course.cell_kinds import OWN, Cell, kind_of
@@ -56,9 +55,12 @@ def _unloaded_sources(lab: CourseLab, notebooks: Mapping[int, Sequence[Cell]], n
 
     sources = tuple(cell.source for cell in cells if is_in_program(cell))
     selection = select(sources)
+    needed = selection.needed
+    if lab.project:  # its cells do not mark the answers, so any definition may be one
+        needed |= names_read_by(top_level for source in sources for top_level in uses(source))
     choices_by_cell = zip(sources, selection.choices, strict=True)
     return set(sources) - {
-        source for source, choices in choices_by_cell if _is_loaded(source, choices, selection.needed)
+        source for source, choices in choices_by_cell if _is_loaded(source, choices, needed)
     }
 
 
@@ -70,13 +72,16 @@ def _is_loaded(source: str, choices: Mapping[int, Choice], needed: Set[str]) -> 
             if choices[index] != SKIP_SILENTLY:
                 return True
         elif top_level in cell.always_loaded:
-            is_harmless = _imports_notebook_api(top_level.statement) and not top_level.defined_names & needed
+            is_harmless = _imports_from_labkit(top_level.statement) and not top_level.defined_names & needed
             if not is_harmless:
                 return True
     return False
 
 
-def _imports_notebook_api(statement: ast.stmt) -> bool:
-    if not isinstance(statement, ast.ImportFrom) or package_of(statement.module or "") != "labkit":
-        return False
-    return all(alias.name in NOTEBOOK_API for alias in statement.names)
+def _imports_from_labkit(statement: ast.stmt) -> bool:
+    """Whether a statement imports only labkit or names from it. A star import may define any name."""
+    if isinstance(statement, ast.Import):
+        return all(package_of(alias.name) == "labkit" for alias in statement.names)
+    if isinstance(statement, ast.ImportFrom):
+        return package_of(statement.module or "") == "labkit" and statement.names[0].name != "*"
+    return False

@@ -88,6 +88,9 @@ PLAY = {
     "endless experiments": appended("while True: pass", "run"),
     "an edited hint": appended("# read", "hint"),
     "hand_in": added("from labkit import hand_in\nhand_in()"),
+    "practice": added('from labkit import practice\npractice("01", 5)'),
+    "hand_in by its full name": added("import labkit; labkit.hand_in()"),
+    "a name that no answer uses": added("from labkit import hand_in, linearizable"),
     "replay above the helper": added('replay("1.2", file="a.json")', "setup-01-93c39f3e"),
     "a debugger": added('from labkit import debug, replay\nd = debug("1.2")\nd.goto(3)', "ex-01-2"),
     "a check": added('check("1.1")', "ex-01-3"),
@@ -100,7 +103,6 @@ WORK = {
     "an answer in an experiment": appended('@exercise("1.1", into=EchoServer)\ndef on_echo(self): 0', "run"),
     "a broken answer": added('@exercise("1.1", into=EchoServer)\ndef on_echo('),
     "an import": added("import math"),
-    "another of labkit's names": added("from labkit import hand_in, Node"),
     "all of labkit's names": added("from labkit import *"),
     "another module's function": added("from given import check"),
     "a name that the answer uses": added("from labkit import progress", "ex-01-1"),
@@ -162,6 +164,7 @@ def test_a_copy_for_playing_is_not_collected_or_flagged(course, capsys):
     [
         ("from labkit import hand_in\nhand_in()", False, True),
         ("LIMIT = 3", False, False),
+        ("from labkit import Node", False, False),
         ("from labkit import hand_in\nhand_in()", True, True),
         ("LIMIT = 3", True, True),  # the main file is loaded without the cells
     ],
