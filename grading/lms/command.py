@@ -76,7 +76,7 @@ def _add_grade_format(
     add("--to", type=Path, required=True, metavar="PATH", help=output_help)
     add("--lab", default="", help="only this lab")
     add("--item", default="", metavar="NAME", help="only this item that is marked by hand")
-    parser.set_defaults(run=run, format=name, column="", keep_existing=False)
+    parser.set_defaults(run=run, format=name, column="", replace=False)
     return parser
 
 
@@ -85,7 +85,7 @@ def _add_roster_options(parser: argparse.ArgumentParser, roster_help: str) -> No
     add = parser.add_argument
     add("--roster", type=Path, metavar="CSV", help=f"{roster_help} (default: roster in course.toml)")
     add("--column", default="", metavar="NAME", help="the column to fill in, if it is not found")
-    add("--keep-existing", action="store_true", help="fill in only the grades that are empty")
+    add("--replace", action="store_true", help="also overwrite the grades that differ in the gradebook")
 
 
 def _export_gradebook(args: argparse.Namespace) -> int:
@@ -168,7 +168,7 @@ def _start_export(args: argparse.Namespace) -> tuple[list[Record], Export]:
     export = Export(
         notes=details.warnings,
         without_submission=details.without_submission,
-        keep_existing=args.keep_existing,
+        may_replace=args.replace,
     )
 
     if args.item:

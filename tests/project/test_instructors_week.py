@@ -32,9 +32,9 @@ def scores(folder):
 @pytest.mark.slow
 @pytest.mark.skipif(bool(sandbox.lacking()), reason="needs the sandbox")
 def test_a_week_with_a_crash_late_work_an_extension_a_corrected_check_and_an_appeal(grader, tmp_path):
-    def do(command):
+    def do(command, status=0):
         done = run(grader, folder if folder.exists() else tmp_path, *command)
-        assert done.returncode == 0, done.stdout + done.stderr
+        assert done.returncode == status, done.stdout + done.stderr
         return done.stdout
 
     folder = tmp_path / "class"
@@ -57,7 +57,9 @@ def test_a_week_with_a_crash_late_work_an_extension_a_corrected_check_and_an_app
         first.kill()
     graded, unchanged = map(int, re.search(r"(\d+) graded, (\d+) unchanged", do(grade)).groups())
     assert (graded + unchanged, graded > 0, unchanged >= SIZE // 3) == (SIZE - 1, True, True)
-    assert "left unchanged: Student 006" in do(export)
+    printed = do(export, status=1)
+    assert "left unchanged: Student 006" in printed
+    assert "student007_48007/01_messages_and_failures: its late penalty would be a guess" in printed
     before = scores(folder)
     assert (before[1], before[5]) == (79, 0)
 
@@ -68,7 +70,7 @@ def test_a_week_with_a_crash_late_work_an_extension_a_corrected_check_and_an_app
     assert f"Points changed in {SIZE - 3} of {SIZE - 1} regraded submissions" in changes
 
     with (folder / "course.toml").open("a") as file:
-        file.write(APPEAL)
+        file.write(APPEAL + '"Student 007" = { points = 0 }\n')
     assert "1 graded" in do([*grade, "--student", "Student 005", "--force"])
     for command in (overview, feedback, export):
         do(command)

@@ -10,11 +10,11 @@ Slip days are shared by all labs, so a `Policy` remembers each submission that i
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from grading.classroom.adjusting.adjustments import add_adjustment, adjustment_basis, adjustment_flags
 from grading.classroom.adjusting.policy_entries import Entries
-from grading.classroom.adjusting.policy_flags import time_flags
+from grading.classroom.adjusting.policy_flags import Doubt, time_doubts
 from grading.classroom.adjusting.slip_days import SlipDayLedger
 from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.configuration.lateness import LatePolicy
@@ -23,6 +23,7 @@ from grading.classroom.records.record import (
     Record,
     add_policy_flags,
     checks_were_run,
+    has_grade,
     has_manual_points,
     lab_of,
     without_policy,
@@ -83,9 +84,16 @@ class Policy:
                 self._entries.adjustment(lab, student), record, previous
             )
 
+        doubts = list(time_doubts(result, self._settings, due, extension))
+        is_guess = has_grade(result) and self._ledger.is_guess(lab, student)
+        depends_on_earlier_labs = lateness.slip_days or (is_guess and lateness.days)
+        slip_day_flags = list(self._ledger.unknown_slip_days(lab, student)) if depends_on_earlier_labs else []
+        if is_guess and "adjustment" not in result:
+            result["penalty_guesses"] = [*_guesses(doubts, lateness.days), *slip_day_flags]
+
         flags = [
-            *time_flags(result, self._settings, due, extension),
-            *self._ledger.flags(lab, student, lateness),
+            *(doubt.text for doubt in doubts if not doubt.is_flagged),
+            *slip_day_flags,
             *self._entries.flags(result),
             *adjustment_flags(result),
         ]
@@ -130,3 +138,10 @@ class Policy:
             if late.percent_per_day and could_lose_points and not self._settings.due(lab):
                 yield f"Warning: [labs.{lab}] has no due date, so late submissions lose nothing."
             yield from self._entries.unused(lab, submissions)
+
+
+def _guesses(doubts: Iterable[Doubt], applied_days: int) -> Iterator[str]:
+    """Describe the doubts that allow another number of late days, each with its advice."""
+    for doubt in doubts:
+        if any(days != applied_days for days in doubt.possible_days):
+            yield "; ".join(filter(None, [doubt.text, doubt.advice]))

@@ -36,7 +36,10 @@ class LatePolicy:
         >>> LatePolicy(10).assess(datetime(2027, 2, 1), datetime(2027, 2, 4), 80, slip_days=2)
         Lateness(days=3, slip_days=2, penalty=8.0)
         """
-        days = self.days(due, submitted) if due and submitted else 0
+        return self.assess_days(self.days(due, submitted) if due and submitted else 0, score, slip_days)
+
+    def assess_days(self, days: int, score: float, slip_days: int) -> Lateness:
+        """Like `assess`, for a submission that is `days` days late."""
         used = min(days, slip_days) if self.penalty(days, score) else 0
         return Lateness(days, used, self.penalty(days - used, score))
 

@@ -10,6 +10,11 @@ from typing import Any, NamedTuple
 
 from grading.classroom.people.names import Strength, compare_names, folded, keys
 
+FILE_TIME = "file"
+"""The `time_source` of a time at which a file in a home directory was saved."""
+UNCERTAIN_TIME = "uncertain"
+"""The `time_source` of a time that may belong to another student, or to other work."""
+
 
 @dataclass(frozen=True, slots=True)
 class EarlierAttempt:
@@ -23,6 +28,8 @@ class EarlierAttempt:
     """Whether Canvas marked it late, or None if it is not known to be from Canvas."""
     time_notes: str
     is_superseded: bool
+    time_source: str = ""
+    changed_after: str = ""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "changed", tuple(self.changed))
@@ -50,6 +57,10 @@ class Origin:
     group: str = ""
     time_notes: str = ""
     """Warnings about the submission time. They are kept until the timestamp is replaced."""
+    time_source: str = ""
+    """`FILE_TIME`, `UNCERTAIN_TIME`, or "" for a time from the LMS or the instructor."""
+    changed_after: str = ""
+    """With `FILE_TIME`, the time of the last collection that found other work in the home directory."""
     history_notes: str = ""
     """Warnings from comparing the submission with an earlier one."""
     due: str = ""
@@ -86,6 +97,10 @@ class Origin:
     def encoded(self) -> dict[str, Any]:
         """Return the non-empty fields as a JSON-serializable dict."""
         fields = json.loads(json.dumps(asdict(self)))  # with lists for tuples, as when it is read back
+        for attempt in fields["earlier_attempts"]:
+            for key in ("time_source", "changed_after"):
+                if not attempt[key]:
+                    del attempt[key]
         return {key: value for key, value in fields.items() if value}
 
 

@@ -12,7 +12,7 @@ from dataclasses import replace
 from datetime import datetime, tzinfo
 from typing import NamedTuple
 
-from grading.classroom.people.identity import EarlierAttempt, Origin
+from grading.classroom.people.identity import UNCERTAIN_TIME, EarlierAttempt, Origin
 from grading.classroom.reading.optional import ignored_notebooks
 from grading.classroom.reading.submitted_notebook import Notebook, handout_name
 from grading.classroom.reading.timestamps import parse_time
@@ -38,7 +38,7 @@ def counted_timing(lab: CourseLab, notebooks: Sequence[Notebook], own: Timing, z
     no_longer_optional = set(origin.untimed) - lab.optional
     for number in sorted(cells.keys() & no_longer_optional):
         note = f"its time ignores {handout_name(lab, number)}, which is no longer optional; collect it again"
-        origin = _with_time_notes(origin, note)
+        origin = replace(_with_time_notes(origin, note), time_source=UNCERTAIN_TIME)
 
     for attempt in attempts:
         has_same_required_work = ignored.issuperset(attempt.changed)
@@ -65,8 +65,14 @@ def counted_timing(lab: CourseLab, notebooks: Sequence[Notebook], own: Timing, z
 
 def _kept(origin: Origin, attempt: EarlierAttempt, own: Timing) -> Origin:
     uploaded = own.time.isoformat() if own.time else ""
-    is_late = bool(attempt.marked_late)
-    return replace(origin, marked_late=is_late, time_from=attempt.folder, uploaded=uploaded)
+    return replace(
+        origin,
+        marked_late=bool(attempt.marked_late),
+        time_source=attempt.time_source,
+        changed_after=attempt.changed_after,
+        time_from=attempt.folder,
+        uploaded=uploaded,
+    )
 
 
 def _with_time_notes(origin: Origin, *notes: str) -> Origin:

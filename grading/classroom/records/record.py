@@ -113,6 +113,8 @@ class PolicyFields(TypedDict, total=False):
     """How many of the student's penalty-free late days this submission used."""
     slip_days_left: int
     penalty: float
+    penalty_guesses: list[str]
+    """Why `penalty` is only a guess, and how to settle it. Such a grade is not exported."""
     overrides: dict[str, Override]
     adjustment: float
     adjustment_basis: AdjustmentBasis

@@ -22,7 +22,8 @@ from datetime import tzinfo
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from grading.classroom.people.identity import Origin, read_origin
+from grading.classroom.people.identity import FILE_TIME, UNCERTAIN_TIME, Origin, read_origin
+from grading.classroom.reading.timestamps import submission_time
 from grading.content.course import CourseLab
 from grading.lms.attribution.uploads import Upload, joined
 from grading.lms.collecting.authors import ClassList
@@ -30,6 +31,8 @@ from grading.lms.collecting.batches import UploadBatch, read_batches
 from grading.lms.collecting.choice import Choice
 from grading.lms.collecting.delivery import Delivery
 from grading.lms.collecting.history import TIME, History, write_origin
+from grading.lms.collecting.home_log import HomeLog
+from grading.lms.collecting.interruptions import STAGE_PREFIX, exclusive_collection
 from grading.lms.collecting.ledger import Fate, Ledger
 from grading.lms.collecting.owners import OwnerAssignment
 from grading.lms.collecting.staging import Chooser
@@ -72,18 +75,21 @@ class Collection:
         """The folders of the collected submissions, for the report in ``collect_command``."""
         self.histories: dict[Path, History] = {}
         """The history of each submission that this run has touched, by its folder."""
+        self.home_log = HomeLog(self.target)
         self._unused_times: list[str] | None = None
 
     def add(self, uploads: Sequence[Upload], *more: Sequence[Upload]) -> None:
         """Collect one or more downloads, in order. An unusable file is reported and skipped."""
         with TemporaryDirectory() as scratch:
             batches = read_batches((uploads, *more), self.labs, self.only, Path(scratch))
-            folders = StudentFolders(self.target)
-            batches = self._assign_owners(batches, folders)
-            time_rows = self._match_times(batches, folders)
-            self.target.mkdir(parents=True, exist_ok=True)
-            for choice in self._choose_files(batches, time_rows):
-                self._deliver(choice, time_rows.get(choice.latest.student, Listed()))
+            with exclusive_collection(self.target):
+                self.home_log.load()
+                folders = StudentFolders(self.target)
+                batches = self._assign_owners(batches, folders)
+                time_rows = self._match_times(batches, folders)
+                for choice in self._choose_files(batches, time_rows):
+                    self._deliver(choice, time_rows.get(choice.latest.student, Listed()))
+                self.home_log.save()
 
     def record_skipped(self, download: Download) -> None:
         """Add a download's hidden files and empty folders to the report."""
@@ -165,21 +171,29 @@ class Collection:
         """Assemble a submission in a temporary folder."""
         # Moodle writes its worksheet itself, so another time there is another attempt.
         is_from_moodle = bool(self.times and self.times.is_moodle)
-        with TemporaryDirectory(prefix=".collecting-", dir=self.target) as stage:
+        folder = self.target / choice.latest.student / choice.lab.name
+        file = choice.latest.file
+        # Files from students' home directories, as on a JupyterHub, have no upload time. Their last save
+        # counts, unless the times file has a time.
+        is_home = file.is_in_home and not time_row.time
+        last_collected = (
+            self.home_log.last_collected(choice.lab.id, file.parts[0], folder) if is_home else None
+        )
+        with TemporaryDirectory(prefix=STAGE_PREFIX, dir=self.target) as stage:
             staged = Path(stage, choice.lab.name)
             choice.write(staged)
             write_metadata(staged, choice, time_row, self.times, self.zone)
             yield Delivery(
                 choice.lab,
                 staged,
-                self.target / choice.latest.student / choice.lab.name,
-                # Files from students' home directories, as on a JupyterHub, have no upload time. Their last
-                # save counts, unless the times file has a time.
-                is_home=choice.latest.file.is_in_home and not time_row.time,
+                folder,
+                is_home=is_home,
                 # With --student, as after an appeal, the instructor may replace even a newer submission.
                 is_correction=bool(self.student),
                 has_times=bool(self.times),
                 is_time_listed=self._is_overridden(choice, time_row) and not is_from_moodle,
+                is_listed_home=file.is_in_home and not is_home,
+                last_collected=last_collected,
                 zone=self.zone,
             )
 
@@ -196,8 +210,11 @@ class Collection:
     def _record_delivered(self, choice: Choice, folder: Path) -> None:
         self.ledger.enter([*choice.used, *choice.programs], Fate.COLLECTED)
         self.delivered.append(folder)
+        if choice.latest.file.is_in_home:
+            self.home_log.add_submission(choice.lab.id, choice.latest.file.parts[0], folder)
         if choice.used:
-            for warning in read_origin(folder).doubts:
+            _, time_warning = submission_time(folder, self.zone)
+            for warning in filter(None, [*read_origin(folder).doubts, time_warning]):
                 self.ledger.say(f"{folder.parent.name} will be flagged: {warning}")
 
 
@@ -248,7 +265,9 @@ def write_metadata(
     time_notes = joined([listing.doubt, _time_doubt(choice.latest, listing, times_file, zone)])
     origin = replace(origin, email=origin.email or listing.email, due=listing.due, time_notes=time_notes)
     if choice.latest.file.is_in_home and not listing.time:
-        origin = replace(origin, untimed=tuple(sorted(choice.lab.optional)))
+        origin = replace(origin, untimed=tuple(sorted(choice.lab.optional)), time_source=FILE_TIME)
+    elif listing.time and listing.doubt:  # the row may be another student's
+        origin = replace(origin, time_source=UNCERTAIN_TIME)
     write_origin(folder, origin)
 
 

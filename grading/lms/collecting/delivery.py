@@ -16,6 +16,7 @@ the *last save* of its files, which is unreliable. A replacement gets this submi
     missing, or a last save   changed           yes          the old one, if there is one
     missing, or a last save   changed           no           its own, if it has one
 
+A last save is late only if the work differs from an earlier collection: see ``home_log``.
 ``grade`` may still use the time of a backup that has the same required work: see ``history``.
 
 A submission's ``Origin`` has the student's identifiers, and warnings for the instructor: `time_notes` about
@@ -27,21 +28,23 @@ from __future__ import annotations
 import shutil
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from datetime import tzinfo
+from datetime import datetime, tzinfo
 from pathlib import Path
 
-from grading.classroom.people.identity import Origin, origin_path, read_origin
+from grading.classroom.people.identity import FILE_TIME, UNCERTAIN_TIME, Origin, origin_path, read_origin
 from grading.classroom.reading import fingerprints
 from grading.classroom.reading.earlier_attempts import Timing, counted_timing
 from grading.classroom.reading.local_results import manifests_in, save_manifest
 from grading.classroom.reading.notebooks import notebook_files
 from grading.classroom.reading.submissions import Submission
 from grading.classroom.reading.submitted_notebook import Notebook
+from grading.classroom.reading.timestamps import is_whole_day
 from grading.content.course import CourseLab
 from grading.lms.attribution.uploads import joined
 from grading.lms.collecting.history import TIME, History, uploaded_notebooks, write_origin
+from grading.lms.collecting.interruptions import journaled
 from grading.lms.collecting.resubmission import (
-    graded_digest,
+    compare_work,
     is_earlier,
     is_outdated,
     merged_origin,
@@ -65,6 +68,10 @@ class Delivery:
     """True for ``collect --times``. Earlier warnings about a missing submission time then no longer apply."""
     is_time_listed: bool = False
     """True if the only source of the time is a table that the instructor may correct."""
+    is_listed_home: bool = False
+    """True if the submission comes from a home directory, and the times file has its time."""
+    last_collected: datetime | None = None
+    """If `is_home`, the last time when a collection found the contents of `folder` there, or no work."""
     zone: tzinfo | None = None
 
     def run(self) -> str:
@@ -73,6 +80,9 @@ class Delivery:
         Raises ValueError if the existing submission is newer.
         """
         if not self.folder.exists():
+            if self.last_collected:
+                new = self._read(self.staged)
+                write_origin(self.staged, replace(new.origin, changed_after=self._changed_after(new)))
             self._move_into_place()
             return "new"
         if _contents(self.folder) == _contents(self.staged):
@@ -80,7 +90,12 @@ class Delivery:
 
         old = self._read(self.folder)
         new = self._read(self.staged)
-        may_be_earlier = old.notebooks and not self.is_correction and not self.is_home
+        settles_file_time = (
+            self.is_listed_home
+            and old.origin.time_source == FILE_TIME
+            and compare_work(self.lab, old, new).is_same
+        )
+        may_be_earlier = old.notebooks and not (self.is_correction or self.is_home or settles_file_time)
         if may_be_earlier and is_earlier(new, old) and not self._is_same_upload(old, new):
             return self._add_earlier(old, new)
 
@@ -96,8 +111,12 @@ class Delivery:
             raise self._outdated()
         if self.is_correction and new.handed_in == old.handed_in:
             self._keep_counted_time(old)
-        self.history.store(self.folder, replace(old.origin, is_superseded=self._is_same_upload(old, new)))
-        self._move_into_place()
+        backup = replace(old.origin, is_superseded=self._is_same_upload(old, new))
+        if settles_file_time:
+            backup = replace(backup, is_superseded=True, time_notes="the times file has replaced its time")
+        with journaled(self.folder, self.history.next_backup()):
+            self.history.store(self.folder, backup)
+            self._move_into_place()
         return "replaced"
 
     @property
@@ -213,7 +232,7 @@ class Delivery:
     def _inherit_metadata(self, old: Submission) -> None:
         """Give the staged submission the `old` one's identifiers, and perhaps its time (table above)."""
         new = self._read(self.staged)
-        has_same_answers = graded_digest(self.lab, old) == graded_digest(self.lab, new)
+        has_same_answers, is_edited = compare_work(self.lab, old, new)
         if self.is_correction:
             history_notes = ""
         elif has_same_answers:
@@ -225,7 +244,24 @@ class Delivery:
         has_reliable_time = (self.staged / TIME).exists() and not self.is_home
         if not has_reliable_time and (self.is_correction or (has_same_answers and _is_time_valid(old, new))):
             origin = replace(origin, time_notes=self._inherit_time(old.origin, new.origin))
+            if (self.folder / TIME).is_file():
+                origin = replace(
+                    origin, time_source=old.origin.time_source, changed_after=old.origin.changed_after
+                )
+        elif self.is_home:
+            if has_same_answers:
+                origin = replace(origin, changed_after=old.origin.changed_after)
+            elif is_edited and old.notebooks:
+                origin = replace(origin, changed_after=self._changed_after(new))
+        elif _has_stale_time(old, new, has_same_answers=has_same_answers) and not self.is_correction:
+            origin = replace(origin, time_source=UNCERTAIN_TIME)
         write_origin(self.staged, origin)
+
+    def _changed_after(self, new: Submission) -> str:
+        """Return the time of the last collection, if the files of `new` were saved after it."""
+        if self.last_collected and new.handed_in and self.last_collected < new.handed_in:
+            return self.last_collected.isoformat()
+        return ""
 
     def _inherit_time(self, old: Origin, new: Origin) -> str:
         """Copy the old timestamp file, if any. Return the warnings about the time that then apply."""
@@ -238,6 +274,19 @@ class Delivery:
         if has_old_time:  # its warnings stay, unless the times file led to new ones
             return new.time_notes or old.time_notes
         return new.time_notes  # the old warnings about a missing time no longer apply
+
+
+def _has_stale_time(old: Submission, new: Submission, *, has_same_answers: bool) -> bool:
+    """Return True if `new` has the exact time of an attempt with other answers, as from an old times file."""
+    if (
+        not old.notebooks
+        or not new.handed_in
+        or new.handed_in != old.handed_in
+        or is_whole_day(new.handed_in)
+    ):
+        return False
+    was_stale = old.origin.time_source == UNCERTAIN_TIME and bool(old.origin.history_notes)
+    return was_stale or not has_same_answers
 
 
 def _is_time_valid(old: Submission, new: Submission) -> bool:

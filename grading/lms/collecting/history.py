@@ -18,6 +18,7 @@ from grading.classroom.people.identity import EarlierAttempt, Origin, origin_pat
 from grading.classroom.reading import fingerprints
 from grading.classroom.reading.submissions import Location, Submission, read_attempt
 from grading.classroom.reading.submitted_notebook import Notebook
+from grading.classroom.records.safe_output import replacing
 from grading.content.course import CourseLab
 from grading.lms.collecting.resubmission import changed_notebooks, uploaded_files
 
@@ -45,10 +46,14 @@ class History:
         paths = (self.folder.parent / PREVIOUS).glob(f"{self.lab.name}-*")
         return sorted(paths, key=lambda path: (len(path.name), path.name))
 
+    def next_backup(self) -> Path:
+        """Return the folder to which `store` will move the next version."""
+        paths = (self.folder.parent / PREVIOUS / f"{self.lab.name}-{number}" for number in count(1))
+        return next(path for path in paths if not path.exists())
+
     def store(self, folder: Path, origin: Origin) -> None:
         """Move `folder` to a new backup, whose metadata is `origin`."""
-        paths = (self.folder.parent / PREVIOUS / f"{self.lab.name}-{number}" for number in count(1))
-        backup = next(path for path in paths if not path.exists())
+        backup = self.next_backup()
         backup.parent.mkdir(exist_ok=True)
         write_origin(backup, replace(origin, earlier_attempts=()))
         folder.rename(backup)
@@ -102,6 +107,8 @@ class History:
                 marked_late=origin.marked_late if origin.service == "canvas" else None,
                 time_notes=origin.time_notes,
                 is_superseded=origin.is_superseded,
+                time_source=origin.time_source,
+                changed_after=origin.changed_after,
             )
 
 
@@ -121,4 +128,5 @@ def uploaded_notebooks(version: Submission) -> dict[int, Notebook]:
 
 def write_origin(folder: Path, origin: Origin) -> None:
     """Save `origin` as the metadata of the submission in `folder`."""
-    origin_path(folder).write_text(json.dumps(origin.encoded()), encoding="utf-8")
+    with replacing(origin_path(folder)) as file:
+        json.dump(origin.encoded(), file)

@@ -1,6 +1,6 @@
 """Compare a student's `new` submission with the `old` one that was collected before. Nothing is written.
 
-Answers are compared by a digest of the student's code, because merely running a notebook changes its file.
+Only the student's own work is compared, because running or updating a notebook also changes its file.
 """
 
 from __future__ import annotations
@@ -8,6 +8,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from typing import NamedTuple
 
 from grading.classroom.examining.grade import answers_digest
 from grading.classroom.examining.work import Work
@@ -17,9 +18,11 @@ from grading.classroom.reading.optional import ignored_notebooks
 from grading.classroom.reading.playing import without_play
 from grading.classroom.reading.program_files import python_files
 from grading.classroom.reading.submissions import Submission
-from grading.classroom.reading.submitted_notebook import Notebook, own_documents
+from grading.classroom.reading.submitted_notebook import Notebook, is_edited, own_documents
 from grading.content.course import CourseLab
 from grading.lms.attribution.uploads import joined, listed
+from labkit.command.update.old_imports import RENAMED_IN_LABS
+from labkit.loading.renamed import RENAMED, with_current_imports
 from labkit.notebook.course.cell_answers import answered_in
 from labkit.notebook.course.cell_digests import cell_digest, normalised
 from labkit.notebook.course.cell_kinds import Cell, kind_of
@@ -31,6 +34,8 @@ from labkit.notebook.program.run_order import RunOrder
 
 Notebooks = Mapping[int, Sequence[Cell]]
 """The cells of each notebook, by its index."""
+ALL_RENAMES = RENAMED | RENAMED_IN_LABS
+"""Every import that an update may rewrite. Both versions are compared in the rewritten form."""
 
 
 def is_earlier(new: Submission, old: Submission) -> bool:
@@ -71,6 +76,9 @@ def _has_same_work(lab: CourseLab, old: Notebooks, new: Notebooks, number: int) 
     if list(_work_in(lab, old[number])) == list(_work_in(lab, new[number])):
         return True
     old_work, new_work = (list(_work_in(lab, without_play(lab, cells, number))) for cells in (old, new))
+    # An update adds and removes unedited cells. Those are the values that are strings.
+    unshared = {one for one in set(old_work) ^ set(new_work) if isinstance(one, str)}
+    old_work, new_work = ([one for one in work if one not in unshared] for work in (old_work, new_work))
     return old_work == new_work and _below_checks(lab, old[number]) == _below_checks(lab, new[number])
 
 
@@ -93,11 +101,13 @@ def _work_in(lab: CourseLab, cells: Iterable[Cell]) -> Iterator[object]:
         text = normalised(cell.source)
         if cell.cell_type != "code" and not is_embedded(cell):
             text = "" if is_settings_note(text) else without_links(text)
+        else:
+            text = with_current_imports(text, ALL_RENAMES)
         if not text:
             continue
         released_id = lab.ids_by_digest.get(cell_digest(cell.source))
         if released_id is None:
-            yield cell.cell_type, is_in_program(cell), text, sorted(cell.attachments)
+            yield cell.cell_type, is_in_program(cell), text, tuple(sorted(cell.attachments))
         elif is_in_program(cell) or kind_of(cell.id) == "check":  # their order matters
             yield released_id
 
@@ -120,17 +130,42 @@ def is_outdated(lab: CourseLab, old: Submission, new: Submission, backups: Itera
     return new_work in [_code_and_prose(lab, backup) for backup in backups]
 
 
-def graded_digest(lab: CourseLab, submission: Submission) -> str:
-    """Return a digest of the answers and a project's document, without playing and ignored notebooks."""
+class Comparison(NamedTuple):
+    """How the graded work of two submissions compares, apart from playing and what an update changed."""
+
+    is_same: bool
+    is_edited: bool
+    """False if at most the order of the cells differs, which the student or an update may have changed."""
+
+
+def compare_work(lab: CourseLab, old: Submission, new: Submission) -> Comparison:
+    """Compare the answers, and a project's modules and document. Ignored notebooks do not count."""
+    (old_texts, old_modules), (new_texts, new_modules) = _graded_work(lab, old), _graded_work(lab, new)
+    # A file that an update has moved within the lab looks like the student's own module in the old version.
+    for name in {f"{module}.py" for module in RENAMED_IN_LABS} - new_modules.keys():
+        old_modules.pop(name, None)
+    has_same_modules = old_modules == new_modules
+    return Comparison(
+        is_same=has_same_modules and old_texts == new_texts,
+        is_edited=not has_same_modules or sorted(old_texts) != sorted(new_texts),
+    )
+
+
+def _graded_work(lab: CourseLab, submission: Submission) -> tuple[list[str], dict[str, str]]:
+    """Return the student's own code and prose in order, and their modules by file name."""
     cells = _cells_by_number(submission.notebooks)
     graded = sorted(cells.keys() - ignored_notebooks(lab, cells))
-    work = Work(lab, {number: without_play(lab, cells, number) for number in graded})
+    own_cells = {
+        number: [cell for cell in without_play(lab, cells, number) if is_edited(lab, cell)]
+        for number in graded
+    }
+    work = Work(lab, own_cells)
     # A section's name has its cell's number, which changes when a cell is added above it.
-    code = [section.source for section in work.sections]
-    modules = [f"{module.name}\n{module.source}" for module in work.modules]
+    code = [with_current_imports(section.source, ALL_RENAMES) for section in work.sections]
+    modules = {module.name: with_current_imports(module.source, ALL_RENAMES) for module in work.modules}
     documents = [notebook for notebook in submission.notebooks if notebook.number in graded]
     prose = {text for notebook in documents for text in own_documents(lab, notebook)}
-    return fingerprints.digest([*code, *modules, *sorted(prose)])
+    return [*code, *sorted(prose)], modules
 
 
 def replacement_warnings(old: Submission, new: Submission) -> str:
@@ -156,6 +191,8 @@ def merged_origin(old: Origin, new: Origin) -> Origin:
         section=new.section or old.section,
         notes=new.notes,
         time_notes=new.time_notes,
+        time_source=new.time_source,
+        changed_after="",
         due=new.due or old.due,
         uncollected="",
         inherited=new.inherited,

@@ -1,6 +1,7 @@
 """Build the table that ``export canvas`` writes, from the gradebook that the instructor downloaded.
 
-The table has the columns that identify students, and those with new grades:
+Canvas imports every cell, so repeating an old grade could undo a later edit. The table therefore has only the
+rows and columns with a new grade, and the columns that identify students:
 
     Student             ID       Lab 01 (77)
     Points Possible              20
@@ -14,7 +15,7 @@ from collections.abc import Sequence
 
 from grading.classroom.records.record import EXCUSED, Record, lab_of, subject_of
 from grading.classroom.records.tables import Table, heading_key, number, points_text
-from grading.lms.exporting.export import Export, parse_maximum
+from grading.lms.exporting.export import Export, is_same_grade, parse_maximum
 from grading.lms.rosters.roster import Roster
 from labkit.notebook.course.errors import CourseError
 
@@ -36,12 +37,21 @@ class CanvasGradebook:
         self._export = export
 
         columns = _identity_columns(roster.table)
-        self.header = list(columns)
+        self._header = list(columns)
         # The row below the header, with each assignment's maximum points.
-        self.maxima = ["    Points Possible"] + [""] * (len(columns) - 1)
-        self.student_rows: list[list[str]] = []
-        for row in roster.rows:
-            self.student_rows.append([row[column] for column in columns.values()])
+        self._maxima = ["    Points Possible"] + [""] * (len(columns) - 1)
+        self._student_rows = [[row[column] for column in columns.values()] for row in roster.rows]
+        self._wanted_rows: set[int] = set()
+        self._wanted_columns = set(range(len(columns)))
+
+    def changed_rows(self) -> list[list[str]]:
+        """Return the table to import."""
+        rows = [
+            self._header,
+            self._maxima,
+            *(self._student_rows[index] for index in sorted(self._wanted_rows)),
+        ]
+        return [[row[column] for column in sorted(self._wanted_columns)] for row in rows]
 
     def add_column(self, subject: str, records: Sequence[Record], heading: str) -> None:
         """Add the grades for one subject. `heading` is the column that the instructor chose, or ""."""
@@ -57,13 +67,18 @@ class CanvasGradebook:
         else:
             maximum = parse_maximum(self._table, self._points_possible(column))
             self._add_heading(title, self._table.header[column])
-        self.maxima.append(points_text(maximum or first_record["max_score"]))
+        self._maxima.append(points_text(maximum or first_record["max_score"]))
 
         record_by_row = self._export.match(records, self._roster)
         for index, row in enumerate(self._roster.rows):
             existing = "" if column is None else row[column]
             grade = self._decide_grade(record_by_row.get(index), self._roster.name(row), existing, maximum)
-            self.student_rows[index].append(_with_decimal_point(existing) if grade is None else grade)
+            if grade is None or is_same_grade(existing, grade):
+                grade = _with_decimal_point(existing)
+            else:
+                self._wanted_rows.add(index)
+                self._wanted_columns.add(len(self._header) - 1)
+            self._student_rows[index].append(grade)
 
         self._export.note_missing(self._roster, record_by_row, lab, item)
         if column is None:
@@ -72,7 +87,7 @@ class CanvasGradebook:
             )
 
     def _add_heading(self, title: str, heading: str) -> None:
-        self.header.append(heading)
+        self._header.append(heading)
         self._export.notes.append(f"{title} is in the column {heading!r}.")
         if total := CANVAS_TOTAL.search(heading):
             self._export.notes.append(
@@ -95,7 +110,7 @@ class CanvasGradebook:
         if existing.upper() == EXCUSED:
             self._export.notes.append(f"{name} stays excused from {subject_of(record)}.")
             return None
-        if "excused" in record:  # ``replaces`` is false if the instructor chose to keep an existing grade
+        if "excused" in record:
             return EXCUSED if self._export.replaces(record, name, existing, EXCUSED) else None
         points = self._export.new_grade(record, name, existing, maximum)
         return None if points is None else points_text(points)

@@ -42,15 +42,15 @@ class Export:
     """The grades that could not be exported, each with the reason."""
     without_submission: list[Record] = field(default_factory=list)
     """Records of manually awarded points for students who have no submission for the lab."""
-    keep_existing: bool = False
-    """If True, a grade that is already in the gradebook is never replaced."""
+    may_replace: bool = False
+    """True if a grade may replace a different one in the gradebook (``--replace``)."""
 
     def match(self, records: Sequence[Record], roster: Roster) -> dict[int, Record]:
         """Map roster row indexes to one lab's records. Each has a grade, a comment or an excuse."""
         matcher = RowMatcher(roster)
         matched = matcher.match(
             records,
-            usable=self._drop_failed_and_warn(records),
+            usable=self._exportable(records),
             manual=list(self._adjustments_without_submission(records)),
         )
         self.notes += matcher.notes
@@ -60,23 +60,25 @@ class Export:
     def new_grade(
         self, record: Record, student_name: str, existing: str, maximum: float | None
     ) -> float | None:
-        """Return the grade to write, or None to keep the `existing` one. Add a note if the two differ."""
+        """Return the grade to write, or None to keep the `existing` one. Report if the two differ."""
         if not has_grade(record) or not self._check_item_maximum(record, maximum):
             return None
         points = self._scale_and_note(record, maximum)
         return points if self.replaces(record, student_name, existing, points_text(points)) else None
 
     def replaces(self, record: Record, student_name: str, existing: str, new: str) -> bool:
-        """Return True if the `new` grade is to be written. Note if it differs from the `existing` one."""
-        old = number(existing)
-        is_blank = existing in ("", "-")
-        if is_blank or (old is not None and points_text(old) == new):
+        """Return True if the `new` grade is to be written. Report if it differs from the `existing` one."""
+        if existing in ("", "-") or is_same_grade(existing, new):
             return True
 
         student_and_subject = f"{student_name}, {subject_of(record)}"
+        old = number(existing)
         old_text = existing if old is None else f"{old:g}"
-        if self.keep_existing:
-            self.notes.append(f"Kept the existing grade of {student_and_subject}: {old_text}, not {new}")
+        if not self.may_replace:
+            self.problems.append(
+                f"{student_and_subject}: the gradebook has {old_text}, and the grader gives {new}. "
+                "To overwrite it, pass --replace."
+            )
             return False
         self.notes.append(f"Changed the existing grade of {student_and_subject}: {old_text} -> {new}")
         return True
@@ -107,18 +109,24 @@ class Export:
                 f"! {record['student']} is excused from {record['item']}. This format cannot say so, and has "
                 "no grade for it. Excuse the student in your gradebook."
             )
-        return [
-            record
-            for record in self._drop_failed_and_warn(records)
-            if not is_item(record) or has_grade(record)
-        ]
+        return [record for record in self._exportable(records) if not is_item(record) or has_grade(record)]
 
-    def _drop_failed_and_warn(self, records: Iterable[Record]) -> list[Record]:
-        """Return the records that can be exported, and report those where the grader itself failed."""
+    def leave_out_guess(self, record: Record, causes: Iterable[str]) -> None:
+        """Report a grade that is not exported, because its late penalty would be a guess."""
+        self.problems.append(
+            f"{label(record)}: its late penalty would be a guess: {'; '.join(causes)}. "
+            f'Or accept its score of {final_score(record):g} with "{record["student"]}" = {{ points = 0 }} '
+            f"in [labs.{lab_of(record)}.adjustments]. Then run grade."
+        )
+
+    def _exportable(self, records: Iterable[Record]) -> list[Record]:
+        """Return the records that can be exported, and report the others."""
         usable = []
         for record in records:
             if record.get("failed"):
                 self.problems.append(f"{label(record)}: the grader failed; run grade again")
+            elif "penalty_guesses" in record:
+                self.leave_out_guess(record, record["penalty_guesses"])
             else:
                 usable.append(record)
 
@@ -167,6 +175,12 @@ class Export:
         """Yield the manually awarded points of students without a submission, for the labs in `records`."""
         labs = {lab_of(record) for record in records if not is_item(record)}
         return (record for record in self.without_submission if lab_of(record) in labs and has_grade(record))
+
+
+def is_same_grade(existing: str, new: str) -> bool:
+    """Whether a gradebook's cell has the grade `new`, to the two decimal places that are exported."""
+    old = number(THOUSANDS_SEPARATOR.sub("", existing))
+    return old is not None and points_text(old) == new
 
 
 def parse_maximum(table: Table, text: str) -> float:

@@ -35,8 +35,8 @@ class RowMatcher:
     ) -> dict[int, Record]:
         """Return the records to export, by row index.
 
-        All `records` compete for the rows, but only the `usable` ones, on which the grader itself did not
-        fail, are exported. `manual` has further records, of students with an adjustment but no submission.
+        All `records` compete for the rows, but only the `usable` ones are exported. `manual` has further
+        records, of students with an adjustment but no submission.
         """
         candidates: dict[int, list[Record]] = {}
         matches = match_class(records, self.roster)

@@ -23,12 +23,12 @@ from labkit.notebook.course.errors import CourseError
 def canvas(
     records: Sequence[Record], roster: Roster, heading: str = "", export: Export | None = None
 ) -> Export:
-    """Export a Canvas gradebook: the roster's identifying columns, and one column per lab or item."""
+    """Export a Canvas gradebook: the roster's identifying columns, and the labs and items with new grades."""
     export = export or Export()
     gradebook = CanvasGradebook(roster, export)
     for subject, subject_records in _by_subject(records, only_one=bool(heading)).items():
         gradebook.add_column(subject, subject_records, heading)
-    export.rows = [gradebook.header, gradebook.maxima, *gradebook.student_rows]
+    export.rows = gradebook.changed_rows()
     return export
 
 

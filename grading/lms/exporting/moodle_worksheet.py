@@ -15,13 +15,15 @@ from datetime import datetime
 
 from grading.classroom.records.record import Record, has_grade, lab_of
 from grading.classroom.records.record_text import comments, policy_notes
-from grading.classroom.records.tables import Table, Verbatim, number
+from grading.classroom.records.tables import Verbatim, number
 from grading.lms.exporting.export import THOUSANDS_SEPARATOR, Export, parse_maximum
 from grading.lms.rosters.roster import Roster
 from grading.lms.rosters.times import due_in, moment
 from labkit.notebook.course.errors import CourseError
 
-MOODLE_COMMENT = re.compile(r"feedback|comment|kommentar|comentari", re.IGNORECASE)
+MOODLE_COMMENT = re.compile(
+    r"feedback|comment|kommentar|comentari|komentarz|отзыв|コメント|反馈|피드백", re.IGNORECASE
+)
 """Matches the heading of the feedback column in several languages."""
 FORMULA_START = re.compile(r'(?<![^;\t\r\n])[ "]*[=+@-][ "=+@-]*')
 """Matches the start of a formula, wherever a spreadsheet could begin a new cell: the "=" in "late;=A1"."""
@@ -36,13 +38,12 @@ class MoodleWorksheet:
         self._subject = subject
         self._export = export
 
-        self._grade_column = table.require(heading) if heading else _find_grade_column(table)
+        self._grade_column = table.require(heading) if heading else _find_grade_column(worksheet)
         self._maximum_column = self._grade_column + 1
         later_columns = range(self._maximum_column + 1, len(table.header))
         self._comment_columns = [
             column for column in later_columns if MOODLE_COMMENT.search(table.header[column])
         ]
-        self._editable_column = table.column("Grade can be changed")
 
     def fill_in(self, records: Sequence[Record]) -> None:
         """Set the export's rows to those of the worksheet, with the grades from `records`."""
@@ -64,26 +65,24 @@ class MoodleWorksheet:
             )
 
     def _update_row(self, row: list[str], record: Record, name: str) -> None:
-        notes = self._export.notes
-        if _has_later_due_date(record, due_in(self._table, row)):
-            notes.append(
-                f"! {name} was graded as late, but has a later due date in {self._table.name}. "
-                "Collect again with that file as --times, and run grade."
-            )
-
         if "excused" in record:
             existing = row[self._grade_column] or "empty"
-            notes.append(
+            self._export.notes.append(
                 f"! {name} is excused from {self._subject}. A worksheet cannot say so, and keeps the grade "
                 f"{existing}. Exclude this grade in Moodle's gradebook."
             )
-        elif self._is_locked(row):
-            notes.append(f"{name} keeps the grade for {self._subject}, because it is locked in Moodle.")
+        elif _has_later_due_date(record, due_in(self._table, row)):
+            cause = (
+                f"{name} was graded as late, but has a later due date in {self._table.name}; "
+                "collect again with that file as --times"
+            )
+            if record["penalty"] and "adjustment" not in record:
+                self._export.leave_out_guess(record, [cause])
+            else:
+                self._export.notes.append(f"! {cause}, and run grade.")
+                self._write_grade_and_comment(row, record, name)
         else:
             self._write_grade_and_comment(row, record, name)
-
-    def _is_locked(self, row: Sequence[str]) -> bool:
-        return self._editable_column is not None and row[self._editable_column].casefold() == "no"
 
     def _write_grade_and_comment(self, row: list[str], record: Record, name: str) -> None:
         has_maximum = self._maximum_column < len(self._table.header)
@@ -94,7 +93,7 @@ class MoodleWorksheet:
             decimal_mark = "," if "," in THOUSANDS_SEPARATOR.sub("", maximum_text) else "."
             row[self._grade_column] = f"{points:.2f}".replace(".", decimal_mark)
 
-        # If the new grade is not written, as with --keep-existing, its comment is left out too.
+        # If the new grade is not written, its comment is left out too.
         is_grade_withheld = points is None and has_grade(record)
         if self._comment_columns and not is_grade_withheld:
             column = self._comment_columns[-1]
@@ -125,17 +124,18 @@ def _character_references(match: re.Match[str]) -> str:
     return "".join(f"&#{ord(character)};" for character in match[0])
 
 
-def _find_grade_column(table: Table) -> int:
+def _find_grade_column(worksheet: Roster) -> int:
     """Find the grade column, by its English heading or else by position.
 
     In every language, the grade column directly precedes the maximum grade column. The maximum is
     recognizable because it is the same number in every row.
     """
+    table = worksheet.table
     if (column := table.column("Grade")) is not None:
         return column
     first_possible = 2  # the identifier and the grade come before the maximum
     for maximum_column in reversed(range(first_possible, len(table.header))):
-        values = {row[maximum_column] for row in table.rows}
+        values = {row[maximum_column] for row in worksheet.rows}
         if len(values) == 1 and number(values.pop()):
             return maximum_column - 1
     raise CourseError(f"{table.name} has no column 'Grade'. Name the column with --column.")

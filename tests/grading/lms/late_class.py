@@ -21,4 +21,7 @@ def graded(instructor, settings, *names, options=()):
 
 
 def grades(rows):
-    return [row[-1] for row in rows[2:]]
+    """Return Ada's and Ben's grades in the last column of a Canvas import, with "" for no new grade."""
+    by_id = {row[1]: row[-1] for row in rows[2:]}
+    assert by_id.keys() <= {"48001", "48002"}
+    return [by_id.get(id, "") for id in ("48001", "48002")]

@@ -215,7 +215,7 @@ def test_every_exported_grade_is_right_or_its_student_is_named(instructor, seed)
         course.grade()
     exported, warnings = course.finish(source, files)
     for student in course.students:
-        grade = exported[str(student.canvas_id)]
+        grade = exported.get(str(student.canvas_id), "")
         is_right = grade and float(grade) == student.grade
         is_named = student.is_named_in(warnings) or f"submission_30{student.number}" in warnings
         assert is_right or is_named, (student, grade, warnings)

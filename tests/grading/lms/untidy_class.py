@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from grading.lms.collecting.home_log import LOG
 from tests.grading.lms.collect_runs import graded
 from tests.testkit.instructor import LAB, SOLVED, write_zip
 from tests.testkit.tiny import ADD
@@ -36,7 +37,9 @@ def write(files, folder="."):
 
 
 def snapshot():
-    return {path: path.read_bytes() for path in Path("submitted").rglob("*") if path.is_file()}
+    """Return the collected files, without the log of the times at which home directories were collected."""
+    paths = (path for path in Path("submitted").rglob("*") if path.is_file() and path.name != LOG)
+    return {path: path.read_bytes() for path in paths}
 
 
 class Class:

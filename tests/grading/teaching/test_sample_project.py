@@ -37,7 +37,7 @@ def test_the_sample_project_reaches_the_gradebook_with_its_marks(tmp_path, monke
     header, _, *rows = (row[5:] for row in csv.reader(lines("import.csv")))
     assert header == ["Lab 24 (78)", "Lab 24 design document (79)", "Lab 24 oral check (80)"]
     assert rows[:3] == [["100", "18", "5"], ["100", "16.5", "4"], ["100", "11", "1"]]
-    assert (0 < float(rows[3][0]) < 100, rows[3][1:], rows[4]) == (True, ["0", ""], ["", "", ""])
+    assert (0 < float(rows[3][0]) < 100, rows[3][1:], rows[4:]) == (True, ["0", ""], [])
     page = Path("marks/lab24-Ann/index.html").read_text()
     without_questions, questions = re.subn(r"(?s)From the lab:.*?</blockquote>", "", page)
     assert (questions, without_questions.count("My design document")) == (2, 2)

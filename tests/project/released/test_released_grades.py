@@ -52,7 +52,10 @@ def values(path):
 
 def assert_same_export(name):
     run(f"export {EXPORTS[name]} --to {name}")
-    assert values(Path(name)) == values(Path("exports", name))
+    released = values(Path("exports", name))
+    if name == "canvas.csv":  # an import no longer repeats a student who has no new grade
+        released = [row for row in released if row["Lab 01 (77)"] or row["Lab 16"]]
+    assert values(Path(name)) == released
     assert len(values(Path(name))) >= 6
 
 

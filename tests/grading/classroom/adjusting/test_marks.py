@@ -81,7 +81,7 @@ def test_a_blank_is_not_zero(teacher):
     fill("ada,,0,20,\nZoë,,,20,\n")
     teacher.grade()
     assert summary() == {"ada": "0.0", "Zoë": ""}
-    assert [row[-1] for row in export(teacher, "canvas", CANVAS)[1][2:]] == ["0", "7"]
+    assert [row[-1] for row in export(teacher, "canvas", CANVAS, "--replace")[1][2:]] == ["0", "7"]
 
 
 def test_marks_survive_regrading_and_a_new_grades_folder(teacher):
@@ -153,7 +153,7 @@ def test_a_doubtful_mark_is_named_and_left_out(teacher, rows, said):
     fill(rows, "Ben.csv")
     assert said in teacher.grade(status=1)
     assert summary() == {"ada": "", "Zoë": "12.0"}
-    printed, table = export(teacher, "canvas", CANVAS, status=1)
+    printed, table = export(teacher, "canvas", CANVAS, "--replace", status=1)
     assert (said in printed, [row[-1] for row in table[2:]]) == (True, ["", "12"])
 
 
@@ -340,7 +340,7 @@ def test_canvas_gets_a_column_for_each_item(marked):
     assert [row[-1] for row in rows] == ["Lab 90 oral", "5", "", "4"]
     options = ["--item", "oral", "--column", "Viva"]
     _, rows = export(marked, "canvas", CANVAS.replace("Lab 90: Oral", "Viva"), *options)
-    assert [row[4:] for row in rows] == [["Viva (3)"], ["5"], [""], ["4"]]
+    assert [row[4:] for row in rows] == [["Viva (3)"], ["5"], ["4"]]
 
 
 def test_the_labs_score_is_not_written_to_a_column_that_may_be_an_items(marked):
@@ -350,7 +350,10 @@ def test_the_labs_score_is_not_written_to_a_column_that_may_be_an_items(marked):
 
 def test_a_mark_is_not_scaled_to_the_gradebooks_maximum(marked):
     printed, rows = export(marked, "canvas", CANVAS.replace(",20,", ",10,"), status=1)
-    assert ("its maximum is 20, but 10 in the gradebook" in printed, rows[2][-2]) == (True, "")
+    assert ("its maximum is 20, but 10 in the gradebook" in printed, rows[0][4:]) == (
+        True,
+        ["Lab 90 (1)", "Lab 90: Oral (3)"],
+    )
 
 
 def test_moodle_gets_a_worksheet_for_each_item(marked):
@@ -475,9 +478,9 @@ def test_an_excuse_and_a_mark_contradict_each_other(teacher, other):
 def test_only_canvas_imports_an_excuse_and_the_other_exports_say_so(teacher):
     fill("ada,,EX,20,\nZoë,,EX,20,\n")
     teacher.grade()
-    printed, rows = export(teacher, "canvas", CANVAS)
+    printed, rows = export(teacher, "canvas", CANVAS, "--replace")
     assert ([row[-1] for row in rows[2:]], "7 -> EX" in printed) == (["EX", "EX"], True)
-    assert [row[-1] for row in export(teacher, "canvas", CANVAS, "--keep-existing")[1][2:]] == ["EX", "7"]
+    assert [row[-1] for row in export(teacher, "canvas", CANVAS, status=1)[1][2:]] == ["EX", "7"]
     printed, rows = export(teacher, "moodle", MOODLE.replace("Zoë,,", "Zoë,,7.00"), "--item", "design")
     assert [row[3] for row in rows[1:]] == ["", "7.00"]
     assert printed.count("is excused from Lab 90 design document") == 2

@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from grading.classroom.adjusting.policy_flags import time_flags
+from grading.classroom.adjusting.policy_flags import time_doubts
 from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.configuration.lateness import LatePolicy
 from grading.classroom.configuration.settings import ASSUMED_UTC
@@ -34,9 +34,10 @@ def test_a_doubtful_time_is_flagged(submitted, origin, due, extension, expected)
         "assignment": "01_lab",
         "timestamp": submitted.isoformat() if submitted else None,
         "questions": {"1.1": {}},
+        "score": 1,
         "origin": origin,
     }
 
-    (flag,) = time_flags(record, settings, due, extension)
+    (doubt,) = time_doubts(record, settings, due, extension)
 
-    assert expected in flag
+    assert expected in doubt.text

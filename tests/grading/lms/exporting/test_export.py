@@ -27,7 +27,6 @@ IMPORT = [
     ["    Points Possible", "", "", "", "", "6"],
     ["Müller, Zoë", "11", "U1", "zoe", "A", "6"],
     ["Lee, Ann", "12", "U2", "ann", "A", "3"],
-    ["Lee, Ann", "13", "U3", "'=cmd()", "A", "4.5"],
 ]
 
 
@@ -56,13 +55,18 @@ def test_a_canvas_gradebook_is_filled_in_however_a_spreadsheet_saved_it(from_can
         saved([[*map(str.upper, CANVAS[0][:5]), *CANVAS[0][5:]], *CANVAS[1:]], lineterminator="\r"),
     ]
     for roster in variants:
-        printed, rows = export(from_canvas, "canvas", roster)
+        printed, rows = export(from_canvas, "canvas", roster, "--replace")
         assert rows == IMPORT, roster
         assert "left unchanged: Lee, Ann\n" in printed
 
 
+def test_an_identifier_is_not_written_as_a_formula(from_canvas):
+    _, rows = export(from_canvas, "canvas", saved(CANVAS).replace(b",zoe,", b",=cmd(),"), "--replace")
+    assert rows[2][3] == "'=cmd()"
+
+
 def test_scores_are_scaled_to_the_points_possible(from_canvas):
-    printed, rows = export(from_canvas, "canvas", saved(CANVAS).replace(b"6.00", b"100"))
+    printed, rows = export(from_canvas, "canvas", saved(CANVAS).replace(b"6.00", b"100"), "--replace")
     assert [row[-1] for row in rows[1:4]] == ["100", "100", "50"]
     assert "scaled from 6 to 100" in printed
 
@@ -70,7 +74,7 @@ def test_scores_are_scaled_to_the_points_possible(from_canvas):
 def test_a_canvas_column_is_never_guessed(from_canvas):
     two = saved(CANVAS).replace(b"Lab 9 (76)", b"Lab 90 report (76)")
     assert "could be the column" in export(from_canvas, "canvas", two, status=2)[0]
-    assert export(from_canvas, "canvas", two, "--column", "lab 90")[1] == IMPORT
+    assert export(from_canvas, "canvas", two, "--column", "lab 90", "--replace")[1] == IMPORT
     printed, rows = export(from_canvas, "canvas", saved(CANVAS).replace(b"Lab 90", b"Quiz"))
     assert (rows[0][-1], "Canvas will offer to create one" in printed) == ("Lab 90", True)
 
@@ -79,7 +83,7 @@ def test_a_grade_without_exactly_one_row_is_reported(instructor):
     collect(instructor, "ZOE.ipynb", "Ann Lee.ipynb")
     printed, rows = export(instructor, "canvas", saved(CANVAS), status=1)
     assert f"Not exported: Ann Lee/{LAB}: 2 rows in roster.csv" in printed
-    assert [row[-1] for row in rows[2:]] == ["6", "1", "4.5"]
+    assert [row[-1] for row in rows[2:]] == ["6"]
 
 
 def test_a_failure_of_the_grader_is_not_exported_as_zero(from_canvas, monkeypatch):
@@ -87,7 +91,7 @@ def test_a_failure_of_the_grader_is_not_exported_as_zero(from_canvas, monkeypatc
     from_canvas.grade("--force", "--student", "12", status=1)
     printed, rows = export(from_canvas, "canvas", saved(CANVAS), status=1)
     assert "the grader failed" in printed
-    assert rows[3][-1] == "1"
+    assert [row[1] for row in rows[2:]] == ["11"]
 
 
 @pytest.mark.parametrize(

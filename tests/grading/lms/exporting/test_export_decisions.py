@@ -16,7 +16,7 @@ pytestmark = pytest.mark.slow
 
 CANVAS = b"""Student,ID,SIS User ID,SIS Login ID,Section,Lab 90 (77)
     Points Possible,,,,,6.00
-"Okafor, Ada",48001,S1,aokafor,A,5.50
+"Okafor, Ada",48001,S1,aokafor,A,
 "Berg, Ben",48002,S2,bberg,A,
 """
 
@@ -29,21 +29,32 @@ def from_moodle(instructor):
     return instructor
 
 
-def test_each_changed_canvas_grade_is_listed(from_moodle):
-    printed, rows = export(from_moodle, "canvas", CANVAS)
+def entered(grade):
+    """Return the gradebook with this grade for Ada."""
+    return CANVAS.replace(b"aokafor,A,", b"aokafor,A," + grade)
+
+
+@pytest.mark.parametrize("old", ["5.125", "0", "complete"])
+def test_a_different_canvas_grade_is_replaced_only_on_request(from_moodle, old):
+    printed, rows = export(from_moodle, "canvas", entered(old.encode()), status=1)
+    assert grades(rows) == ["", "6"]
+    assert f"Okafor, Ada, lab 90: the gradebook has {old}, and the grader gives 4.8" in printed
+    printed, rows = export(from_moodle, "canvas", entered(old.encode()), "--replace")
     assert grades(rows) == ["4.8", "6"]
     assert [line for line in printed.splitlines() if "existing" in line] == [
-        "Changed the existing grade of Okafor, Ada, lab 90: 5.5 -> 4.8"
+        f"Changed the existing grade of Okafor, Ada, lab 90: {old} -> 4.8"
     ]
-    assert "existing" not in export(from_moodle, "canvas", CANVAS.replace(b"5.50", b"4.80"))[0]
-    assert "complete -> 4.8" in export(from_moodle, "canvas", CANVAS.replace(b"5.50", b"complete"))[0]
-    printed, rows = export(from_moodle, "canvas", CANVAS.replace(b"5.50", b"5.125"), "--keep-existing")
-    assert grades(rows) == ["5.125", "6"]
-    assert "Kept the existing grade of Okafor, Ada, lab 90: 5.125, not 4.8" in printed
 
 
-def test_moodles_comments_and_locked_grades_stay_as_they_are(from_moodle):
-    printed, rows = export(from_moodle, "moodle", MOODLE)
+def test_an_equal_canvas_grade_is_not_repeated(from_moodle):
+    printed, rows = export(from_moodle, "canvas", entered(b"4.80"))
+    assert (grades(rows), "Okafor" in printed) == (["", "6"], False)
+
+
+def test_moodles_comments_stay_and_its_grades_are_replaced_only_on_request(from_moodle):
+    printed, rows = export(from_moodle, "moodle", MOODLE, status=1)
+    assert (rows[1][2], "the gradebook has 1, and the grader gives 4.8" in printed) == ("1.00", True)
+    printed, rows = export(from_moodle, "moodle", MOODLE, "--replace")
     assert [(row[2], row[-1]) for row in rows[1:]] == [
         ("4.80", "Please see me about 1.7."),
         ("6.00", "- good start; -1 for style"),
@@ -51,8 +62,6 @@ def test_moodles_comments_and_locked_grades_stay_as_they_are(from_moodle):
     assert "Changed the existing grade of Ada Okafor, lab 90: 1 -> 4.8" in printed
     assert "Not added: 2 days late: -1.2" in printed
     assert "Ben" not in printed
-    printed, rows = export(from_moodle, "moodle", MOODLE.replace(b"Yes", b"No", 1))
-    assert (rows[1][2], "locked in Moodle" in printed) == ("1.00", True)
 
 
 @pytest.mark.parametrize("files", [(ADA, f"{BEN}.pdf"), (ADA,)], ids=["a PDF", "no submission"])
@@ -92,7 +101,7 @@ def test_a_name_matches_a_row_only_without_conflicting_evidence(instructor):
 def test_a_namesake_with_another_id_does_not_take_the_row(instructor):
     graded(instructor, "", ADA.replace("48001", "48777"))
     printed, rows = export(instructor, "canvas", CANVAS, status=1)
-    assert (grades(rows), "has another Canvas ID (48001)" in printed) == (["5.5", ""], True)
+    assert (grades(rows), "has another Canvas ID (48001)" in printed) == (["", ""], True)
 
 
 def test_canvas_split_names_and_test_student(instructor):
@@ -175,7 +184,7 @@ def test_a_tidy_class_has_no_flags_or_warnings(instructor):
     settings = LATE + '[labs.90.adjustments]\n"48002" = { points = -1 }'
     printed = graded(instructor, settings, ADA, f"{BEN}.ipynb")
     assert ("0 flagged" in printed, "Warning" in printed, "!" in printed) == (True, False, False)
-    printed, rows = export(instructor, "canvas", CANVAS.replace(b"5.50", b""))
+    printed, rows = export(instructor, "canvas", CANVAS)
     assert printed.splitlines() == ["Lab 90 is in the column 'Lab 90 (77)'.", "Wrote out.csv"]
     assert grades(rows) == ["6", "5"]
 

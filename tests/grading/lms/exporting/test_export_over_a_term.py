@@ -68,7 +68,8 @@ def test_slip_days_are_flagged_if_the_lateness_of_an_earlier_lab_is_unknown(two_
     graded(two_labs, SLIP_DAYS, late(ADA))
     submit_second_lab(two_labs, late(ADA), "2027-02-11 12:00")
     assert "slip days that lab 90 used are unknown" in two_labs.grade("--lab", "91")
-    assert "grades: okaforada_48001/91_tiny" in export(two_labs, "canvas", CANVAS, "--lab", "91")[0]
+    printed, rows = export(two_labs, "canvas", CANVAS, "--lab", "91", status=1)
+    assert (grades(rows), "a guess: the slip days that lab 90 used" in printed) == (["", ""], True)
 
 
 def test_a_limit_on_slip_days_without_any_slip_days_gives_a_warning(instructor):
@@ -133,7 +134,9 @@ def test_stale_grades_are_noticed_after_the_class_folder_has_moved(instructor, m
 def test_a_comment_reaches_moodle_unchanged_and_not_as_a_formula(instructor, comment):
     settings = f'[labs.90.adjustments]\n"Ada Okafor" = {{ comment = "{comment}" }}'
     graded(instructor, settings, "Ada Okafor_15_assignsubmission_file/lab.ipynb")
-    cell = export(instructor, "moodle", MOODLE.replace(b"Please see me about 1.7.", b""))[1][1][-1]
+    cell = export(instructor, "moodle", MOODLE.replace(b"Please see me about 1.7.", b""), "--replace")[1][1][
+        -1
+    ]
     assert (html.unescape(cell), "<" in cell) == (comment, False)
     assert not any(part.strip().startswith(tuple("=+-@")) for part in cell.split(";"))
     assert "Not added" not in export(instructor, "moodle", Path("out.csv").read_bytes())[0]
@@ -145,7 +148,7 @@ def test_feedback_omits_attribution_warnings(instructor):
     assert "Ben Berg" in instructor.grade()
     instructor.run("feedback", "grades")
     page = Path("grades/feedback/ada.html").read_text(encoding="utf-8")
-    assert ("Ben Berg" in page, "timestamp.txt" in page) == (False, True)
+    assert ("Ben Berg" in page, "is not a time" in page) == (False, True)
 
 
 def test_the_maximum_is_found_after_the_gradebooks_columns_were_reordered(instructor):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from datetime import UTC, datetime
 from pathlib import Path
+from zoneinfo import ZoneInfo
 
 import pytest
 
@@ -54,6 +55,8 @@ def collect(instructor, files, times):
         "2/13/2027 8:15 PM",
         "2027/02/13 20:15",
         "2027-02-13 20.15",
+        "2027/02/13 9:15:00 PM GMT+1",
+        "13 Feb 2027 14:45 UTC-05:30",
         "2027-02-13 12:15:00 -0800",
     ],
 )
@@ -62,13 +65,26 @@ def test_a_time_with_one_reading_is_read(text):
 
 
 @pytest.mark.parametrize(
-    "text",
-    ["01/02/2027 20:15", "1-2-2027", "13/02/27 20:15", "1 jui 2027 20:15", "1 lutego 2027 20:15", "46419.5"],
+    ("text", "cause"),
+    [
+        ("01/02/2027 20:15", "could start with the day or with the month"),
+        ("1-2-2027", "could start with the day or with the month"),
+        ("13/02/27 20:15", "has a two-digit year"),
+        ("2027-02-13 20:15 CST", "has the unknown time zone CST"),
+        ("1 jui 2027 20:15", "is not a time"),
+        ("1 lutego 2027 20:15", "is not a time"),
+        ("46419.5", "is not a time"),
+    ],
 )
-def test_an_ambiguous_or_unknown_time_is_not_guessed(text):
+def test_an_ambiguous_or_unknown_time_is_not_guessed(text, cause):
     when, warning = parse_time(text, UTC)
     assert when is None
-    assert "is not a time" in warning
+    assert cause in warning
+
+
+def test_an_abbreviation_of_the_courses_own_zone_is_read():
+    expected = datetime(2027, 2, 13, 20, 15, tzinfo=UTC)
+    assert parse_time("2027-02-13 14:15 CST", ZoneInfo("America/Chicago")) == (expected, "")
 
 
 @pytest.mark.parametrize("time", ["02 February 2027 815 PM", "2 février 2027 2015"])
@@ -136,7 +152,7 @@ def test_an_own_due_date_is_noticed_at_export_then_kept_and_confirmed(instructor
     export = ["export", "moodle", "grades", "--roster", "times", "--to", "upload.csv"]
     assert "later due date" not in instructor.run(*export)
     Path("times").write_text(WORKSHEET.format(status="", due=FRIDAY))
-    assert "! Ada was graded as late, but has a later due date" in instructor.run(*export)
+    assert "a guess: Ada was graded as late, but has a later due date" in instructor.run(*export, status=1)
     instructor.run("collect", "in", "--times", "times")
     instructor.run("collect", "in")
     Path("course.toml").write_text(SETTINGS + "[labs.90.extensions]\nAda = 2027-02-05")
