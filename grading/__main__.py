@@ -7,6 +7,7 @@ This file defines six commands for a lab's author: ``build``, ``new``, ``try``, 
 from __future__ import annotations
 
 import argparse
+import errno
 import re
 import sys
 from collections.abc import Sequence
@@ -36,7 +37,7 @@ from grading.authoring.reference import reference
 from grading.authoring.revisions import declarations
 from grading.authoring.soak import soak_and_print
 from grading.authoring.validation import require_valid_sources
-from grading.classroom.configuration.settings import configured_roster
+from grading.classroom.configuration.settings import configured_roster, settings_above
 from grading.classroom.reference_grade import verify_reference
 from grading.content.course import FIRST_OWN_LAB, ROOT, CourseLab, all_labs, open_lab
 from grading.content.installation import require_matching_kit
@@ -77,22 +78,41 @@ def main(argv: Sequence[str]) -> int:
 def _execute(args: argparse.Namespace) -> int:
     try:
         require_matching_kit()
+        _apply_class_settings(args)
         _apply_default_roster(args)
         return int(args.run(args))
     except (AnswersError, CourseError, HostFailed, SourceError, WorkerLost) as error:
         print(error, file=sys.stderr)
         return 2
+    except BrokenPipeError:  # ``until_pipe_closes`` handles it
+        raise
     except OSError as error:
-        if not error.filename:
-            raise
-        print(f"{error.filename}: {error.strerror}", file=sys.stderr)
+        print(_describe(error), file=sys.stderr)
         return 2
+
+
+def _describe(error: OSError) -> str:
+    """Describe a failed file operation. A failed write names no file, and a failed copy names two."""
+    if error.errno in (errno.ENOSPC, errno.EDQUOT):
+        path = error.filename2 or error.filename or "A file cannot be written"
+        return f"{path}: {error.strerror}. Free some space, and run the command again."
+    return f"{error.filename}: {error.strerror}" if error.filename else str(error)
+
+
+def _apply_class_settings(args: argparse.Namespace) -> None:
+    """Give a command that reads ``course.toml`` the file of the class that holds its folders."""
+    if getattr(args, "settings", None) or ("settings" not in args and "roster" not in args):
+        return
+    names = ("grades",) if "grades" in args else ("out", "submissions", "to", "folder")
+    args.settings = settings_above([folder for name in names if (folder := getattr(args, name, None))])
+    if args.settings:
+        print(f"Using the settings {args.settings}")
 
 
 def _apply_default_roster(args: argparse.Namespace) -> None:
     """Give a command that takes --roster the one in ``course.toml``, unless the option was passed."""
     if "roster" in args and args.roster is None:
-        args.roster = configured_roster(args.root, getattr(args, "settings", None))
+        args.roster = configured_roster(args.root, args.settings)
         if args.roster:
             args.is_default_roster = True
             print(f"Using the roster {args.roster}")

@@ -14,9 +14,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-from grading.classroom.configuration.adaptation import Adaptation
-from grading.classroom.configuration.course_settings import Settings
-from grading.classroom.configuration.settings import read_adaptation, read_settings
+from grading.classroom.configuration.settings import read_settings
 from grading.classroom.records.record_text import printable
 from grading.content.course import CourseLab, all_labs, open_lab
 from grading.lms.attribution.layouts import attribute
@@ -77,6 +75,9 @@ def _collect(args: argparse.Namespace) -> int:
         for source in _open_sources(args.sources, collection, stack, all_homes=args.homes):
             uploads_per_source.append(_uploads_from(source, examiner, pattern, collection))
             collection.record_skipped(source.download)
+            if source.path and not args.student:
+                labs = [collection.only] if collection.only else collection.labs
+                collection.home_log.add_source(source.path, source.download, labs)
         try:
             collection.add(*uploads_per_source)
         except KeyboardInterrupt:
@@ -112,7 +113,7 @@ def _uploads_from(
 
 
 def _new_collection(args: argparse.Namespace) -> Collection:
-    settings = _settings(args.root)
+    settings = read_settings(args.root, file=args.settings)
     labs = {}
     for lab_id in all_labs(args.root):
         labs[lab_id] = settings.weights(lab_id).apply(open_lab(lab_id, args.root))
@@ -168,15 +169,3 @@ def _as_download(paths: Sequence[Path]) -> Download:
             file = replace(file, parts=(path.absolute().parent.name, *file.parts))
         files.append(file)
     return Download(files)
-
-
-def _settings(root: Path) -> Settings:
-    """Read course.toml. If it is invalid, use the defaults, and leave it to ``grade`` to report that.
-
-    ``read_adaptation`` still raises the error if the file may name optional notebooks, because those affect
-    submission times.
-    """
-    try:
-        return read_settings(root)
-    except CourseError:
-        return Settings(adaptation=read_adaptation(root) or Adaptation())

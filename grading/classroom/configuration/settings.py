@@ -11,9 +11,8 @@
     [labs.09]
     due = 2027-03-01
 
-`read_settings` reads everything. `configured_roster`, `read_hint_policy` and `read_adaptation` serve commands
-that need only one setting, and tolerate an invalid file that does not mention it. In every reader, `root` is
-the course's top folder, which contains ``labs/``.
+`read_settings` reads everything. The other readers serve commands that need no secret. All of them raise
+CourseError if any part of the file is invalid. `root` is the course's top folder, which contains ``labs/``.
 
 The ``parse_`` functions raise ValueError with a message for the instructor. Their `labs` has the validated
 tables ``[labs.NN]`` by lab number, as in ``{"09": {"scale": 0.5}}``.
@@ -22,10 +21,8 @@ tables ``[labs.NN]`` by lab number, as in ``{"09": {"scale": 0.5}}``.
 from __future__ import annotations
 
 import os
-import re
-import sys
 import tomllib
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from datetime import timedelta, timezone, tzinfo
 from pathlib import Path
@@ -57,14 +54,6 @@ TOML_ADVICE = (
 )
 ASSUMED_UTC = timezone(timedelta(0), "UTC")
 """The default time zone of due dates. Compare with ``is`` to distinguish it from a configured UTC."""
-
-ABOUT_HINTS = re.compile(rb"(?i)hint|handout|with+[eo]ld")
-"""Matches a line that appears to configure hints, even if it is misspelled, as in ``withold = all``."""
-ABOUT_ADAPTATION = re.compile(rb"""(?i)^\W*(cours|title|option|point|\d+\.\w+["']?\s*=(?!\s*{))""")
-"""Matches a line that appears to set the title, the optional notebooks or a question's points.
-
-It matches ``[course]`` and ``"9.1" = 5``, but not one student's override, ``"9.1" = { points = 1 }``.
-"""
 
 
 def read_settings(root: Path, seed_file: Path | None = None, file: Path | None = None) -> Settings:
@@ -130,13 +119,8 @@ def _read_without_secret(root: Path, file: Path | None) -> Settings:
 
 
 def configured_roster(root: Path, file: Path | None = None) -> Path | None:
-    """Return the roster that ``course.toml`` names, or None. Raises CourseError if that file is missing.
-
-    Settings that do not mention a roster are not validated, because some commands need none of them.
-    """
+    """Return the roster that ``course.toml`` names, or None. Raises CourseError if that file is missing."""
     path = file or settings_file(root)
-    if not mentions_roster(path):
-        return None
     roster = _read_without_secret(root, file).roster
     if roster and not roster.is_file():
         raise CourseError(
@@ -146,42 +130,24 @@ def configured_roster(root: Path, file: Path | None = None) -> Path | None:
 
 
 def read_hint_policy(root: Path, file: Path | None = None) -> HintPolicy:
-    """Read the hint policy for a handout, which needs neither the secret nor the grading settings.
-
-    Raises CourseError if an invalid file appears to configure hints. Other invalid files cause a warning.
-    """
-    try:
-        return _read_without_secret(root, file).hints
-    except CourseError as error:
-        if mentions(file or settings_file(root), ABOUT_HINTS):
-            raise
-        print(f"Warning: {error}", file=sys.stderr)
-        return HintPolicy()
+    """Read the hint policy for a handout."""
+    return _read_without_secret(root, file).hints
 
 
 def read_adaptation(root: Path, file: Path | None = None) -> Adaptation | None:
     """Read the title, optional notebooks and points, for a command that needs no other settings.
 
-    Return None if there is no usable file, or if it is a checkout's default file and sets none of them.
-    Raises CourseError if an invalid file appears to have them.
+    Return None if there is no file, or if it is a checkout's default file and sets none of them.
     """
     path = file or settings_file(root)
-    try:
-        adaptation = _read_without_secret(root, file).adaptation
-    except CourseError:
-        if mentions(path, ABOUT_ADAPTATION):
-            raise
-        return None
+    adaptation = _read_without_secret(root, file).adaptation
     is_instructors_file = bool(file) or (path.exists() and path != sources_of(root) / "course.toml")
     return adaptation if adaptation or is_instructors_file else None
 
 
 def read_scales(root: Path, file: Path | None = None) -> dict[str, float]:
-    """Read the labs' scales, for a handout's totals. ``read_hint_policy`` warns of an invalid file."""
-    try:
-        settings = _read_without_secret(root, file)
-    except CourseError:
-        return {}
+    """Read the labs' scales, for a handout's totals."""
+    settings = _read_without_secret(root, file)
     return {lab_id: settings.scale(lab_id) for lab_id, _ in settings.labs}
 
 
@@ -196,6 +162,26 @@ def settings_file(root: Path) -> Path:
     if is_installed or (local.is_file() and local.resolve() != default.resolve()):
         return local
     return default
+
+
+def settings_above(folders: Sequence[Path]) -> Path | None:
+    """Return the ``course.toml`` of the class that holds a command's `folders`, or None for `settings_file`.
+
+    That is the nearest file above the first folder that has one. A file in the current folder takes
+    precedence, unless all the `folders` belong to one other class, which does not contain the current folder.
+    """
+    files = [_nearest_settings(folder.resolve()) for folder in folders]
+    found = next(filter(None, files), None)
+    if found and Path("course.toml").is_file():
+        is_other_class = set(files) == {found} and not Path.cwd().is_relative_to(found.parent)
+        return found if is_other_class else None
+    return found
+
+
+def _nearest_settings(folder: Path) -> Path | None:
+    # A folder of submissions may hold students' files, so only a whole class's folder is searched itself.
+    start = folder / "submitted" if os.path.isdir(folder / "submitted") else folder
+    return next(filter(os.path.isfile, (parent / "course.toml" for parent in start.parents)), None)
 
 
 def named_secret(root: Path, file: Path) -> Path | None:
@@ -218,32 +204,6 @@ def _read_secret(path: Path | None) -> bytes:
         return path.read_bytes().strip() or NO_SECRET
     except OSError as error:
         raise CourseError(f"the seed file {path} cannot be read: {error.strerror}") from error
-
-
-# -- Searching a file that may be invalid ----------------------------------------------------------
-
-
-def mentions(path: Path, pattern: re.Pattern[bytes]) -> bool:
-    """Whether a line that is not a comment matches. An unreadable file could mention anything.
-
-    The file is not parsed, since it may be invalid.
-    """
-    try:
-        content = _searchable(path)
-    except OSError:
-        return True
-    lines = (line for line in content.splitlines() if not line.lstrip().startswith(b"#"))
-    return any(pattern.search(line) for line in lines)
-
-
-def mentions_roster(path: Path) -> bool:
-    """Whether the file exists, and has the word "roster" outside a comment."""
-    return path.is_file() and bool(re.search(rb"(?mi)^[^#\n]*roster", _searchable(path)))
-
-
-def _searchable(path: Path) -> bytes:
-    """Read a file without its zero bytes, so that a search also works if it was saved as UTF-16."""
-    return path.read_bytes().replace(b"\0", b"")
 
 
 # -- Parsing the course-wide tables ----------------------------------------------------------------

@@ -155,14 +155,10 @@ def test_a_typo_is_an_error_and_nothing_is_handed_out(hand_out, toml, message):
 
 
 @pytest.mark.parametrize("mistake", ['[labs.90]\ndue = "Friday"\n', "[grading\n"])
-def test_a_mistake_in_other_settings_stops_a_handout_only_if_it_has_a_policy(hand_out, mistake):
-    hand_out(mistake + course("all"), status=2)
-    assert not Path("handout").exists()
-    assert "Warning: course.toml" in hand_out(mistake + '# withhold_hints = "last"\n')
-    assert delivered() == [1, 2, 3]
-    hand_out(course("last"))
-    hand_out(mistake)
-    assert delivered() == [1, 2]
+def test_a_mistake_in_other_settings_stops_a_handout(hand_out, mistake):
+    for policy in (course("all"), ""):
+        assert "course.toml" in hand_out(mistake + policy, status=2)
+        assert not Path("handout").exists()
 
 
 def test_a_policy_saved_as_utf_16_is_not_ignored(instructor):
