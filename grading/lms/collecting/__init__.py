@@ -11,5 +11,6 @@ Read ``collect`` first, then follow its steps:
 3. ``staging`` and ``choice_rules`` make the choice.
 4. ``delivery`` stores it, and ``history`` keeps the earlier attempts.
 
-``ledger`` tracks every file for ``collect_report``.
+``ledger`` tracks every file for ``collect_report``. ``home_log`` records when home directories were
+collected, and ``interruptions`` repairs what an interrupted run left.
 """

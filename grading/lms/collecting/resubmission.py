@@ -142,8 +142,8 @@ def compare_work(lab: CourseLab, old: Submission, new: Submission) -> Comparison
     """Compare the answers, and a project's modules and document. Ignored notebooks do not count."""
     (old_texts, old_modules), (new_texts, new_modules) = _graded_work(lab, old), _graded_work(lab, new)
     # A file that an update has moved within the lab looks like the student's own module in the old version.
-    for name in {f"{module}.py" for module in RENAMED_IN_LABS} - new_modules.keys():
-        old_modules.pop(name, None)
+    moved = {f"{module}.py" for module in RENAMED_IN_LABS} - new_modules.keys()
+    old_modules = {name: source for name, source in old_modules.items() if name not in moved}
     has_same_modules = old_modules == new_modules
     return Comparison(
         is_same=has_same_modules and old_texts == new_texts,
