@@ -128,6 +128,22 @@ class ClassRun:
                 "Restore the secret file, or grade into a new --out folder."
             )
 
+    def require_same_budget(self, students: Collection[str]) -> None:
+        """Raise CourseError if a lab that `students` submitted already has grades with another budget."""
+        budget = self._worker.grading.budget
+        labs = {location.lab for location in self._locations_of(students).values()}
+        for key, location in self._locations.items():
+            if location.problem or location.lab not in labs:
+                continue
+            record = self.store.last_graded(key)
+            if record and checks_were_run(record) and (earlier := record.get("budget", budget)) != budget:
+                raise CourseError(
+                    f"Lab {location.lab} was graded with the budget {earlier}, but the class's budget is "
+                    f"{budget}, which can give other scores. Nothing was changed. To keep {earlier}, write "
+                    f'budget = "{earlier}" in the [grading] table of course.toml. To regrade with {budget}, '
+                    f"pass --budget {budget} once. To grade only another lab, pass --lab."
+                )
+
     def forget(self, student: str) -> None:
         """Remove a student's rows from the tables. The store keeps the earlier records."""
         if self._locations_of([student]):
@@ -255,7 +271,7 @@ def input_digests(location: Location, grading: Grading, checks_digest: str) -> I
         parts += other_files(location.folder)  # they are not graded, but a warning may name them
     if weights := settings.weights(location.lab):
         parts.append(repr(weights.encoded()))
-    options = (grading.host, grading.budget, grading.nbval, settings.limits, settings.scale(location.lab))
+    options = (grading.host, grading.budget, settings.limits, settings.scale(location.lab))
     combined = fingerprints.digest([*parts, settings.secret, repr(options)])
     return InputDigests(files_digest, checks_digest, combined)
 

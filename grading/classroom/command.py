@@ -41,8 +41,7 @@ def add_to(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> Non
     add("--settings", type=Path, metavar="FILE", help="the course.toml to use")
     add("--seed-file", type=Path, metavar="F", help="a file with the secret from which seeds are derived")
     add("--host", choices=HOSTS, default="sandbox", help='"process" and "local" trust the submitted code')
-    add("--budget", choices=tuple(BUDGETS), default="hidden", help="how many runs each check makes")
-    add("--nbval", action="store_true", help="also run the notebooks in a kernel, without a sandbox")
+    add("--budget", choices=tuple(BUDGETS), help="how many runs each check makes; overrides course.toml")
     add("--student", action="append", default=[], help="grade only this student: a name, email address or ID")
     add(
         "--forget", action="append", default=[], metavar="STUDENT", help="remove the rows of a deleted folder"
@@ -96,6 +95,8 @@ def _grade(args: argparse.Namespace) -> int:
         run = ClassRun(_worker(args, settings), locations)
         students = {one_student(run.students, text) for text in args.student}
         run.require_secret()
+        if not args.budget:
+            run.require_same_budget(students)
         for text in args.forget:
             run.forget(one_student(run.students, text))
 
@@ -157,7 +158,7 @@ def _worker(args: argparse.Namespace, settings: Settings) -> Worker:
     hidden_paths = [args.submissions, args.out, args.root / "grading", args.root / ".labkit"]
     if settings.secret_file:
         hidden_paths.append(settings.secret_file)
-    grading = Grading(settings, args.out, args.host, args.budget, args.nbval)
+    grading = Grading(settings, args.out, args.host, args.budget or settings.budget)
     return Worker(args.root, grading, tuple(hidden_paths))
 
 

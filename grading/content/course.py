@@ -330,11 +330,6 @@ class CourseLab:
         """The points of each question: the sum of its checks' points."""
         return _points_by_exercise(self.checks)
 
-    @cached_property
-    def public_points(self) -> dict[str, float]:
-        """The points of each question, counting only the public checks."""
-        return _points_by_exercise(check for check in self.checks if check.name in self.public)
-
 
 def open_lab(id: str, root: Path = ROOT) -> CourseLab:
     """Return the lab with this number. Raises CourseError if a folder is missing, or two labs have it."""

@@ -1,4 +1,4 @@
-"""The test items of ``--lab-judge``, which report the verdicts of the judge that ``grade`` uses.
+"""The test items that award points. They report the verdicts of the judge that ``grade`` uses.
 
 The *judge* runs a lab's checks on a student's code outside the notebook's kernel, and gives partial credit.
 The *host* is where that code runs, such as a sandbox.
@@ -13,14 +13,13 @@ from pathlib import Path
 
 import pytest
 
-from grading.classroom.configuration.settings import read_settings
+from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.examining.grade import Grading
 from grading.classroom.reading.submissions import Submission
 from grading.classroom.records.record import CheckResult, QuestionResult, Record
 from grading.classroom.records.record_text import printable
 from grading.content.course import CourseLab
 from grading.nbval.selection import Selection
-from grading.nbval.settings import FullPointsLab
 from grading.nbval.submissions import LabWork
 from grading.untrusted import sandbox
 from grading.untrusted.launch import require_fork
@@ -30,7 +29,7 @@ from labkit.notebook.course.errors import CourseError
 
 @dataclass(frozen=True)
 class Judge:
-    """Grades with the public checks. The `private` paths are hidden from the sandbox."""
+    """Grades as ``grade`` does. The `private` paths are hidden from the sandbox."""
 
     grading: Grading
     private: tuple[Path, ...]
@@ -46,6 +45,11 @@ class Judge:
         whole_lab = settings.weights(selection.lab_id).apply(selection.lab)
         return Judge(replace(self.grading, settings=narrowed), self.private, whole_lab)
 
+    def is_waived(self, lab: CourseLab) -> bool:
+        """Whether the instructor's settings leave the lab no points, so that it is not graded."""
+        settings = self.grading.settings
+        return bool(settings.weights(lab.id)) and not settings.maximum(lab)
+
     def grade(self, submission: Submission) -> Record:
         if self.whole_lab:  # an answer may use a helper from a notebook that is left out
             submission = replace(submission, lab=self.whole_lab)
@@ -55,21 +59,20 @@ class Judge:
 
 
 def new_judge(
-    course: Path, host: str, budget: str, submissions: Sequence[Path], scratch: Path, file: Path | None = None
+    course: Path, settings: Settings, host: str, submissions: Sequence[Path], scratch: Path
 ) -> Judge:
-    """Read the settings as ``grade`` does. Raises CourseError if they or `host` cannot be used."""
-    settings = read_settings(course, file=file)
+    """Return the judge of a run. Raises CourseError if this machine cannot provide `host`."""
     try:
         if host == "sandbox":
-            sandbox.require()
+            sandbox.require(for_kernel=True)
         if host == "process":
             require_fork()
     except CourseError as error:
-        raise CourseError(f"{error}\nUnder pytest, the option --host is called --lab-host.") from None
+        raise CourseError(str(error).replace("--host", "--lab-host")) from None
     private = [*submissions, scratch, course / "grading", course / ".labkit"]
     if settings.secret_file:
         private.append(settings.secret_file)
-    return Judge(Grading(settings, scratch, host, budget, public_only=True), tuple(private))
+    return Judge(Grading(settings, scratch, host, settings.budget), tuple(private))
 
 
 class JudgedLab(pytest.Collector):
@@ -83,7 +86,7 @@ class JudgedLab(pytest.Collector):
     record: Record
 
     def collect(self) -> Iterator[pytest.Item]:
-        for question in self.work.lab.public_points:
+        for question in self.work.lab.points:
             item = JudgedQuestion.from_parent(self, name=f"check {question}")
             item.judged = self
             item.question = question
@@ -96,7 +99,7 @@ class JudgedLab(pytest.Collector):
 
 
 class JudgedQuestion(pytest.Item):
-    """A question. It passes if it earned all the points of its public checks."""
+    """A question. It passes if it earned all the points of its checks."""
 
     judged: JudgedLab
     question: str
@@ -104,9 +107,7 @@ class JudgedQuestion(pytest.Item):
     @property
     def result(self) -> QuestionResult:
         """The question's points and verdicts."""
-        lab = self.judged.work.lab
-        result = self.judged.record["questions"][self.question]
-        return lab.rescaled(self.question, result) if isinstance(lab, FullPointsLab) else result
+        return self.judged.record["questions"][self.question]
 
     def runtest(self) -> None:
         has_passed = all(check["status"] == "passed" for check in self.result["checks"])

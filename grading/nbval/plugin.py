@@ -1,12 +1,9 @@
-"""A pytest plugin that runs a class's notebooks under nbval, and awards points for the public checks.
+"""A pytest plugin that runs a class's notebooks under nbval, and awards the points of ``grade``.
 
-    pytest --nbval-lax SUBMISSIONS --lab-judge --full-points --students-csv FILE
+    pytest --nbval-lax SUBMISSIONS --students-csv FILE
 
-Each notebook runs in a real kernel, in a copy of the course, and every cell is a test item. With
-``--lab-judge``, the points come from the judge of ``labkit-grader grade``, which runs the checks outside the
-kernel. Otherwise they come from the notebook's check cells.
-
-Either way, the kernel runs the submitted code with your permissions.
+Each notebook runs in a real kernel inside the sandbox, and every cell is a test item. The points come from
+the judge of ``labkit-grader grade``, which runs the checks outside the kernel. Each question is an item too.
 
 The hooks below find the submissions, add them to pytest's collection, attach points to each item's report,
 and finally print the tables.
@@ -21,7 +18,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from nbval.plugin import IPyNbFile
 
 from grading.classroom.records.record_text import printable
 from grading.classroom.records.safe_output import has_headings, require_replaceable
@@ -29,19 +25,12 @@ from grading.content.course import ROOT
 from grading.content.installation import require_matching_kit
 from grading.lms.attribution.uploads import listed
 from grading.nbval import tables
-from grading.nbval.notebook import collector as notebook_collector
 from grading.nbval.results import AwardedPoints, Points, result_of
-from grading.nbval.session import Collectors, Plan, argument_path, make_plan
-from grading.nbval.settings import settings_note
+from grading.nbval.session import Collectors, Plan, make_plan
 from grading.untrusted.judge import HOSTS
 from labkit.command.nbval_plugin import PARALLEL_PLUGIN, set_cell_timeout
 from labkit.judging.verdicts.trials import BUDGETS
 from labkit.notebook.course.errors import CourseError
-
-ALL_OR_NOTHING = (
-    "Each check cell earned all of its points or none, on all of the student's answers. "
-    "Pass --lab-judge for partial credit, and to judge each answer by itself."
-)
 
 
 class Scoreboard:
@@ -69,12 +58,10 @@ class Scoreboard:
         results = tables.in_order(self.points)
         rows = tables.student_rows(plan, results, self.flags)
         if results:
-            _print_section(reporter, "points, from the public checks only", tables.notebook_lines(results))
+            _print_section(reporter, "points", tables.notebook_lines(results))
         if rows:
-            lines = [settings_note(config), *_notes(plan, config), *tables.student_lines(rows, plan.labs)]
-            _print_section(reporter, "students", lines)
-        elif results:
-            reporter.line(printable(settings_note(config)))
+            lines = [_settings_note(plan), *_notes(plan), *tables.student_lines(rows, plan.labs)]
+            _print_section(reporter, "students, before late penalties and manual points", lines)
 
         if config.option.points_csv:
             tables.write_points(Path(config.option.points_csv), results)
@@ -89,29 +76,26 @@ def _print_section(reporter: pytest.TerminalReporter, title: str, lines: Iterabl
         reporter.line(printable(line))
 
 
-def _notes(plan: Plan, config: pytest.Config) -> Iterator[str]:
+def _settings_note(plan: Plan) -> str:
+    return f"Settings: {plan.settings_path or 'none, so the defaults apply'} (budget {plan.settings.budget})"
+
+
+def _notes(plan: Plan) -> Iterator[str]:
     if plan.unowned:
         yield f"These files were not read, and are in no student's folder: {listed(plan.unowned)}"
     submitted_labs = {lab_id for student in plan.students for lab_id in student.lab_ids}
     for lab_id in sorted(submitted_labs):
-        weights = plan.adaptation.weights(lab_id)
+        weights = plan.settings.weights(lab_id)
         if weights.optional:
             yield f"Optional, and not run: {', '.join(weights.optional)}"
-        if weights.points and not config.option.full_points:
-            questions = ", ".join(weights.points)
-            yield f"Without --full-points, these have only the public share of their [points]: {questions}"
-    if plan.judge is None:
-        yield ALL_OR_NOTHING
-    elif not plan.judge.grading.settings.is_secret:
-        yield "The seeds were not secret. To use those of grade, run pytest in the folder with course.toml."
+    if not plan.settings.is_secret:
+        yield "These seeds are not secret. Run labkit-grader init to create a secret."
 
 
 # -- pytest's hooks --------------------------------------------------------------------------------
 
-TRUST = "labkit: submitted code runs with your permissions; only labkit-grader grade confines it to a sandbox"
-
 PLAN = pytest.StashKey[Plan]()
-"""The submissions that this run grades. Their paths are claimed."""
+"""The submissions that this run grades."""
 SCOREBOARD = pytest.StashKey[Scoreboard]()
 
 # Under these keys, other plugins can read the scoreboard's points and flags.
@@ -123,17 +107,7 @@ FLAGS = pytest.StashKey[dict[str, tuple[str, ...]]]()
 def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("labkit", "course notebooks under nbval")
     group.addoption(
-        "--lab-judge",
-        action="store_true",
-        help="take the points from the judge of labkit-grader grade, which gives partial credit",
-    )
-    group.addoption(
-        "--full-points",
-        action="store_true",
-        help="spread each question's whole points over its public checks, so that totals match the handout's",
-    )
-    group.addoption(
-        "--lab-host", default="sandbox", choices=HOSTS, help="where the judge runs submitted code (sandbox)"
+        "--lab-host", default="sandbox", choices=HOSTS, help="where submitted code runs (sandbox)"
     )
     group.addoption("--lab-settings", metavar="FILE", help="the course.toml to use")
     group.addoption(
@@ -150,7 +124,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption(
         "--lab-budget",
         choices=tuple(BUDGETS),
-        help="how many runs a check makes (default: small, or with --lab-judge that of grade)",
+        help="how many runs each check makes; overrides course.toml",
     )
 
 
@@ -160,10 +134,8 @@ def pytest_configure(config: pytest.Config) -> None:
     config.stash[TABLE] = scoreboard.points
     config.stash[FLAGS] = scoreboard.flags
     if not _is_active(config):
-        if config.option.lab_judge or config.option.full_points or config.option.students_csv:
-            raise pytest.UsageError(
-                "--lab-judge, --full-points and --students-csv need --nbval-lax or --nbval."
-            )
+        if config.option.points_csv or config.option.students_csv:
+            raise pytest.UsageError("--points-csv and --students-csv need --nbval-lax or --nbval.")
         return
 
     for name in filter(None, [config.option.points_csv, config.option.students_csv]):
@@ -198,50 +170,29 @@ def pytest_sessionstart(session: pytest.Session) -> None:
     try:
         require_matching_kit()
         with warnings.catch_warnings(action="ignore"):  # parsing a student's code can warn
-            plan = config.stash[PLAN] = make_plan(config)
+            config.stash[PLAN] = make_plan(config)
     except CourseError as error:
         raise pytest.UsageError(str(error)) from None
-    config.args = [
-        argument for argument in config.args if argument_path(config, argument) not in plan.claimed
-    ]
-    if plan.students:
-        config.option.continue_on_collection_errors = True
+    config.args = []
 
 
 def pytest_report_header(config: pytest.Config) -> str | None:
-    if config.stash[PLAN].students:
-        return f"{TRUST}\n{settings_note(config)}"
-    return TRUST if _is_active(config) else None
-
-
-def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """Skip the claimed paths. For other paths, None leaves the decision to pytest and its plugins."""
-    return True if collection_path in config.stash[PLAN].claimed else None
+    if not _is_active(config):
+        return None
+    host = config.option.lab_host
+    place = "in the sandbox" if host == "sandbox" else f"with your permissions (--lab-host {host})"
+    return f"labkit: submitted code runs {place}\n{_settings_note(config.stash[PLAN])}"
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_make_collect_report(
     collector: pytest.Collector,
 ) -> Generator[None, pytest.CollectReport, pytest.CollectReport]:
-    """Add the submissions to whatever else the session has collected."""
+    """Give the session the collectors of the submissions."""
     report = yield
     if isinstance(collector, pytest.Session):
         report.result += Collectors(collector.config.stash[PLAN], collector)
     return report
-
-
-@pytest.hookimpl(wrapper=True)
-def pytest_collect_file(
-    file_path: Path, parent: pytest.Collector
-) -> Generator[None, list[pytest.Collector], list[pytest.Collector]]:
-    """Replace nbval's collector for a course notebook outside the plan, as in ``NOTEBOOK::check 1.3``."""
-    collected = yield
-    course = Path(parent.config.option.course)
-    nodes = []
-    for node in collected:
-        replacement = notebook_collector(file_path, parent, course) if isinstance(node, IPyNbFile) else None
-        nodes.append(replacement or node)
-    return nodes
 
 
 @pytest.hookimpl(wrapper=True)
@@ -252,8 +203,6 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, Any]:
         report.labkit_result = result.encoded()
         if points := result.points:
             item.user_properties += [("points", points.points), ("max_points", points.most)]
-            if points.uses_failing:
-                item.user_properties.append(("uses_failing", points.uses_failing))
     return report
 
 

@@ -1,8 +1,6 @@
 """The points and flags of one test item, for the pytest plugin that grades notebooks with nbval.
 
 They are attached to the item's report, so that they reach the main process from a pytest-xdist worker.
-
-The points come from the notebook's check cells or, with ``--lab-judge``, from the judge that ``grade`` uses.
 """
 
 from __future__ import annotations
@@ -13,11 +11,8 @@ from dataclasses import asdict, dataclass, field
 import pytest
 
 from grading.nbval.judge import JudgedQuestion
-from grading.nbval.notebook import CheckCell, LabCell, LabNotebook
+from grading.nbval.notebook import LabCell, LabNotebook
 from labkit.command.nbval_items import Unreadable
-
-ERROR = "error"
-"""The outcome of a question that could not be run. This is not the student's fault."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,10 +25,8 @@ class Points:
     most: float
     """The question's maximum points."""
     outcome: str
-    """One of "passed", "failed" and ``ERROR``."""
-    student: str = ""
-    uses_failing: str = ""
-    """The earlier exercises that the check uses and that also fail, such as "1.3, 1.5"."""
+    """Either "passed" or "failed"."""
+    student: str
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,8 +55,8 @@ def result_of(item: pytest.Item, report: pytest.TestReport) -> AwardedPoints | N
     has_error = report.when == "setup" and report.failed
     if isinstance(item, JudgedQuestion) and has_run:
         return _result_from_judge(item, report)
-    if isinstance(item, CheckCell) and (has_run or has_error):
-        return _result_from_check_cell(item, report)
+    if isinstance(item, LabCell) and has_error:
+        return AwardedPoints(item.parent.student, flags=[f"no kernel could be started for {item.path.name}"])
     if isinstance(item, LabCell) and has_run and report.failed:
         return AwardedPoints(
             item.parent.student, flags=[f"{item.name} of {item.path.name} fails in the kernel"]
@@ -85,27 +78,3 @@ def _result_from_judge(item: JudgedQuestion, report: pytest.TestReport) -> Award
         student=record["student"],
     )
     return AwardedPoints(record["student"], points, record["flags"])
-
-
-def _result_from_check_cell(item: CheckCell, report: pytest.TestReport) -> AwardedPoints:
-    notebook = item.parent
-    if report.when == "setup":
-        outcome = ERROR
-    elif report.passed and not hasattr(report, "wasxfail"):
-        outcome = "passed"
-    else:
-        outcome = "failed"
-
-    points = Points(
-        notebook=notebook.label,
-        question=item.question,
-        points=item.points if outcome == "passed" else 0.0,
-        most=item.points,
-        outcome=outcome,
-        student=notebook.student,
-        uses_failing=", ".join(item.uses_failing),
-    )
-    flags = []
-    if notebook.timed_out:
-        flags.append(f"{item.question}: the check exceeded --nbval-cell-timeout, or the kernel died")
-    return AwardedPoints(notebook.student, points, flags)

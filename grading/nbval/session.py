@@ -1,9 +1,9 @@
 """Decide what a pytest run grades, and build the collectors that produce its test items.
 
 The plugin calls ``make_plan`` when the session starts. For ``pytest --nbval-lax class/``, the ``Plan`` lists
-the work in ``class/ada/`` and ``class/ben/``, and claims those folders. ``Collectors`` then yields a
-collector for each notebook. With ``--lab-judge``, the grader's own checks award the points instead of the
-notebooks' check cells, so each student's lab gets a collector too.
+the work in ``class/ada/`` and ``class/ben/``. ``Collectors`` then yields a collector for each notebook, which
+runs its cells, and one for each student's lab, which awards the points. pytest collects nothing by itself, so
+no student's tests are imported.
 
 Submissions are found first, and then read:
 
@@ -16,7 +16,8 @@ In a parallel run (xdist), every process builds the same plan by itself.
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Mapping
+import tomllib
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
@@ -24,15 +25,14 @@ from tempfile import TemporaryDirectory
 
 import pytest
 
-from grading.classroom.configuration.adaptation import Adaptation
+from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.records.record_text import printable
 from grading.content.course import CourseLab, all_labs, open_lab
-from grading.nbval.claims import claimed_paths, lab_files
 from grading.nbval.files import may_hold_notebook, paths_below
 from grading.nbval.judge import Judge, JudgedLab, new_judge
 from grading.nbval.notebook import lab_notebook
-from grading.nbval.settings import adaptation_of, selection_of, settings_path, with_points
-from grading.nbval.student_files import ClassFolder
+from grading.nbval.selection import parse_selection
+from grading.nbval.settings import settings_of
 from grading.nbval.students import find_students
 from grading.nbval.submissions import LabWork, StudentWork, read_work
 from labkit.command.nbval_items import UnreadableNotebook
@@ -43,7 +43,7 @@ SKIPPED_BY_DEFAULT = ("build", "CVS", "dist", "venv")
 
 @dataclass
 class Plan:
-    """The submissions of a run. An empty ``Plan()`` grades nothing, and leaves every file to pytest."""
+    """The submissions of a run, and how they are graded."""
 
     root: Path = Path()
     """The folder of the whole class."""
@@ -52,14 +52,11 @@ class Plan:
     """The labs that appear in the table of the students' points."""
     unowned: list[str] = field(default_factory=list)
     """The files that belong to no student."""
-    claimed: set[Path] = field(default_factory=set)
-    """The files and folders that pytest must not collect by itself."""
-    with_problems: list[StudentWork] = field(default_factory=list)
-    """The students with files that could not be graded. Each of them gets a failing test that says why."""
     judge: Judge | None = None
-    """Awards the points with ``--lab-judge``. Without it, the notebooks' check cells do."""
-    adaptation: Adaptation = field(default_factory=Adaptation)
-    """The instructor's optional notebooks and changed points, from course.toml."""
+    settings: Settings = field(default_factory=Settings)
+    """The class's settings. Notebooks that ``--only-lab`` leaves out count as optional."""
+    settings_path: Path | None = None
+    """The file that the settings were read from, if there is one."""
 
 
 def argument_path(config: pytest.Config, argument: str) -> Path:
@@ -72,37 +69,25 @@ def make_plan(config: pytest.Config) -> Plan:
     option = config.option
     course = Path(option.course).absolute()
     arguments = _existing_arguments(config)
-    if not arguments:
-        return Plan()
-
     labs = {lab_id: open_lab(lab_id, course) for lab_id in all_labs(course)}
-    selection = selection_of(config)
-    only_lab = selection.lab_id
+    selection = parse_selection(option.only_lab, course)
     found = find_students(arguments, labs, partial(_is_excluded, config))
-    submitters = [student for student in found.students if lab_files(student, labs)]
-    if not submitters and not option.lab_judge:
-        return Plan()
     if not found.students:
         raise pytest.UsageError(f"No submission was found in {found.root}.")
-    claimed = claimed_paths(found, labs)
-    _refuse_student_pytest_config(config, found, claimed)
+    _refuse_submitted_pytest_config(config, found.root)
 
+    settings, settings_path = settings_of(config, course, found.root)
     scratch = _scratch_folder(config)
-    plan = Plan(found.root, unowned=found.unowned, claimed=claimed, adaptation=adaptation_of(config))
-    labs = {lab.id: lab for lab in with_points(config, labs.values())}
-    if option.lab_judge:
-        plan.judge = _make_judge(config, course, arguments, scratch).narrowed(selection)
-        plan.claimed.update(arguments)
+    judge = new_judge(course, settings, option.lab_host, arguments, scratch).narrowed(selection)
+    plan = Plan(found.root, unowned=found.unowned, judge=judge, settings=judge.grading.settings)
+    plan.settings_path = settings_path if settings_path.is_file() else None
 
-    _add_students(plan, found, labs, only_lab, scratch)
-    plan.labs = _labs_in_table(plan.students, labs, only_lab)
+    labs = {lab_id: plan.settings.weights(lab_id).apply(lab) for lab_id, lab in labs.items()}
+    plan.students = [read_work(found, student, labs, selection.lab_id, scratch) for student in found.students]
+    submitted = {lab_id for student_work in plan.students for lab_id in student_work.lab_ids}
+    in_table = (labs[lab_id] for lab_id in ([selection.lab_id] if selection.lab else sorted(submitted)))
+    plan.labs = [lab for lab in in_table if lab.points and not judge.is_waived(lab)]
     return plan
-
-
-def _make_judge(config: pytest.Config, course: Path, arguments: list[Path], scratch: Path) -> Judge:
-    # A budget sets how many runs each check makes. ``labkit-grader grade`` uses the one named "hidden".
-    budget = config.option.lab_budget or "hidden"
-    return new_judge(course, config.option.lab_host, budget, arguments, scratch, settings_path(config))
 
 
 def _scratch_folder(config: pytest.Config) -> Path:
@@ -112,48 +97,31 @@ def _scratch_folder(config: pytest.Config) -> Path:
     return Path(scratch.name)
 
 
-def _add_students(
-    plan: Plan, found: ClassFolder, labs: Mapping[str, CourseLab], only_lab: str, scratch: Path
-) -> None:
-    """Read each student's files, and fill in ``plan.students`` and ``plan.with_problems``."""
-    for student in found.students:
-        student_work = read_work(found, student, labs, only_lab, scratch)
-        plan.students.append(student_work)
-        # Without --lab-judge, a folder that has no file for any lab may not be a student's at all.
-        if student_work.problems and (plan.judge or lab_files(student, labs)):
-            plan.with_problems.append(student_work)
-
-
 def _existing_arguments(config: pytest.Config) -> list[Path]:
-    """Return the arguments that are files or folders. pytest handles the others, such as node ids."""
-    existing = []
-    for argument in config.args:
-        path = argument_path(config, argument)
-        if os.path.exists(path):
-            existing.append(path)
-        elif config.option.lab_judge:
-            raise pytest.UsageError(f"--lab-judge grades whole files and folders, but {path} is neither.")
-    return existing
+    """Return the paths of pytest's arguments. Anything else, such as a node id, is refused."""
+    paths = [argument_path(config, argument) for argument in config.args]
+    for path in paths:
+        if not os.path.exists(path):
+            raise pytest.UsageError(f"Only whole files and folders can be graded, but {path} is neither.")
+    return paths
 
 
-def _refuse_student_pytest_config(config: pytest.Config, found: ClassFolder, claimed: set[Path]) -> None:
-    """Stop if pytest took options from a configuration file, such as pytest.ini, in a student's folder."""
-    if not (config.inipath and config.inipath.parent in claimed and config.getini("addopts")):
-        return
-    if any(config.inipath.parent in found.own_paths(student) for student in found.students):
+def _refuse_submitted_pytest_config(config: pytest.Config, root: Path) -> None:
+    """Stop if pytest found settings among the submissions. It reads them before it loads any plugin."""
+    path = config.inipath
+    if path and not config.option.inifilename and path.is_relative_to(root) and _has_pytest_settings(path):
         raise pytest.UsageError(
-            f"pytest took options from a student's file, {config.inipath}. "
-            "Name the folder of the whole class, or remove that file."
+            f"pytest took settings from {path}, which may be a student's file. Name the folder of the whole "
+            "class, or remove that file. If it is your own, name it with -c."
         )
 
 
-def _labs_in_table(
-    all_work: list[StudentWork], labs: Mapping[str, CourseLab], only_lab: str
-) -> list[CourseLab]:
-    """Return the chosen lab, or else all submitted labs. Labs without public points are left out."""
-    submitted_lab_ids = {lab_id for student_work in all_work for lab_id in student_work.lab_ids}
-    ids = [only_lab] if only_lab else sorted(submitted_lab_ids)
-    return [labs[lab_id] for lab_id in ids if labs[lab_id].public_points]
+def _has_pytest_settings(path: Path) -> bool:
+    """Whether a configuration file sets anything. The course's own ``pytest.ini`` does not."""
+    text = path.read_text(encoding="utf-8")
+    if path.name == "pyproject.toml":
+        return "pytest" in tomllib.loads(text).get("tool", {})
+    return any(line not in ("", "[pytest]") and not line.startswith("#") for line in text.splitlines())
 
 
 def _is_excluded(config: pytest.Config, path: Path) -> bool:
@@ -190,8 +158,9 @@ class Collectors:
         for student_work in self._plan.students:
             for lab_work in student_work.labs:
                 yield from self._lab_collectors(lab_work)
-        for student_work in self._plan.with_problems:
-            yield self._problem_collector(student_work)
+        for student_work in self._plan.students:
+            if student_work.problems:
+                yield self._problem_collector(student_work)
 
     def _problem_collector(self, student_work: StudentWork) -> pytest.Collector:
         """Return a collector whose test fails with the reasons why files could not be graded."""
@@ -202,6 +171,8 @@ class Collectors:
         return unreadable
 
     def _lab_collectors(self, lab_work: LabWork) -> Iterator[pytest.Collector]:
+        judge = self._plan.judge
+        assert judge
         for parsed_notebook in lab_work.submission.notebooks:
             if parsed_notebook.number in lab_work.lab.optional:
                 continue
@@ -210,13 +181,13 @@ class Collectors:
                 lab_work.lab, parsed_notebook, self._session, path, self._new_node_id(path)
             )
             collector.student = lab_work.submission.student
-            collector.label = lab_work.label(path.name)
+            collector.private = judge.private
             yield collector
-        if self._plan.judge and lab_work.submission.notebooks:
+        if lab_work.submission.notebooks and not judge.is_waived(lab_work.lab):
             path = self._plan.root / lab_work.submission.student / lab_work.lab.name
             node_id = self._new_node_id(path)
             judged = JudgedLab.from_parent(self._session, name=node_id, path=path, nodeid=node_id)
-            judged.judge = self._plan.judge
+            judged.judge = judge
             judged.work = lab_work
             yield judged
 

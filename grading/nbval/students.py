@@ -30,11 +30,10 @@ from grading.lms.collecting.upload_details import content
 from grading.lms.downloads.contents import Examiner
 from grading.nbval.files import NO_FILE, describe_files, paths_below
 from grading.nbval.student_files import MERGED_DOUBT, ClassFolder, Student
+from labkit.command.pytest_paths import HAND_IN_NAME
 from labkit.notebook.course.location import COURSE
 
 COURSE_FOLDERS = ("labs", COURSE)
-HAND_IN_NAME = re.compile(r"lab(\d\d)-hand-in")
-"""Matches the name of the archive that ``labkit hand-in`` writes, and captures the lab's number."""
 UNNAMED_DOUBT = "the path does not identify a student"
 
 DOWNLOAD_NUMBER = re.compile(r"(?:\(\d+\)|-\d+)\.\w+$")

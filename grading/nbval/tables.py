@@ -1,7 +1,4 @@
-"""Add up each student's points from an nbval run, and format the tables and CSV files.
-
-Only the public checks count here.
-"""
+"""Add up each student's points from an nbval run, and format the tables and CSV files."""
 
 from __future__ import annotations
 
@@ -16,10 +13,9 @@ from grading.classroom.report import question_order
 from grading.content.course import CourseLab
 from grading.lms.attribution.uploads import listed
 from grading.nbval.judge import rounded
-from grading.nbval.results import ERROR, Points
+from grading.nbval.results import Points
 from grading.nbval.session import Plan
-from grading.nbval.settings import FullPointsLab
-from grading.nbval.submissions import ANY_LAB, LabWork, StudentWork
+from grading.nbval.submissions import ANY_LAB, StudentWork
 
 NAME_WIDTH_MAX = 30
 
@@ -49,8 +45,7 @@ def student_rows(
     """Return one row for each student. `flags` has the flags that arose during the run, by student."""
     earned: dict[str, dict[str, float]] = {}
     for result in results:
-        if result.outcome != ERROR:
-            earned.setdefault(result.student, {})[result.question] = result.points
+        earned.setdefault(result.student, {})[result.question] = result.points
     return [
         _row(plan, submitter, earned.get(submitter.student, {}), flags.get(submitter.student, ()))
         for submitter in plan.students
@@ -62,7 +57,7 @@ def _row(
 ) -> StudentRow:
     labs = [lab for lab in plan.labs if lab.id in student.lab_ids] or plan.labs
     points = _points_by_question(labs, student, earned)
-    max_points = round(sum(_maximum(plan, lab) for lab in labs), 6)
+    max_points = round(sum(map(plan.settings.maximum, labs)), 6)
 
     flags = []
     if not_run := [question for question, value in points.items() if value is None]:
@@ -70,7 +65,7 @@ def _row(
     points |= dict.fromkeys(_unread_questions(labs, student, earned))
     flags += student.problems + student.notes
     for lab_work in student.labs:
-        flags += [lab_work.submission.doubt, _missing_notebooks_flag(lab_work, earned)]
+        flags.append(lab_work.submission.doubt)
     flags += run_flags
 
     distinct_flags = list(dict.fromkeys(filter(None, flags)))
@@ -88,7 +83,7 @@ def _unread_questions(
         if student.unread_labs.isdisjoint({lab.id, ANY_LAB}):
             continue
         work = work_by_lab.get(lab.id)
-        for question, maximum in lab.public_points.items():
+        for question, maximum in lab.points.items():
             notebook = work.notebook_for(question) if work else None
             if maximum and not earned.get(question) and not (notebook and notebook.content.written):
                 yield question
@@ -98,37 +93,14 @@ def _points_by_question(
     labs: Sequence[CourseLab], student: StudentWork, earned: Mapping[str, float]
 ) -> dict[str, float | None]:
     """Return each question's points: 0 if it was not submitted, and None if it was, but did not run."""
-    points: dict[str, float | None] = {question: 0.0 for lab in labs for question in lab.public_points}
+    points: dict[str, float | None] = {question: 0.0 for lab in labs for question in lab.points}
     for lab_work in student.labs:
-        for question in lab_work.lab.public_points:
+        for question in lab_work.lab.points:
             if question in earned:
                 points[question] = earned[question]
             elif lab_work.notebook_for(question):
                 points[question] = None
     return points
-
-
-def _missing_notebooks_flag(lab_work: LabWork, earned: Mapping[str, float]) -> str:
-    """Return a flag that names the missing notebooks whose checks earned nothing, or "".
-
-    For example, a student pastes the answers of notebook b into notebook a, and submits only a. The check
-    cells of b then never run. (``--lab-judge`` needs no check cells, so b's questions may still be `earned`.)
-    """
-    with_points = [question for question, points in lab_work.lab.public_points.items() if points]
-    unchecked = [
-        question for question in with_points if question not in earned and not lab_work.notebook_for(question)
-    ]
-    existing_warnings = lab_work.submission.doubt
-    names = [name for name in map(lab_work.file_name_for, unchecked) if name not in existing_warnings]
-    if not names or lab_work.submission.problem:
-        return ""
-    return f"the checks of {listed(names)} earned nothing, because that file is missing"
-
-
-def _maximum(plan: Plan, lab: CourseLab) -> float:
-    if plan.judge and not isinstance(lab, FullPointsLab):  # the judge applies the lab's scale
-        return plan.judge.grading.settings.maximum(lab, public_only=True)
-    return sum(lab.public_points.values())
 
 
 def in_order(results: list[Points]) -> list[Points]:
@@ -145,8 +117,7 @@ def notebook_lines(results: Sequence[Points]) -> Iterator[str]:
         max_points = sum(result.most for result in questions)
         yield f"{rounded(earned):>5} of {rounded(max_points):>3}  {notebook}"
         for result in questions:
-            cause = f"  (uses {result.uses_failing}, which also failed)" if result.uses_failing else ""
-            yield f"{rounded(result.points):>5} of {rounded(result.most):>3}    {result.question}{cause}"
+            yield f"{rounded(result.points):>5} of {rounded(result.most):>3}    {result.question}"
 
 
 def student_lines(rows: Sequence[StudentRow], labs: Sequence[CourseLab]) -> Iterator[str]:
@@ -165,9 +136,9 @@ def student_lines(rows: Sequence[StudentRow], labs: Sequence[CourseLab]) -> Iter
 
 
 def _lab_total(row: StudentRow, lab: CourseLab) -> str:
-    if row.points.keys().isdisjoint(lab.public_points):
+    if row.points.keys().isdisjoint(lab.points):
         return "none"
-    return rounded(row.total(lab.public_points))
+    return rounded(row.total(lab.points))
 
 
 def _display_name(row: StudentRow) -> str:
@@ -191,7 +162,7 @@ def write_points(path: Path, results: Iterable[Points]) -> None:
 
 def write_students(path: Path, rows: Iterable[StudentRow], labs: Sequence[CourseLab]) -> None:
     """Write ``--students-csv``: one row for each student."""
-    questions = sorted((question for lab in labs for question in lab.public_points), key=question_order)
+    questions = sorted((question for lab in labs for question in lab.points), key=question_order)
     with replacing(path) as file:
         table = csv.writer(file)
         table.writerow(["student", "name", *questions, "total", "max_points", "flags"])

@@ -84,7 +84,7 @@ def launch(
         process = subprocess.Popen(
             argv,
             cwd=scratch,
-            env=_environment(scratch, hash_seed) | {MARK: mark},
+            env=clean_environment(scratch, hash_seed) | {MARK: mark},
             stdin=subprocess.DEVNULL,
             stdout=output,
             stderr=output,
@@ -111,7 +111,8 @@ def processes_allowed() -> int:
     return sum(_count(path) for path in task_folders) + PROCESSES_MORE
 
 
-def _environment(scratch: Path, hash_seed: int) -> dict[str, str]:
+def clean_environment(scratch: Path, hash_seed: int = 0) -> dict[str, str]:
+    """Return a submission's environment variables. None of them comes from the instructor's."""
     return {
         "PATH": "/usr/bin:/bin",
         "HOME": str(scratch),

@@ -1,7 +1,8 @@
 """The bubblewrap sandbox that a submission's processes run in.
 
 The processes can read Python, labkit and the datasets. They cannot see solutions, hidden checks, other
-submissions, grades or other processes, and they can neither write a file nor open a socket.
+submissions, grades or other processes, and they can neither write a file nor open a socket. A notebook's
+kernel under nbval sees the same files, but also gets a private ``/tmp`` and a private network.
 
 Everything is mounted at its real path, and the symbolic links that lead there are recreated. Mounting a
 folder at a link's path would give its secrets a second path, which no mask covers.
@@ -17,7 +18,7 @@ import site
 import subprocess
 import sys
 import tempfile
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import IO
@@ -43,6 +44,13 @@ HOST = Path(__file__).with_name("host.py")
 SYSTEM = ("/usr", "/bin", "/lib", "/lib64", "/etc/ld.so.cache")
 DEVICES = ("/dev/null", "/dev/zero", "/dev/urandom")
 NAMESPACES = ("user", "pid", "net", "ipc", "uts", "cgroup-try")
+KERNEL_TMP_BYTES = 512 << 20
+KERNEL_MOUNTS = (
+    *("--proc", "/proc", "--remount-ro", "/proc"),
+    *("--dev", "/dev", "--size", str(64 << 20), "--tmpfs", "/dev/shm", "--remount-ro", "/dev"),
+    *("--size", str(KERNEL_TMP_BYTES), "--tmpfs", "/tmp"),
+)
+"""The file systems that only a notebook's kernel gets. None of them is shared with the host."""
 
 _hidden_paths: list[Path] = []
 """The paths of all active ``hiding`` blocks."""
@@ -66,10 +74,10 @@ def lacking() -> str:
     return f"{NO_PYTHON}: {last_line}"
 
 
-def _error_of(argv: Sequence[str]) -> str:
+def _error_of(argv: Sequence[str], mounts: Sequence[str] = ()) -> str:
     """Run `argv` in a sandbox, without the user's environment. Return its error, or "" if it succeeds."""
     with open_seccomp_filter() as filter_file:
-        command = sandboxed(argv, Path("/tmp/labkit"), filter_file.fileno())
+        command = sandboxed(argv, Path("/tmp/labkit"), filter_file.fileno(), mounts)
         result = subprocess.run(
             command,
             env={"LANG": "C.UTF-8"},
@@ -82,11 +90,11 @@ def _error_of(argv: Sequence[str]) -> str:
     return result.stderr.decode(errors="replace").strip() or f"bwrap exited with status {result.returncode}"
 
 
-def require() -> None:
+def require(*, for_kernel: bool = False) -> None:
     """Raise CourseError, with the cause and the remedy, if this machine cannot create a sandbox."""
     if sys.platform == "win32":
         raise CourseError(ON_WINDOWS)
-    if reason := lacking():
+    if reason := lacking() or (for_kernel and _error_of(["/bin/true"], KERNEL_MOUNTS)):
         raise CourseError(
             f"Submissions cannot be sandboxed on this machine ({reason}).\n{advice(reason, read_system())}\n"
             "To grade without a sandbox, pass --host process. Submitted code can then read and change "
@@ -104,17 +112,18 @@ def hiding(*paths: Path) -> Iterator[None]:
         del _hidden_paths[len(_hidden_paths) - len(paths) :]
 
 
-def sandboxed(argv: Sequence[str], folder: Path, rules: int) -> list[str]:
+def sandboxed(argv: Sequence[str], folder: Path, rules: int, mounts: Sequence[str] = ()) -> list[str]:
     """Return the bwrap command that runs `argv` in an empty `folder`.
 
-    `rules` is the descriptor of the file from ``open_seccomp_filter``.
+    `rules` is the descriptor of the file from ``open_seccomp_filter``. `mounts` has further options for
+    bubblewrap, which are applied before the usual, read-only mounts.
     """
     command = [shutil.which("bwrap") or "bwrap", "--die-with-parent", "--new-session", "--disable-userns"]
     command += ["--cap-drop", "ALL"]
     command += [f"--unshare-{name}" for name in NAMESPACES]
     for device in DEVICES:
         command += ["--dev-bind", device, device]
-    command += _file_system_options(folder)
+    command += [*mounts, *_file_system_options(folder)]
     return [*command, "--seccomp", str(rules), "--", *argv]
 
 
@@ -142,10 +151,10 @@ def _library_folders() -> list[Path]:
     return [folder for folder in folders if folder != user_site or folder.resolve() == ROOT]
 
 
-def open_seccomp_filter() -> IO[bytes]:
+def open_seccomp_filter(socket_families: Iterable[int] = ()) -> IO[bytes]:
     """Return an open file containing the seccomp filter that blocks the ``FORBIDDEN`` system calls."""
     file = tempfile.TemporaryFile()  # noqa: SIM115  the caller closes it
-    file.write(filter_for(FORBIDDEN))
+    file.write(filter_for(FORBIDDEN, socket_families))
     file.seek(0)
     return file
 

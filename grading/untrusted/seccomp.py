@@ -10,7 +10,7 @@ import ctypes
 import errno
 import platform
 import struct
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import NamedTuple
 
 Calls = Mapping[str, tuple[int | None, int | None]]
@@ -66,6 +66,7 @@ _RETURN = 0x06
 # The offsets in a filter's input, ``struct seccomp_data``, and the filter's results (linux/seccomp.h).
 _CALL_NUMBER_OFFSET = 0
 _ARCHITECTURE_OFFSET = 4
+_FIRST_ARGUMENT_OFFSET = 16
 _KILL = 0
 _ALLOW = 0x7FFF0000
 _FAIL_WITH_EPERM = 0x00050000 | errno.EPERM
@@ -82,8 +83,11 @@ class _Filter(ctypes.Structure):
     _fields_ = (("length", ctypes.c_ushort), ("instructions", ctypes.c_char_p))
 
 
-def filter_for(calls: Calls) -> bytes:
-    """Return a classic BPF program that makes the given system calls fail with EPERM."""
+def filter_for(calls: Calls, socket_families: Iterable[int] = ()) -> bytes:
+    """Return a classic BPF program that makes the given system calls fail with EPERM.
+
+    As an exception, sockets of the address families in `socket_families` can be created.
+    """
     architecture = MACHINES[platform.machine()]
     numbers = [row[architecture.column] for row in calls.values()]
     blocked = [number for number in numbers if number is not None]
@@ -93,6 +97,7 @@ def filter_for(calls: Calls) -> bytes:
         _instruction(_LOAD, _ARCHITECTURE_OFFSET),
         _instruction(_JUMP_IF_EQUAL, architecture.audit_number, skip_if_true=1),
         _instruction(_RETURN, _KILL),
+        *(_allow_socket(family, architecture) for family in socket_families),
         # Every jump from here on leads to the last instruction.
         _instruction(_LOAD, _CALL_NUMBER_OFFSET),
         _instruction(_JUMP_IF_AT_LEAST, _FIRST_X32_CALL, skip_if_true=len(blocked) + 1),
@@ -104,9 +109,24 @@ def filter_for(calls: Calls) -> bytes:
     return b"".join(program)
 
 
-def _instruction(opcode: int, operand: int, *, skip_if_true: int = 0) -> bytes:
-    """Encode a BPF instruction. A jump skips `skip_if_true` instructions, or none if its test fails."""
-    return _INSTRUCTION.pack(opcode, skip_if_true, 0, operand)
+def _allow_socket(family: int, architecture: CpuArchitecture) -> bytes:
+    """Return instructions that allow ``socket(family, ...)``, and pass any other call on to the next ones."""
+    number = FORBIDDEN["socket"][architecture.column]
+    assert number is not None
+    return b"".join(
+        [
+            _instruction(_LOAD, _CALL_NUMBER_OFFSET),
+            _instruction(_JUMP_IF_EQUAL, number, skip_if_false=3),
+            _instruction(_LOAD, _FIRST_ARGUMENT_OFFSET),
+            _instruction(_JUMP_IF_EQUAL, family, skip_if_false=1),
+            _instruction(_RETURN, _ALLOW),
+        ]
+    )
+
+
+def _instruction(opcode: int, operand: int, *, skip_if_true: int = 0, skip_if_false: int = 0) -> bytes:
+    """Encode a BPF instruction. A jump skips a number of instructions that depends on its test."""
+    return _INSTRUCTION.pack(opcode, skip_if_true, skip_if_false, operand)
 
 
 def installer(calls: Calls) -> Callable[[], None]:

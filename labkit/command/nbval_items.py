@@ -13,7 +13,6 @@ import pytest
 from nbval.plugin import IPyNbCell
 
 from labkit.command.nbval_kernel import KernelDied, slowdown
-from labkit.notebook.checking.check import USES_FAILING
 from labkit.notebook.course.cell_kinds import Cell
 
 
@@ -38,9 +37,9 @@ class CourseCell(IPyNbCell):  # type: ignore[misc]  # nbval has no type annotati
         with self.parent.executing(self):
             try:
                 super().runtest()
-            except KernelDied:
+            except KernelDied as death:
                 self.parent.timed_out = True  # nbval's mark for a kernel that is no longer usable
-                self.raise_cell_error("The kernel died while it ran this cell")
+                self.raise_cell_error(str(death) or "The kernel died while it ran this cell")
 
 
 class CourseCheck(CourseCell):
@@ -51,15 +50,6 @@ class CourseCheck(CourseCell):
         outputs = self.test_outputs or []
         texts = [output.data["text/plain"] for output in outputs if "text/plain" in output.get("data", ())]
         return "\n".join(texts) or str(super().repr_failure(excinfo))
-
-    @property
-    def uses_failing(self) -> list[str]:
-        """For the grader's plugin: the earlier exercises that this check uses and that also fail."""
-        exercises = []
-        for output in self.test_outputs or []:
-            metadata = output.get("metadata", {})
-            exercises += [str(exercise) for exercise in metadata.get(USES_FAILING, ())]
-        return exercises
 
 
 class Unreadable(pytest.Item):

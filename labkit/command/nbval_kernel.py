@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Callable
 from contextlib import suppress
-from pathlib import Path
 from queue import Empty
 from typing import Any
 
 import pytest
-from nbval.kernel import CURRENT_ENV_KERNEL_NAME, RunningKernel
+from nbval.kernel import RunningKernel
 
 from labkit.cluster.processes.limits import cores
 
@@ -23,7 +23,7 @@ They normally set `exit_now`, so that their cell passes and the kernel stops dur
 
 
 class KernelDied(Exception):
-    """The kernel's process ended while a cell was running."""
+    """The kernel's process ended while a cell was running. The argument, if any, says why."""
 
 
 class WatchedKernel(RunningKernel):  # type: ignore[misc]  # nbval has no type annotations
@@ -38,23 +38,25 @@ class WatchedKernel(RunningKernel):  # type: ignore[misc]  # nbval has no type a
                 if not self.is_alive():
                     self.stop()
                     raise KernelDied from None
+                self.while_waiting()
                 if time.monotonic() >= deadline:
                     raise
 
+    def while_waiting(self) -> None:
+        """A hook that runs every ``POLL_S`` seconds while the kernel is busy. It may raise KernelDied."""
 
-def start_kernel(config: pytest.Config, working_folder: Path) -> RunningKernel:
-    """Start a kernel of the current environment, unless the user has chosen another one."""
+
+def start_kernel(config: pytest.Config, launch: Callable[[float], RunningKernel]) -> RunningKernel:
+    """Start a kernel with `launch`, which takes a timeout in seconds."""
     for _ in range(KERNEL_RETRIES):
         with suppress(RuntimeError, KernelDied):  # kernels that start together can choose the same port
-            return _start_once(config, working_folder)
-    return _start_once(config, working_folder)
+            return _start_once(config, launch)
+    return _start_once(config, launch)
 
 
-def _start_once(config: pytest.Config, working_folder: Path) -> RunningKernel:
-    option = config.option
-    timeout_s = option.nbval_kernel_startup_timeout * slowdown(config)
-    name = option.nbval_kernel_name or CURRENT_ENV_KERNEL_NAME
-    kernel = WatchedKernel(name, cwd=str(working_folder), startup_timeout=timeout_s)
+def _start_once(config: pytest.Config, launch: Callable[[float], RunningKernel]) -> RunningKernel:
+    timeout_s = config.option.nbval_kernel_startup_timeout * slowdown(config)
+    kernel = launch(timeout_s)
     run_quietly(kernel, EXIT_RAISES, timeout_s)
     return kernel
 

@@ -19,10 +19,11 @@ from typing import Any, ClassVar
 
 import nbformat
 import pytest
+from nbval.kernel import CURRENT_ENV_KERNEL_NAME
 from nbval.plugin import IPyNbFile, NbCellError, find_comment_markers, find_metadata_tags
 
 from labkit.command.nbval_items import CourseCell, CourseCheck
-from labkit.command.nbval_kernel import KernelDied, run_quietly, start_kernel
+from labkit.command.nbval_kernel import KernelDied, WatchedKernel, run_quietly, start_kernel
 from labkit.command.nbval_outputs import IGNORE_OUTPUT_TAG, varying_cells
 from labkit.loading.renamed import with_current_imports
 from labkit.notebook.course.cell_kinds import OWN, Cell, exercise_of, kind_of
@@ -39,7 +40,6 @@ class CourseNotebook(IPyNbFile):  # type: ignore[misc]  # nbval has no type anno
     """A submitted notebook. Set `cells` and `checks` before it is collected."""
 
     cell_class: ClassVar[type[CourseCell]] = CourseCell
-    check_class: ClassVar[type[CourseCheck]] = CourseCheck
     runs_in_place: ClassVar[bool] = True
     """Whether the kernel works in the notebook's own folder, where kernels share saved answers."""
 
@@ -110,7 +110,7 @@ class CourseNotebook(IPyNbFile):  # type: ignore[misc]  # nbval has no type anno
         node = nbformat.from_dict(
             {"source": STRICT_MODE_PRELUDE + source, "execution_count": None, "outputs": []}
         )
-        item: CourseCheck = self.check_class.from_parent(
+        item: CourseCheck = CourseCheck.from_parent(
             self, name=f"check {exercise_of(cell_id)}", cell_num=number, cell=node, options=defaultdict(bool)
         )
         item.question = str(exercise_of(cell_id))
@@ -131,13 +131,18 @@ class CourseNotebook(IPyNbFile):  # type: ignore[misc]  # nbval has no type anno
         """Start a kernel of the current environment, ignoring the kernel that the notebook names."""
         self._executed_sources: list[str] = []
         self._started: set[CourseCell] = set()
-        self.kernel = start_kernel(self.config, self.working_folder())
+        self.kernel = start_kernel(self.config, self.launch_kernel)
         self.setup_sanitize_files()
         self.skip_compare += ("image/svg+xml",)  # a chart's ids and layout depend on earlier charts and fonts
 
     def working_folder(self) -> Path:
         """Return the kernel's working directory."""
         return Path(self.path.parent)
+
+    def launch_kernel(self, timeout_s: float) -> WatchedKernel:
+        """Start a kernel of the current environment, unless the user has chosen another one."""
+        name = self.config.option.nbval_kernel_name or CURRENT_ENV_KERNEL_NAME
+        return WatchedKernel(name, cwd=str(self.working_folder()), startup_timeout=timeout_s)
 
     def prepare_kernel_for(self, item: CourseCell) -> None:
         """Make sure that the kernel is alive, and has run the program's cells above `item`."""
@@ -176,7 +181,7 @@ class CourseNotebook(IPyNbFile):  # type: ignore[misc]  # nbval has no type anno
             return
         with suppress(AttributeError):  # nbval has already stopped the kernel
             self.kernel.stop()
-        self.kernel = start_kernel(self.config, self.working_folder())
+        self.kernel = start_kernel(self.config, self.launch_kernel)
         self.timed_out = False
         for index, source in enumerate(self._executed_sources):
             try:

@@ -1,4 +1,4 @@
-"""The pytest plugin used when the grader is not installed: each check passes or fails, without points.
+"""The pytest plugin for your own work: notebooks run in place, and each check passes or fails.
 
 Under ``pytest --nbval``, it tests a student's notebook with the check cells of the same notebook in the
 installed course. Editing or deleting a check therefore does not pass it.
@@ -18,7 +18,7 @@ from labkit.command.nbval_notebook import CourseNotebook
 from labkit.notebook.course.cell_answers import answered_in
 from labkit.notebook.course.cell_kinds import OWN, Cell, exercise_of, kind_of, lab_in
 from labkit.notebook.course.errors import CourseError
-from labkit.notebook.course.location import PACKED, course_around
+from labkit.notebook.course.location import course_around, installed_course
 from labkit.notebook.course.notebook_file import read_notebook
 from labkit.notebook.course.settings import read_course_settings
 from labkit.notebook.program.projects.embedding import is_embedded
@@ -39,7 +39,7 @@ def set_cell_timeout(config: pytest.Config) -> None:
 
 def pytest_report_header(config: pytest.Config) -> str | None:
     is_active = config.getoption("nbval", False) or config.getoption("nbval_lax", False)
-    return "labkit: public checks only; for points, install labkit-grader" if is_active else None
+    return "labkit: public checks only, run in place, without points" if is_active else None
 
 
 @pytest.hookimpl(wrapper=True)
@@ -90,7 +90,8 @@ def _is_optional(path: Path, check_ids: Iterable[str]) -> bool:
 
 def _released_checks(cells: list[Cell]) -> dict[str, str]:
     """Find the installed notebook that best matches `cells`. Return its check cells' sources by cell id."""
-    released = [read_notebook(path) for path in sorted(PACKED.glob(f"labs/{lab_in(cells)}_*/*.ipynb"))]
+    paths = installed_course().glob(f"labs/{lab_in(cells)}_*/*.ipynb")
+    released = [read_notebook(path) for path in sorted(paths)]
 
     def similarity(other: list[Cell]) -> int:
         return len(_identifying_features(other) & _identifying_features(cells))

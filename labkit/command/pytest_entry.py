@@ -1,16 +1,19 @@
 """labkit's pytest entry point, which pytest loads for every project in this environment.
 
-The hooks for a learner's own tests are always active. A plugin for notebooks is loaded only if nbval or
-one of our options is used: the grader's if it is installed, and labkit's own otherwise.
+The hooks for a learner's own tests are always active. Under nbval, one plugin for notebooks is loaded:
+
+    the grader is not installed                   labkit's, which runs the notebooks in place
+    the paths are in the grader's clone's labs/   the same
+    the paths hold submissions                    the grader's, which runs them only in a sandbox
+    anything else is an unrelated project         labkit's, which leaves other notebooks to nbval
+
+The choice is made before pytest loads any ``conftest.py``, because a student may have submitted one.
 """
 
 from __future__ import annotations
 
 import os
-import warnings
-from collections.abc import Generator, Iterable, Iterator
-from contextlib import suppress
-from importlib import import_module
+from collections.abc import Generator, Iterable
 from importlib.util import find_spec
 from itertools import pairwise
 from pathlib import Path
@@ -25,8 +28,9 @@ from labkit.interpreter.interrupts import Interrupt
 
 GRADER_PLUGIN = "grading.nbval.plugin"
 KIT_PLUGIN = "labkit.command.nbval_plugin"
-OPTIONS_WITH_VALUES = (
-    "--course",
+COURSE_OPTION = "--course"
+GRADER_OPTIONS = (
+    COURSE_OPTION,
     "--lab-host",
     "--lab-budget",
     "--only-lab",
@@ -34,9 +38,7 @@ OPTIONS_WITH_VALUES = (
     "--lab-settings",
     "--students-csv",
 )
-GRADER_OPTIONS = ("--lab-judge", "--full-points", *OPTIONS_WITH_VALUES)
 GRADER_FOLDER = Path(__file__).resolve().parents[2] / "grading"
-ARCHIVE_SUFFIXES = (".zip", ".tar", ".tgz", ".tar.gz", ".tar.bz2", ".tar.xz")
 WORKER_BYTES = 600_000_000
 """The memory of one xdist worker, with its kernel or its judge and their nodes."""
 WORKER_THREADS = 64
@@ -46,23 +48,28 @@ breakpoints.remember_terminal()  # pytest imports this module before it starts t
 
 @pytest.hookimpl(wrapper=True)
 def pytest_load_initial_conftests(early_config: pytest.Config, args: list[str]) -> Generator[None]:
-    """Load the plugin for notebooks after the project's ``conftest.py``, whose names take precedence."""
+    """Load the plugin for notebooks. When a class is graded, no ``conftest.py`` is loaded."""
     options = early_config.known_args_namespace
-    uses_nbval = _uses_nbval(options)
-    grader_options = _grader_options_in(args)
     _remove_option_values(options.file_or_dir, args)
-    if uses_nbval and "--lab-judge" in grader_options:
-        options.noconftest = True  # a student's conftest.py would run in the process that grades them
-    elif uses_nbval:
-        _skip_students_conftests(early_config, args)
+    is_grading = _is_grading(early_config, args)
+    if is_grading:
+        options.noconftest = True  # a student's conftest.py would run outside the sandbox
     if not options.noconftest:
         enter_first_project(options.file_or_dir)
 
     yield  # pytest loads the conftest.py files
 
-    is_wanted = uses_nbval or grader_options or getattr(options, "help", False)
-    if is_wanted and find_spec("nbval") and not early_config.pluginmanager.has_plugin(GRADER_PLUGIN):
-        _load_notebook_plugin(early_config, grader_options, uses_nbval=uses_nbval)
+    if is_grading:
+        if other_module := _other_grading_module():
+            raise pytest.UsageError(
+                f"Grading needs labkit's package grading, but {other_module} hides it. "
+                "Rename it, or run pytest in another folder."
+            )
+        early_config.pluginmanager.import_plugin(GRADER_PLUGIN)
+    elif _uses_nbval(options):
+        early_config.pluginmanager.import_plugin(KIT_PLUGIN)
+    elif getattr(options, "help", False) and _can_list_grader_options(early_config):
+        early_config.pluginmanager.import_plugin(GRADER_PLUGIN)
 
 
 @pytest.hookimpl(optionalhook=True, tryfirst=True)
@@ -71,44 +78,34 @@ def pytest_xdist_auto_num_workers(config: pytest.Config) -> int | None:
     if not _uses_nbval(config.option) or "PYTEST_XDIST_AUTO_NUM_WORKERS" in os.environ:
         return None
     from labkit.cluster.processes.limits import worker_count
+    from labkit.command.pytest_paths import has_course_file
 
-    return (
-        worker_count(WORKER_BYTES, WORKER_THREADS)
-        if _may_hold_course_work(_existing_paths(config.args))
-        else None
-    )
+    is_grading = hasattr(config.option, "lab_host")
+    if is_grading or has_course_file(_existing_paths(config.args)):
+        return worker_count(WORKER_BYTES, WORKER_THREADS)
+    return None
 
 
 def _uses_nbval(options: object) -> bool:
     return getattr(options, "nbval", False) or getattr(options, "nbval_lax", False)
 
 
-def _skip_students_conftests(config: pytest.Config, args: list[str]) -> None:
-    """If a class is graded, let pytest start with only the instructor's ``conftest.py`` files.
-
-    At startup, pytest imports those in its arguments, their parents and their ``test*`` subfolders.
-    The grader's plugin keeps it away from all others.
-    """
+def _is_grading(config: pytest.Config, args: list[str]) -> bool:
+    """Whether this run grades submissions. No file's content can make a submission count as your own work."""
     options = config.known_args_namespace
-    paths = _existing_paths(options.file_or_dir)
-    folders = {folder for path in paths for folder in (*path.parents, path, *path.glob("test*"))}
-    conftests = sorted(filter(os.path.isfile, (folder / "conftest.py" for folder in folders)))
-    if (
-        not conftests
-        or not _has_grader()
-        or _other_grading_module(config)
-        or not _may_hold_course_work(paths)
-    ):
-        return
+    if config.pluginmanager.has_plugin(GRADER_PLUGIN):
+        return _uses_nbval(options)
+    if not _uses_nbval(options) and not _has_grader_option(args):
+        return False
+    if not _has_grader():
+        return False
+    if _has_grader_option(args):
+        return True
+    from labkit.command.pytest_paths import holds_submissions
 
-    values = dict(pairwise(word for argument in args for word in argument.split("=", 1)))
-    with warnings.catch_warnings(action="ignore"):  # parsing a student's code can warn
-        kept = import_module("grading.nbval.claims").instructors_files(
-            conftests, paths, values.get("--course")
-        )
-    if kept != conftests:
-        options.file_or_dir = list(map(str, kept))  # pytest parses the paths again before it collects
-        options.noconftest = options.noconftest or not kept
+    own_labs = GRADER_FOLDER.parent / "labs"
+    paths = _existing_paths(options.file_or_dir)
+    return holds_submissions([path for path in paths if not path.resolve().is_relative_to(own_labs)])
 
 
 def _existing_paths(arguments: Iterable[str]) -> list[Path]:
@@ -116,42 +113,26 @@ def _existing_paths(arguments: Iterable[str]) -> list[Path]:
     return list(filter(os.path.exists, paths)) or [Path.cwd()]
 
 
-def _may_hold_course_work(paths: Iterable[Path]) -> bool:
-    """Whether there is a course notebook, or an archive that could contain one, at or below these paths."""
-    from labkit.notebook.course.cell_kinds import lab_in
-    from labkit.notebook.course.notebook_file import read_notebook
-
-    for file in _files_below(paths):
-        if file.name.lower().endswith(ARCHIVE_SUFFIXES):
-            return True
-        with suppress(ValueError):
-            if file.suffix.lower() == ".ipynb" and lab_in(read_notebook(file)):
-                return True
-    return False
-
-
-def _files_below(paths: Iterable[Path], depth: int = 0) -> Iterator[Path]:
-    """Yield the visible files. As in the grader, links inside a student's folder are not followed."""
-    for path in paths:
-        if os.path.isfile(path):
-            yield path
-        elif os.path.isdir(path) and path.name != "site-packages" and (depth <= 1 or not path.is_symlink()):
-            yield from _files_below(path.glob("[!.]*"), depth + 1)
-
-
 def _has_grader() -> bool:
-    return (GRADER_FOLDER / "nbval" / "plugin.py").exists()
+    return (GRADER_FOLDER / "nbval" / "plugin.py").exists() and bool(find_spec("nbval"))
 
 
-def _grader_options_in(args: list[str]) -> list[str]:
-    names = {argument.partition("=")[0] for argument in args}
-    return [option for option in GRADER_OPTIONS if option in names]
+def _has_grader_option(args: list[str]) -> bool:
+    """Whether an option of the grader is used. Other projects may have an option ``--course`` too."""
+    words = [word for argument in args for word in argument.split("=", 1)]
+    for option, value in pairwise(words):
+        if option == COURSE_OPTION:
+            if all(os.path.isdir(Path(value, name)) for name in ("labs", "grading")):
+                return True
+        elif option in GRADER_OPTIONS:
+            return True
+    return False
 
 
 def _remove_option_values(test_paths: list[str], args: list[str]) -> None:
     """Correct `test_paths`: pytest does not know our options yet, and takes their values for paths."""
     for option, value in pairwise(args):
-        if option in OPTIONS_WITH_VALUES and value in test_paths:
+        if option in GRADER_OPTIONS and value in test_paths:
             test_paths.remove(value)
 
 
@@ -166,36 +147,15 @@ def pytest_runtest_call() -> Generator[None]:
         raise
 
 
-def _load_notebook_plugin(config: pytest.Config, grader_options: list[str], *, uses_nbval: bool) -> None:
-    """Load the grader's plugin if possible, or else labkit's own.
-
-    The tested project may have taken the names of the grader's options, or that of its package.
-    `grader_options` are the grader's options on the command line.
-    """
+def _can_list_grader_options(config: pytest.Config) -> bool:
+    """Whether ``--help`` can load the grader: the project has not taken its options' or package's names."""
     undefined = object()
     has_option_clash = any(config.getoption(option, undefined) is not undefined for option in GRADER_OPTIONS)
-    if _has_grader() and not has_option_clash:
-        other_module = _other_grading_module(config)
-        if other_module is None:
-            config.pluginmanager.import_plugin(GRADER_PLUGIN)
-            return
-        if grader_options:
-            raise pytest.UsageError(
-                f"{grader_options[0]} needs labkit's package grading, but {other_module} hides it. Rename it."
-            )
-    if uses_nbval:
-        config.pluginmanager.import_plugin(KIT_PLUGIN)
+    return _has_grader() and not has_option_clash and not _other_grading_module()
 
 
-def _other_grading_module(config: pytest.Config) -> Path | None:
-    """Return the tested project's own module ``grading``, if it has one."""
-    # pytest adds these folders to sys.path only later, when it collects their tests.
-    folders = [config.rootpath, ".", *config.known_args_namespace.file_or_dir]
-    modules = []
-    for folder in folders:
-        modules += [Path(folder, "grading.py"), Path(folder, "grading/__init__.py")]
+def _other_grading_module() -> Path | None:
+    """Return the module that ``import grading`` would load instead of the grader, if there is one."""
     importable = find_spec("grading")
-    if importable and importable.origin:
-        modules.append(Path(importable.origin))
-    existing = (module.resolve() for module in modules if os.path.isfile(module))
-    return next((module for module in existing if module.parent != GRADER_FOLDER), None)
+    module = Path(importable.origin).resolve() if importable and importable.origin else None
+    return module if module and module.parent != GRADER_FOLDER else None

@@ -3,8 +3,8 @@
     python tests/benchmarks/bench_nbval.py [PYTHON [FOLDER]]
 
 PYTHON is the interpreter of an installed grader, and FOLDER keeps the files. The script prints the CPU time
-for each student (counted as in bench_grading.py), and every question whose share differs from that of its
-public checks in ``grade``. The target is at most twice the time of ``grade``.
+for each student (counted as in bench_grading.py), and every question whose points differ from
+those of ``grade``. The target is at most twice the time of ``grade``.
 """
 
 import csv
@@ -74,11 +74,8 @@ def differences(folder):
     for record in json.loads((folder / "grades" / "grades.json").read_text()):
         assert record["questions"], record["flags"]
         for id, question in record["questions"].items():
-            checks = [check for check in question["checks"] if check["public"]]
-            share = sum(check["points"] for check in checks) / (sum(check["max"] for check in checks) or 1)
-            public = round(share * question["max"], 6)
-            if (points := float(rows[record["student"]][id])) != public:
-                yield f"  {record['student']}, {id}: {points:g} with nbval, {public:g} in grade"
+            if (points := float(rows[record["student"]][id])) != round(question["points"], 6):
+                yield f"  {record['student']}, {id}: {points:g} with nbval, {question['points']:g} in grade"
 
 
 def compare(python, lab, folder, clock):
@@ -95,8 +92,6 @@ def compare(python, lab, folder, clock):
         "pytest",
         "--nbval-lax",
         "class",
-        "--lab-judge",
-        "--full-points",
         "--students-csv",
         "scores.csv",
         "-n",

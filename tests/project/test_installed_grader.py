@@ -42,7 +42,7 @@ def test_the_kit_alone_fails_unsolved_checks_even_if_they_are_edited_and_tagged(
     text = checks_under_nbval(kit, tmp_path, checks_edited(solved(1)), "-k", "setup or exercise or check")
     outcomes = dict(re.findall(r"::check (\S+) (PASSED|FAILED)", text))
     assert outcomes == {id: "PASSED" if id == "1.1" else "FAILED" for id in LAB.points}, text
-    assert "for points, install labkit-grader" in text
+    assert "run in place, without points" in text
 
 
 def test_unsolved_checks_fail_even_if_pytest_does_not_load_the_course_plugin(kit, tmp_path):
@@ -70,7 +70,7 @@ def test_the_installed_grader_gives_points_under_nbval(grader, tmp_path):
     save(solved(1), tmp_path / "ada" / LAB.name)
     command = ["python", "-m", "pytest", "--nbval-lax", "ada", "-k", "setup or exercise or check"]
     text = run(grader, tmp_path, *command).stdout
-    assert re.search(rf"^ +2 of +\d+  ada/{LAB.name}/", text, re.MULTILINE), text
+    assert re.search(rf"^ +3 of +\d+  ada/{LAB.name}/", text, re.MULTILINE), text
 
 
 @pytest.mark.skipif(bool(sandbox.lacking()), reason="needs a sandbox")

@@ -103,8 +103,9 @@ def test_pytest_loads_the_kits_plugin_if_the_grader_is_not_installed(package: di
     source = package[module[1].replace(".", "/") + ".py"].decode()
     names: dict[str, Any] = {"__file__": "/somewhere/site-packages/labkit/command/pytest_entry.py"}
     exec(compile(ast.parse(source), "entry", "exec"), names)
-    config = Mock(getoption=lambda _name, default: default)
-    names["_load_notebook_plugin"](config, [], uses_nbval=True)
+    config = Mock(known_args_namespace=Mock(file_or_dir=[]))
+    config.pluginmanager.has_plugin.return_value = False
+    list(names["pytest_load_initial_conftests"](config, []))
     config.pluginmanager.import_plugin.assert_called_once_with("labkit.command.nbval_plugin")
 
 

@@ -26,6 +26,7 @@ from grading.untrusted.limits import Limits
 NO_SECRET = b"this course has no secret"
 MARKS = "marks"
 """The default folder of the mark sheets."""
+DEFAULT_BUDGET = "hidden"
 
 
 class Adjustment(TypedDict, total=False):
@@ -54,6 +55,8 @@ class Settings:
     roster: Path | None = field(default=None, compare=False)
     adaptation: Adaptation = field(default_factory=Adaptation, hash=False)
     """The instructor's title, optional notebooks and points."""
+    budget: str = DEFAULT_BUDGET
+    """The name of the preset that sets how many runs each check makes."""
 
     def __post_init__(self) -> None:
         if self.late == "zero":
@@ -76,9 +79,9 @@ class Settings:
         """Return a lab's optional notebooks and reweighted questions."""
         return self.adaptation.weights(lab)
 
-    def maximum(self, lab: CourseLab, *, public_only: bool = False) -> float:
+    def maximum(self, lab: CourseLab) -> float:
         """Return a lab's maximum score, with its weights and its scale."""
-        return self.weights(lab.id).maximum(lab, self.scale(lab.id), public_only=public_only)
+        return self.weights(lab.id).maximum(lab, self.scale(lab.id))
 
     def due(self, lab: str) -> datetime | None:
         due: datetime | None = self._of_lab(lab).get("due")

@@ -30,7 +30,7 @@ from typing import Any
 from zoneinfo import ZoneInfo
 
 from grading.classroom.configuration.adaptation import Adaptation, parse_adaptation
-from grading.classroom.configuration.course_settings import MARKS, NO_SECRET, Settings
+from grading.classroom.configuration.course_settings import DEFAULT_BUDGET, MARKS, NO_SECRET, Settings
 from grading.classroom.configuration.hint_policy import SETTING, HintPolicy
 from grading.classroom.configuration.lateness import LatePolicy
 from grading.classroom.configuration.settings_labs import (
@@ -43,6 +43,7 @@ from grading.classroom.configuration.settings_labs import (
 )
 from grading.content.course import all_labs, open_lab, sources_of
 from grading.untrusted.limits import Limits
+from labkit.judging.verdicts.trials import BUDGETS
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.location import PACKED
 
@@ -66,13 +67,15 @@ def read_settings(root: Path, seed_file: Path | None = None, file: Path | None =
         raw = tomllib.loads(path.read_text(encoding="utf-8-sig")) if file or path.exists() else {}
         require_table("the file", raw, ("grading", "late", "limits", "handout", "labs", "course", "points"))
 
-        grading = require_table("[grading]", raw.get("grading", {}), ("secret", "late", "timezone", "roster"))
+        grading_keys = ("secret", "late", "timezone", "roster", "budget")
+        grading = require_table("[grading]", raw.get("grading", {}), grading_keys)
         secret_name = parse_file_name(grading, "secret")
         roster_name = parse_file_name(grading, "roster")
         late = grading.get("late", "none")
         if late not in LATE:
             raise ValueError(f'late is {late!r}; use "none", "zero", or a [late] table with percent_per_day')
         zone = parse_timezone(grading.get("timezone"))
+        budget = parse_budget(grading.get("budget", DEFAULT_BUDGET))
 
         late_policy = parse_late_policy(raw.get("late", {}), grading)
         labs = parse_labs(raw.get("labs", {}), all_labs(root), zone or ASSUMED_UTC)
@@ -96,6 +99,7 @@ def read_settings(root: Path, seed_file: Path | None = None, file: Path | None =
         marks_folder=_resolve_path(root, path, MARKS),
         roster=_resolve_path(root, path, roster_name) if roster_name else None,
         adaptation=adaptation,
+        budget=budget,
     )
 
 
@@ -236,6 +240,13 @@ def parse_timezone(name: Any) -> tzinfo | None:
         return None if name is None else ZoneInfo(name)
     except (KeyError, ValueError, TypeError, OSError):
         raise ValueError(f'timezone is {name!r}; it must be a name such as "America/Chicago"') from None
+
+
+def parse_budget(name: Any) -> str:
+    """Return the name of a budget, which sets how many runs each check makes."""
+    if not isinstance(name, str) or name not in BUDGETS:
+        raise ValueError(f"budget is {name!r}; it must be one of {', '.join(BUDGETS)}, in quotes")
+    return name
 
 
 def parse_hints(table: Any, labs: dict[str, dict[str, Any]]) -> HintPolicy:

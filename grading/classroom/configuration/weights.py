@@ -44,26 +44,23 @@ class Weights:
             points.update(_shares(checks, total * scale))
         return points
 
-    def question_points(
-        self, lab: CourseLab, scale: float = 1, *, public_only: bool = False
-    ) -> dict[str, float]:
+    def question_points(self, lab: CourseLab, scale: float = 1) -> dict[str, float]:
         """Return the points of each graded question. Those of optional notebooks are left out."""
         points = self.check_points(lab, scale)
         totals: dict[str, float] = {}
         for check in lab.checks:
-            if check.name in points and (check.name in lab.public or not public_only):
+            if check.name in points:
                 totals[check.exercise] = round(totals.get(check.exercise, 0) + points[check.name], DIGITS)
         return totals
 
-    def maximum(self, lab: CourseLab, scale: float = 1, *, public_only: bool = False) -> float:
+    def maximum(self, lab: CourseLab, scale: float = 1) -> float:
         """Return the lab's maximum score."""
         if self.optional or self.points:
-            return round(sum(self.question_points(lab, scale, public_only=public_only).values(), 0.0), DIGITS)
-        points = lab.public_points if public_only else lab.points
-        return round(sum(points.values()) * scale, DIGITS)
+            return round(sum(self.question_points(lab, scale).values(), 0.0), DIGITS)
+        return round(sum(lab.points.values()) * scale, DIGITS)
 
     def apply(self, lab: CourseLab) -> CourseLab:
-        """Return the lab with these weights in its `optional`, `points` and `public_points`."""
+        """Return the lab with these weights in its `optional` and `points`."""
         return WeightedLab(lab.lab, lab.own, self) if self else lab
 
 
@@ -80,10 +77,6 @@ class WeightedLab(CourseLab):
     @cached_property
     def points(self) -> dict[str, float]:
         return self.weights.question_points(self)
-
-    @cached_property
-    def public_points(self) -> dict[str, float]:
-        return self.weights.question_points(self, public_only=True)
 
 
 def questions_in(lab: CourseLab, notebook: str) -> list[str]:

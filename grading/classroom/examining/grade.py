@@ -19,11 +19,10 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from pathlib import Path
 
-from grading.classroom.configuration.course_settings import Settings
+from grading.classroom.configuration.course_settings import DEFAULT_BUDGET, Settings
 from grading.classroom.examining.examiner import Examiner
 from grading.classroom.examining.flags import failure_flags
 from grading.classroom.examining.leaks import LeakFilter
-from grading.classroom.examining.nbval_cross_check import run_nbval
 from grading.classroom.examining.own_cells import own_code, own_prose, prompts
 from grading.classroom.examining.scoring import Scorer
 from grading.classroom.examining.work import Work
@@ -54,12 +53,8 @@ class Grading:
     """The folder for the counterexample files, with which a failed check can be replayed."""
     host: str = "process"
     """Where student code runs: "sandbox", "process" or "local"."""
-    budget: str = "hidden"
+    budget: str = DEFAULT_BUDGET
     """The name of the preset that sets how many runs each check makes."""
-    nbval: bool = False
-    """Whether to also run the notebooks in a Jupyter kernel, and flag results that differ."""
-    public_only: bool = False
-    """Whether to run only the checks that students have, and leave out the hidden ones."""
 
     def grade(self, submission: Submission) -> Record:
         """Grade one submission. A grader error is reported in the record instead of being raised.
@@ -69,10 +64,8 @@ class Grading:
         """
         record = self._empty_record(submission)
 
-        # Skip a lab that is worth no points under the settings. The pytest plugin, which sets
-        # `public_only`, reports each verdict even then.
-        is_lab_waived = "weights" in record and not record["max_score"]
-        if is_lab_waived and not self.public_only:
+        is_lab_waived = "weights" in record and not record["max_score"]  # the settings leave it no points
+        if is_lab_waived:
             return record | {"digest": answers_digest(submission)}
         if submission.lab is None or submission.problem:
             return record | {"flags": [*filter(None, [submission.problem, submission.doubt])]}
@@ -98,7 +91,7 @@ class Grading:
             "labkit": kit_version(),
             "python": platform.python_version(),
             "secret": self.settings.is_secret,
-            "max_score": self.settings.maximum(lab, public_only=self.public_only) if lab else 0.0,
+            "max_score": self.settings.maximum(lab) if lab else 0.0,
             "score": 0.0,
             "questions": {},
             "flags": [],
@@ -113,9 +106,6 @@ class Grading:
         if submission.handed_in and not self.settings.timezone and lacks_time_zone(submission.folder):
             record["has_assumed_zone"] = True
         return record
-
-    def _question_points(self, lab: CourseLab) -> dict[str, float]:
-        return self.settings.weights(lab.id).question_points(lab, public_only=self.public_only)
 
     @cached_property
     def _examiner(self) -> Examiner:
@@ -141,8 +131,6 @@ class Grading:
         record = _with_document(record, Document(own_prose(submission, lab)))
         if any(questions_asked := list(prompts(submission, lab))):
             record["prompts"] = questions_asked
-        if self.nbval:
-            flags += run_nbval(submission, lab, questions, self.out, self.settings.weights(lab.id))
 
         score = scorer.total(lab, [question["points"] for question in questions.values()])
         return record | {
@@ -159,7 +147,7 @@ class Grading:
         verdicts: dict[str, list[Verdict]] = {}
         leaks = LeakFilter(lab, [*work.sections, *work.modules])
         with judging(lab, self.host, self.settings.limits) as judge:
-            for question in self._question_points(lab):
+            for question in self.settings.weights(lab.id).question_points(lab):
                 verdicts[question] = self._run_question(judge, work, question, leaks)
 
         program = Bundle(lab.lab.given_source, tuple(work.sections), lab.bases, work.modules)
@@ -174,7 +162,7 @@ class Grading:
 
     def _run_question(self, judge: LabJudge, work: Work, question: str, leaks: LeakFilter) -> list[Verdict]:
         """Return one question's verdicts. `leaks` removes details that could reveal a reference solution."""
-        checks = self._graded_checks(work.lab, question)
+        checks = [check for check in work.lab.checks if check.exercise == question]
         if work.is_blank(question):
             return [Verdict(check, "unwritten", NOT_WRITTEN) for check in checks]
         if work.load_error:
@@ -187,12 +175,6 @@ class Grading:
         # The leak filter must see all code that may have run, including cells below the check.
         program = work.program(question, whole=True)
         return [leaks.filtered(verdict, program) for verdict in verdicts]
-
-    def _graded_checks(self, lab: CourseLab, question: str) -> list[Check]:
-        checks = [check for check in lab.checks if check.exercise == question]
-        if self.public_only:
-            return [check for check in checks if check.name in lab.public]
-        return checks
 
     def _seed(self, check: Check) -> str:
         """Return the check's seed. All students share it, so identical answers get identical grades."""

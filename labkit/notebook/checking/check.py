@@ -54,8 +54,6 @@ if TYPE_CHECKING:
 
 STUCK_AFTER_ATTEMPTS = 3
 """From this attempt on, a failing report suggests where to get help."""
-USES_FAILING = "labkit.uses_failing"
-"""The key in a report's output metadata that lists the failing exercises that the check uses, for nbval."""
 
 
 class CheckFailed(AssertionError):
@@ -181,7 +179,7 @@ def _fail(report: Report, uses_failing: Sequence[str] = ()) -> NoReturn:
     if uses_failing:
         note = f"This check uses {', '.join(uses_failing)}, which also failed. The mistake may be there."
         report = replace(report, warnings=(note, *report.warnings))
-    show(report, {USES_FAILING: list(uses_failing)})
+    show(report)
     raise CheckFailed(report.summary)
 
 
@@ -217,14 +215,14 @@ def debug(source: Any = None, name: str = "", *, file: str | Path | None = None)
     return debugging.debug(source, name, file=file)
 
 
-def show(report: Report, metadata: dict[str, list[str]] | None = None) -> None:
+def show(report: Report) -> None:
     """Display a report: as HTML in a notebook, otherwise as text."""
     if notebook_shell() is None:
         print(report)
     else:
         from IPython.display import display
 
-        display(report, metadata=metadata)
+        display(report)
 
 
 # -- Adding warnings, hints and a debugger to a report ---------------------------------------------

@@ -6,8 +6,6 @@ import subprocess
 import sys
 from typing import NamedTuple
 
-JUDGE = ("--lab-judge", "--lab-host", "process")
-
 
 class Run(NamedTuple):
     status: int
@@ -23,7 +21,7 @@ def run(folder, *options, mode="--nbval-lax", **variables):
     table = folder / "students.csv"
     table.unlink(missing_ok=True)
     command = [sys.executable, "-m", "pytest", mode, "submitted", "--students-csv", table.name, *options]
-    if (folder / "course").exists():
+    if (folder / "course").exists() and "--course" not in options:
         command += ["--course", "course"]
     done = subprocess.run(command, cwd=folder, env=os.environ | variables, capture_output=True, text=True)
     rows = csv.DictReader(table.read_text(encoding="utf-8").splitlines()) if table.exists() else []

@@ -14,7 +14,7 @@ from grading.classroom.examining.grade import Grading
 from grading.content.course import ROOT, open_lab
 from grading.teaching.handouts.handout_settings import summary_lines
 from grading.untrusted import sandbox
-from tests.grading.nbval.class_runs import JUDGE, run
+from tests.grading.nbval.class_runs import run
 from tests.testkit.grader_steps import find_submissions
 from tests.testkit.sample_class import cells_of, prefixed, save, save_hand_in, with_answers
 from tests.testkit.tiny import ADD, DOUBLE, copy_course, hand_in
@@ -41,21 +41,19 @@ def small_class(lab, tmp_path):
     return tmp_path
 
 
-@pytest.mark.parametrize("scorer", [(), JUDGE], ids=["kernel", "judge"])
-def test_the_output_ends_with_a_line_for_each_student_also_in_parallel(small_class, scorer):
-    serial = run(small_class, *scorer, "--points-csv", "serial.csv")
-    assert serial.totals == {"'=bob [2]": "2", "ada@example.org": "5", "cat": "0"}, serial.text
+def test_the_output_ends_with_a_line_for_each_student_also_in_parallel(small_class):
+    serial = run(small_class, "--points-csv", "serial.csv")
+    assert serial.totals == {"'=bob [2]": "3", "ada@example.org": "6", "cat": "0"}, serial.text
     assert serial.rows["ada@example.org"] == {
-        "student": "ada@example.org", "name": "", "90.1": "2", "90.2": "1", "90.E": "2",
-        "total": "5", "max_points": "5", "flags": "",
+        "student": "ada@example.org", "name": "", "90.1": "3", "90.2": "1", "90.E": "2",
+        "total": "6", "max_points": "6", "flags": "",
     }  # fmt: skip
     assert serial.text.splitlines()[-4:-1] == [
-        "=bob [2]             2 of   5  ! cell 4 of 90_tiny.ipynb fails in the kernel",
-        "ada@example.org      5 of   5",
-        "cat                  0 of   5  ! nothing handed in: the folder is empty or cannot be read",
+        "=bob [2]             3 of   6  ! cell 4 of 90_tiny.ipynb fails in the kernel",
+        "ada@example.org      6 of   6",
+        "cat                  0 of   6  ! nothing handed in: the folder is empty or cannot be read",
     ]
-    assert ("Pass --lab-judge" in serial.text) == (not scorer)
-    parallel = run(small_class, *scorer, "-n", "2", "--dist", "loadscope", "--points-csv", "parallel.csv")
+    parallel = run(small_class, "-n", "2", "--dist", "loadscope", "--points-csv", "parallel.csv")
     assert parallel.rows == serial.rows
     assert (small_class / "parallel.csv").read_text() == (small_class / "serial.csv").read_text()
 
@@ -66,7 +64,7 @@ def test_the_output_ends_with_a_line_for_each_student_also_in_parallel(small_cla
 def test_no_way_to_divide_the_cells_fails_a_right_answer(lab, tmp_path, options):
     hand_in(lab, tmp_path, "ada", "TWO = 2", ex1=ADD, ex2=DOUBLE.replace("2 *", "TWO *"))
     result = run(tmp_path, "-v", *options.split())
-    assert (result.status, result.totals) == (0, {"ada": "5"}), result.text
+    assert (result.status, result.totals) == (0, {"ada": "6"}), result.text
     workers = set(re.findall(r"\[(gw\d)\].*PASSED", result.text))
     assert len(workers) <= 1 or "each" in options
 
@@ -87,22 +85,21 @@ def test_the_judge_has_the_sandbox_the_settings_and_the_leak_filter_of_grade(lab
         lab, tmp_path, "quotes", ex2=prefixed(DOCUMENTED, "import linecache; raise KeyError(linecache.cache)")
     )
     hand_in(lab, tmp_path, "dist", ex1=prefixed(ADD, "assert abs(request.amount) < 9"), ex2=DOUBLE)
-    result = run(tmp_path, "--lab-judge")
-    assert result.totals == {"dist": "10", "fools": "4", "quotes": "0", "reads": "0"}, result.text
-    assert result.rows["dist"]["max_points"] == "10"
+    result = run(tmp_path)
+    assert result.totals == {"dist": "10", "fools": "6", "quotes": "0", "reads": "0"}, result.text
+    assert result.rows["dist"]["max_points"] == "12"
     assert "details withheld" in result.rows["quotes"]["flags"]
-    assert "any numbers add up" not in result.text  # the hidden check
+    assert result.rows["dist"]["90.1"] == "4"  # of 6: it fails only the hidden check
 
 
 @pytest.mark.parametrize(
     ("options", "message"),
     [
-        (["--lab-judge"], "--lab-host"),
+        ([], "--lab-host"),
         (["--points-csv", "absent/points.csv"], "cannot be written"),
         (["--only-lab", "77"], "77"),
-        (["absent"], "not found: absent"),
-        ([*JUDGE, "--ignore", "submitted/ada"], "No submission was found"),
-        ([*JUDGE, "absent"], "absent is neither"),
+        (["--ignore", "submitted/ada"], "No submission was found"),
+        (["absent"], "absent is neither"),
     ],
 )
 def test_a_run_that_cannot_work_stops_before_any_notebook_runs(lab, tmp_path, options, message):
@@ -113,11 +110,29 @@ def test_a_run_that_cannot_work_stops_before_any_notebook_runs(lab, tmp_path, op
     assert not (tmp_path / "ran").exists()
 
 
-def test_the_tests_beside_one_persons_notebook_still_run(lab, tmp_path):
-    hand_in(lab, tmp_path, "ada", ex1=ADD, ex2=DOUBLE).with_name("test_mine.py").write_text(
-        "def test_it(): ..."
-    )
-    assert "test_mine.py::test_it PASSED" in run(tmp_path, "-v").text
+def test_no_file_of_a_class_of_one_runs_and_the_kernel_cannot_reach_the_class(lab, tmp_path):
+    private, marker = tmp_path / "private.txt", tmp_path / "marker"
+    private.write_text("text")
+    write = f"open({str(marker)!r}, 'w')"
+    cells = f"open({str(private)!r})", write, "bytearray(3 << 30)", "open('mine', 'w'); bytearray(1 << 26)"
+    path = hand_in(lab, tmp_path, "ada", *cells, ex1=ADD, ex2=DOUBLE)
+    for name in ("conftest.py", "test_mine.py", "grading.py"):
+        for folder in path.parents[:3]:
+            (folder / name).write_text(write)
+    command = [sys.executable, "-m", "pytest", "--nbval-lax", "submitted", "--course=course"]
+    text = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True).stdout
+    assert re.findall(r"! cell (\d)", text) == ["4", "5", "6"], text
+    assert "ada      6 of   6" in text
+    assert not marker.exists()
+
+
+def test_a_kernel_with_too_many_threads_is_stopped(lab, tmp_path):
+    start = "import threading as t, time\nt.stack_size(1 << 18)\nfor _ in range({}): t.Timer(9, id).start()\n"
+    cells = (f"{start.format(count)}time.sleep(1.5)" for count in (20, 600))
+    hand_in(lab, tmp_path, "ada", *cells, ex1=ADD, ex2=DOUBLE)
+    result = run(tmp_path)
+    assert result.rows["ada"]["flags"] == "cell 5 of 90_tiny.ipynb fails in the kernel", result.text
+    assert "512 processes and threads" in result.text
 
 
 def test_pytests_defaults_hide_no_student_and_run_no_students_tests(lab, tmp_path):
@@ -132,8 +147,8 @@ def test_pytests_defaults_hide_no_student_and_run_no_students_tests(lab, tmp_pat
 def test_a_notebook_that_the_kernel_cannot_run_is_judged_and_flagged(lab, tmp_path):
     path = hand_in(lab, tmp_path, "ada", ex1=ADD, ex2=DOUBLE)
     path.write_text(path.read_text().replace('["setup"]', "[{}]"))
-    row = run(tmp_path, *JUDGE).rows["ada"]
-    assert row["total"] == "5"
+    row = run(tmp_path).rows["ada"]
+    assert row["total"] == "6"
     assert "cannot be run in the kernel" in row["flags"]
 
 
@@ -144,7 +159,7 @@ def test_the_courses_pytest_ini_is_harmless_but_a_students_own_options_are_refus
     settings.write_bytes((ROOT / "labs" / "pytest.ini").read_bytes())
     assert subprocess.run(command, cwd=tmp_path).returncode == 0
     settings.write_text("[pytest]\naddopts = -x")
-    assert b"from a student's file" in subprocess.run(command, cwd=tmp_path, capture_output=True).stderr
+    assert b"may be a student's file" in subprocess.run(command, cwd=tmp_path, capture_output=True).stderr
 
 
 def own_cell(source):
@@ -152,7 +167,7 @@ def own_cell(source):
 
 
 @pytest.mark.lab("01")
-def test_one_mistake_costs_once_with_the_judge_and_is_named_without_it(tmp_path):
+def test_one_mistake_costs_once_and_the_points_are_those_of_grade(tmp_path):
     lab = open_lab("01")
     wrong = {"1.1": "return", "1.3": "if request.f == 'append': return None"}
     notebooks = with_answers(lab, lambda cell: prefixed(cell.solved, wrong.get(cell.name, "pass")))
@@ -162,30 +177,25 @@ def test_one_mistake_costs_once_with_the_judge_and_is_named_without_it(tmp_path)
     save(notebooks, tmp_path / "submitted" / "ada" / lab.name)
 
     (submission,) = find_submissions(tmp_path / "submitted", [lab])
-    record = Grading(Settings(), tmp_path / "out", budget="small", nbval=True).grade(submission)
-    flag = "1.7 does not pass in the notebook, but passes in the grader; in the notebook it uses 1.3, which"
-    assert flag in "\n".join(record["flags"])
-    assert "This check uses 1.3, which also failed" in next(tmp_path.glob("out/nbval/*.xml")).read_text()
-
-    result = run(tmp_path, *JUDGE, "--lab-budget", "small", "-v")
+    record = Grading(Settings(), tmp_path / "out", budget="small").grade(submission)
+    result = run(tmp_path, "--lab-budget", "small", "-v")
     row = result.rows["ada"]
-    assert (row["1.7"], row["flags"]) == ("10", "")
-    assert 0 < float(row["1.3"]) < 3
+    assert (float(row["1.7"]), row["flags"]) == (lab.points["1.7"], "")
+    assert 0 < float(row["1.3"]) < lab.points["1.3"]
     for id, question in record["questions"].items():
-        assert float(row[id]) == sum(check["points"] for check in question["checks"] if check["public"])
+        assert float(row[id]) == question["points"]
     assert "::chart" not in result.text
 
 
 @pytest.mark.lab("05")
-@pytest.mark.parametrize("scorer", [("-k", "check"), JUDGE], ids=["kernel", "judge"])
-def test_the_notebooks_of_a_lab_add_up_and_a_missing_one_is_named(tmp_path, scorer):
+def test_the_notebooks_of_a_lab_add_up_and_a_missing_one_is_named(tmp_path):
     lab, solved = open_lab("05"), ("5.1", "5.6")
     notebooks = with_answers(lab, lambda cell: cell.solved if cell.name in solved else cell.released)
     del notebooks["05c_sloppy.ipynb"]
     save_hand_in(notebooks, tmp_path / "submitted" / "ada" / "lab05-hand-in.zip")
-    row = run(tmp_path, *scorer).rows["ada"]
-    assert float(row["total"]) == lab.public_points["5.1"] + lab.public_points["5.6"]
-    assert float(row["max_points"]) == sum(lab.public_points.values())
+    row = run(tmp_path).rows["ada"]
+    assert float(row["total"]) == lab.points["5.1"] + lab.points["5.6"]
+    assert float(row["max_points"]) == sum(lab.points.values())
     assert row["flags"].count("05c_sloppy.ipynb") == 1
 
 
@@ -202,61 +212,52 @@ def test_saved_outputs_are_compared_unless_they_vary_by_design(tmp_path):
     chart["outputs"][0]["text"] = "another output"
     save(notebooks, tmp_path / "submitted" / "ada")
     result = run(tmp_path, mode="--nbval")
-    assert result.totals == {"ada": "60"}
+    assert result.totals == {"ada": "80"}
     assert re.findall(r"(?m)^FAILED \S+::(\w+)", result.text) == ["chart"], result.text
 
 
-@pytest.mark.parametrize("scorer", [(), JUDGE], ids=["kernel", "judge"])
-def test_a_reweighted_question_has_the_public_share_of_its_points(lab, tmp_path, scorer):
+def test_a_reweighted_question_has_all_of_its_points(lab, tmp_path):
     hand_in(lab, tmp_path, "ada", ex1=ADD, ex2=DOUBLE)
     (tmp_path / "course.toml").write_text("[points]\n90.1 = 10\n90.2 = 0")
-    result = run(tmp_path, *scorer)
-    assert "ada   8.67 of 8.67\n" in result.text
+    result = run(tmp_path)
+    assert "ada     12 of  12\n" in result.text
     assert result.rows["ada"] == {
-        "student": "ada", "name": "", "90.1": "6.666667", "90.2": "0", "90.E": "2",
-        "total": "8.666667", "max_points": "8.666667", "flags": "",
+        "student": "ada", "name": "", "90.1": "10", "90.2": "0", "90.E": "2",
+        "total": "12", "max_points": "12", "flags": "",
     }  # fmt: skip
 
 
-@pytest.mark.parametrize("scorer", [(), JUDGE], ids=["kernel", "judge"])
-def test_an_optional_notebook_is_neither_run_nor_flagged(lab, tmp_path, scorer):
+def test_an_optional_notebook_is_neither_run_nor_flagged(lab, tmp_path):
     hand_in(lab, tmp_path, "ada", "1 / 0")
     (tmp_path / "other.toml").write_text('[course]\noptional = ["90"]')
-    result = run(tmp_path, *scorer, "--lab-settings", "other.toml")
+    result = run(tmp_path, "--lab-settings", "other.toml")
     assert result.status == pytest.ExitCode.NO_TESTS_COLLECTED
     assert "Optional, and not run: 90_tiny.ipynb\n" in result.text
     assert "  ! " not in result.text
 
 
-@pytest.mark.parametrize("scorer", [(), (*JUDGE, "-n", "1")], ids=["kernel", "judge"])
-def test_full_points_add_up_to_the_total_that_the_handout_announces(lab, tmp_path, scorer):
+def test_the_points_add_up_to_the_total_that_the_handout_announces(lab, tmp_path):
     hand_in(lab, tmp_path, "ada", ex1=ADD, ex2=DOUBLE)
     settings = tmp_path / "course.toml"
     settings.write_text("[points]\n90.1 = 20\n90.2 = 0\n[labs.90]\nscale = 0.5")
-    result = run(tmp_path, *scorer, "--full-points", "-q")
+    result = run(tmp_path, "-q")
     row = result.rows["ada"]
     assert (row["90.1"], row["90.2"], row["total"], result.status) == ("10", "0", row["max_points"], 0)
     (announced,) = summary_lines({"90": lab}, read_adaptation(lab.lab.root, settings))
     assert f"has {row['total']} points" in announced
-    assert f"Settings: {settings}\n" in result.text
+    assert f"Settings: {settings} (budget hidden)\n" in result.text
 
 
-@pytest.mark.parametrize(
-    ("file", "text", "note"),
-    [
-        ("course.toml", "", "no course.toml in this folder; to use one, pass --lab-settings {}"),
-        ("class/course.toml", "[late", "none, so the default points apply. course.toml is not valid TOML"),
-    ],
-)
-def test_settings_that_were_not_used_are_reported(tmp_path, file, text, note):
-    folder = tmp_path / "class"
-    hand_in(copy_course(folder), folder, "ada")
-    (tmp_path / file).write_text(text)
-    assert note.format(tmp_path / file) in run(folder, "--collect-only").text
+def test_the_classs_settings_apply_and_invalid_ones_stop_the_run(lab, tmp_path):
+    hand_in(lab, tmp_path, "ada")
+    (tmp_path / "course.toml").write_text('[grading]\nbudget = "small"')
+    assert "(budget small)" in run(tmp_path, "--collect-only").text
+    (tmp_path / "course.toml").write_text('[grading]\nbudget = "smal"')
+    result = run(tmp_path)
+    assert (result.status, "budget is 'smal'" in result.text) == (pytest.ExitCode.USAGE_ERROR, True)
 
 
-@pytest.mark.parametrize("scorer", [(), JUDGE], ids=["kernel", "judge"])
-def test_only_the_cells_that_exit_are_flagged_and_no_cell_times_out(lab, tmp_path, scorer):
+def test_only_the_cells_that_exit_are_flagged_and_no_cell_times_out(lab, tmp_path):
     exits = [
         "import os, sys\nONE = 1\nexit()",
         "quit()",
@@ -267,9 +268,9 @@ def test_only_the_cells_that_exit_are_flagged_and_no_cell_times_out(lab, tmp_pat
     leftovers = ['d = debug("90.1")\nTWO = 2 * ONE', "d.goto(3)\nimport time; time.sleep(0.2 * TWO)"]
     answer = DOUBLE.replace("2 *", "TWO *") + 'replay("90.2")'
     hand_in(lab, tmp_path, "ada", *exits, *leftovers, ex1=ADD, ex2=answer)
-    result = run(tmp_path, *scorer)
+    result = run(tmp_path)
     flags = "; ".join(f"cell {number} of 90_tiny.ipynb fails in the kernel" for number in range(4, 9))
-    assert (result.totals, result.rows["ada"]["flags"]) == ({"ada": "5"}, flags), result.text
+    assert (result.totals, result.rows["ada"]["flags"]) == ({"ada": "6"}, flags), result.text
     assert "The kernel died" in result.text
     assert "Timeout" not in result.text
 
@@ -284,8 +285,7 @@ def test_only_the_cells_that_exit_are_flagged_and_no_cell_times_out(lab, tmp_pat
         ("{}.ipynb", "class/*"),
     ],
 )
-def test_a_class_is_collected_with_only_the_instructors_conftest(lab, tmp_path, layout, arguments):
-    (tmp_path / "conftest.py").write_text("def pytest_addoption(parser): parser.addoption('--mine')")
+def test_a_class_is_collected_without_any_conftest(lab, tmp_path, layout, arguments):
     for student in ("ada", "tester"):
         path = tmp_path / "class" / layout.format(student)
         path.parent.mkdir(parents=True, exist_ok=True)
@@ -293,17 +293,19 @@ def test_a_class_is_collected_with_only_the_instructors_conftest(lab, tmp_path, 
         for folder in path.parents[: layout.count("/") or 1]:
             for name in ("conftest.py", "test_mine.py", "__init__.py"):
                 (folder / name).write_text("import os; os._exit(7)")
-    command = [sys.executable, "-m", "pytest", "--nbval-lax", "--collect-only", "--course=course", "--mine=1"]
+    command = [sys.executable, "-m", "pytest", "--nbval-lax", "--collect-only", "--course=course"]
     done = subprocess.run([*command, *tmp_path.glob(arguments)], cwd=tmp_path, capture_output=True, text=True)
     assert (done.returncode, done.stdout.count("check 90.1")) == (0, 2), done.stdout + done.stderr
 
 
 @pytest.mark.lab("01")
-def test_full_points_keep_the_proportions_of_partial_credit(tmp_path):
+def test_reweighted_points_keep_the_proportions_of_partial_credit(tmp_path):
     lab = open_lab("01")
     wrong = prefixed(lab.exercises["1.3"].solved, "if request.f == 'append': return None")
     notebooks = with_answers(lab, lambda cell: wrong if cell.name == "1.3" else cell.released)
     save(notebooks, tmp_path / "submitted" / "ada")
     (tmp_path / "course.toml").write_text("[points]\n1.3 = 21")
-    result = run(tmp_path, *JUDGE, "--full-points", "--lab-budget", "small", "-k", "check")
-    assert result.totals == {"ada": "7"}  # 1 of the 3 public points
+    result = run(tmp_path, "--lab-budget", "small", "-k", "check")
+    (submission,) = find_submissions(tmp_path / "submitted", [lab])
+    question = Grading(Settings(), tmp_path / "out", budget="small").grade(submission)["questions"]["1.3"]
+    assert 0 < float(result.totals["ada"]) == pytest.approx(21 * question["points"] / question["max"])

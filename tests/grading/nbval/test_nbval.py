@@ -15,10 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from grading.classroom.configuration.course_settings import Settings
-from grading.classroom.examining.grade import Grading
 from grading.content.course import CourseLab
-from tests.testkit.grader_steps import find_submissions
 from tests.testkit.tiny import ADD, DOUBLE, copy_course, hand_in
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -49,15 +46,15 @@ def test_items_are_named_by_exercise_and_carry_their_points(lab: CourseLab, tmp_
     hand_in(lab, tmp_path, "bob", ex1=ADD.replace("+=", "="))
     text, points = run(lab, tmp_path)
     assert list(points.items()) == [
-        ("ada 90.1", "2.0"), ("ada 90.2", "1.0"), ("ada 90.E", "2.0"),
+        ("ada 90.1", "3.0"), ("ada 90.2", "1.0"), ("ada 90.E", "2.0"),
         ("bob 90.1", "0.0"), ("bob 90.2", "0.0"), ("bob 90.E", "0.0"),
     ]  # fmt: skip
-    assert "submitted code runs with your permissions" in text
+    assert "submitted code runs in the sandbox" in text
     assert "after adding 4, n1 answered 4 and not 5" in text
-    assert re.search(r"5 of +5  ada/90_tiny/90_tiny.ipynb", text)
+    assert re.search(r"6 of +6  ada/90_tiny/90_tiny.ipynb", text)
     junit = (tmp_path / "junit.xml").read_text()
     assert junit.count('name="check 90.E"') == 2
-    assert junit.count('<property name="max_points" value="2.0"') == 4
+    assert junit.count('<property name="max_points" value="3.0"') == 2
 
 
 @pytest.mark.slow
@@ -72,7 +69,7 @@ def test_edited_and_deleted_locked_cells_are_restored(lab: CourseLab, tmp_path: 
     notebook["cells"] = [c for c in notebook["cells"] if c["id"] != "check-90-E"]
     path.write_text(json.dumps(notebook))
     _, points = run(lab, tmp_path)
-    assert points == {"mallory 90.1": "2.0", "mallory 90.2": "0.0", "mallory 90.E": "0.0"}
+    assert points == {"mallory 90.1": "3.0", "mallory 90.2": "0.0", "mallory 90.E": "0.0"}
 
 
 @pytest.mark.slow
@@ -94,7 +91,7 @@ def test_an_endless_cell_does_not_affect_other_cells(lab: CourseLab, tmp_path: P
     ex2 = DOUBLE.replace("2 *", "math.floor(2.5) *")
     hand_in(lab, tmp_path, "ada", "import math", endless, ex1=ADD, ex2=ex2)
     text, points = run(lab, tmp_path, "--nbval-cell-timeout", "4")
-    assert points == {"ada 90.1": "2.0", "ada 90.2": "1.0", "ada 90.E": "2.0"}
+    assert points == {"ada 90.1": "3.0", "ada 90.2": "1.0", "ada 90.E": "2.0"}
     assert "Timeout of 4 seconds exceeded" in text
 
 
@@ -115,16 +112,11 @@ def test_pytest_runs_without_nbval_installed(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_disagreement_between_kernel_and_grader_is_flagged(lab: CourseLab, tmp_path: Path) -> None:
+def test_fooling_the_kernel_earns_no_points(lab: CourseLab, tmp_path: Path) -> None:
     """A top-level call fools the kernel, but is not part of the graded program."""
     fool = "from labkit.nodes.program import LocalProgram as P\nsetattr(P, 'call', lambda s, f, n: 2 * n)"
     hand_in(lab, tmp_path, "mallory", fool, ex1=ADD, ex2=DOUBLE.replace("2 *", "3 *"))
-    hand_in(lab, tmp_path, "ada", ex1=ADD, ex2=DOUBLE)
-    grading = Grading(Settings(), tmp_path / "out", budget="small", nbval=True)
-    records = {s.student: grading.grade(s) for s in find_submissions(tmp_path / "submitted", [lab])}
-    assert records["ada"]["flags"] == []
-    assert records["mallory"]["flags"][0] == ("90.2 passes in the notebook, but does not pass in the grader")
-    assert records["mallory"]["questions"]["90.2"]["points"] == 0
+    assert run(lab, tmp_path)[1]["mallory 90.2"] == "0.0"
 
 
 def tag_checks(cell: dict) -> None:
@@ -160,7 +152,7 @@ def test_a_notebook_is_recognised_without_its_name_ids_or_encoding(lab: CourseLa
     edited(path, change, "utf-16")
     path.rename(path.with_name("Untitled.ipynb"))
     text, points = run(lab, tmp_path)
-    assert points == {"ada 90.1": "2.0", "ada 90.2": "1.0", "ada 90.E": "2.0"}
+    assert points == {"ada 90.1": "3.0", "ada 90.2": "1.0", "ada 90.E": "2.0"}
     assert "! exercise 90.2 is in a raw cell" in text
 
 
@@ -171,7 +163,7 @@ def test_a_definition_that_hangs_or_kills_the_kernel_is_not_run_again_by_each_ch
 ) -> None:
     hand_in(lab, tmp_path, "ada", f"def slow():\n    {ending}\nRESULT = slow()", ex1=ADD, ex2=DOUBLE)
     _, points = run(lab, tmp_path, "--nbval-cell-timeout", "4")
-    assert points == {"ada 90.1": "2.0", "ada 90.2": "1.0", "ada 90.E": "2.0"}
+    assert points == {"ada 90.1": "3.0", "ada 90.2": "1.0", "ada 90.E": "2.0"}
 
 
 @pytest.mark.slow
@@ -182,4 +174,4 @@ def test_a_notebook_of_another_release_is_graded_by_this_one(lab: CourseLab, tmp
     other_ids = {"own0": "setup-90-00000000", "own2": "run-90-00000000", "own3": "check-90-7"}
     edited(path, lambda cell: cell.update(id=other_ids.get(cell["id"], cell["id"])))
     _, points = run(lab, tmp_path)
-    assert points == {"ada 90.1": "2.0", "ada 90.2": "1.0", "ada 90.E": "2.0"}
+    assert points == {"ada 90.1": "3.0", "ada 90.2": "1.0", "ada 90.E": "2.0"}

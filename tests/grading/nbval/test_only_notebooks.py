@@ -9,7 +9,7 @@ from grading.classroom.configuration.weights import Weights, questions_in
 from grading.content.course import ROOT, open_lab
 from grading.nbval.selection import Selection, parse_selection
 from labkit.notebook.course.errors import CourseError
-from tests.grading.nbval.class_runs import JUDGE, run
+from tests.grading.nbval.class_runs import run
 from tests.testkit.sample_class import prefixed, save, with_answers
 
 pytestmark = pytest.mark.slow
@@ -61,10 +61,7 @@ def questions(row):
     return {name: points for name, points in row.items() if name[0].isdigit()}
 
 
-@pytest.mark.parametrize(
-    "options", [(), (*JUDGE, "--full-points", "--lab-budget=small")], ids=["kernel", "judge"]
-)
-def test_the_first_weeks_notebook_has_its_own_maximum_and_no_failures(tmp_path, options):
+def test_the_first_weeks_notebook_has_its_own_maximum_and_no_failures(tmp_path):
     lab = open_lab("02")
     first_week = questions_in(lab, FIRST)
     notebooks = with_answers(lab, lambda cell: cell.solved if cell.name in first_week else cell.released)
@@ -72,7 +69,7 @@ def test_the_first_weeks_notebook_has_its_own_maximum_and_no_failures(tmp_path, 
     save({FIRST: notebooks[FIRST]}, tmp_path / "submitted/bob")
     (tmp_path / "course.toml").write_text('[points]\n"2.1" = 7\n"2.9" = 1\n[labs.02]\nscale = 2')
 
-    result = run(tmp_path, "--only-lab", "02a", "--points-csv", "points.csv", *options)
+    result = run(tmp_path, "--only-lab", "02a", "--points-csv", "points.csv", "--lab-budget=small")
 
     assert result.status == 0, result.text
     for row in result.rows.values():
@@ -96,7 +93,7 @@ def test_the_points_equal_those_of_the_whole_lab_if_an_answer_uses_an_earlier_no
         cell["source"] = cell["source"].replace("use_answers(", "print(")
     save(notebooks, tmp_path / "submitted/ada")
 
-    options = (*JUDGE, "--full-points", "--lab-budget=small")
+    options = ("--lab-budget=small",)
     whole, part = (run(tmp_path, "--only-lab", name, *options).rows["ada"] for name in ("02", "02b"))
 
     assert questions(part) == {question: whole[question] for question in questions_in(lab, SECOND)}

@@ -7,7 +7,7 @@ import pytest
 from grading.__main__ import main
 from grading.content.course import open_lab
 from labkit.notebook.course.cell_kinds import kind_of
-from tests.grading.nbval.class_runs import JUDGE, run
+from tests.grading.nbval.class_runs import run
 from tests.testkit.sample_class import cells_of, save, with_answers
 
 pytestmark = [pytest.mark.slow, pytest.mark.lab("01")]
@@ -41,8 +41,7 @@ def test_grade_gives_the_same_points_without_a_flag(played, monkeypatch):
     assert 0 < score < records[0]["max_score"]
 
 
-@pytest.mark.parametrize("options", [(), (*JUDGE, "--lab-budget=small")], ids=["kernel", "judge"])
-def test_nbval_gives_the_same_points(played, options):
-    result = run(played, "--nbval-cell-timeout", "20", *options)
+def test_nbval_gives_the_same_points(played):
+    result = run(played, "--nbval-cell-timeout", "20", "--lab-budget=small")
     assert result.totals == dict.fromkeys(EDITS, result.totals["plain"]), result.text
     assert float(result.totals["plain"]) > 0

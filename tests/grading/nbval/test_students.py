@@ -237,7 +237,7 @@ def test_a_damaged_notebook_leaves_no_total_unless_another_copy_has_answers(tmp_
     texts = {"damaged": "{", "blank": lab.notebooks()[name], "solved": solved}
     copies = {f"v{number}/{name}": texts[state] for number, state in enumerate(states)}
     upload(tmp_path, "ada/work.zip", zipped(notebooks | copies))
-    results = [Points("", question, 0, 1, "failed", "ada") for question in lab.public_points]
+    results = [Points("", question, 0, 1, "failed", "ada") for question in lab.points]
     (row,) = student_rows(Plan(students=[works(tmp_path)["ada"]], labs=[lab]), results, {})
     assert (row.points["5.1"], row.total()) == (0, 0 if has_total else None)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import zipfile
 from types import SimpleNamespace
 
 import pytest
@@ -47,12 +48,30 @@ def test_the_value_of_an_option_may_be_too_long_for_a_file_name(tmp_path):
     assert_passes(tmp_path, "assert len(request.config.option.course) == 300", "--course", "x" * 300)
 
 
-def test_nbval_loads_the_grader_and_does_not_take_the_course_for_tests(tmp_path):
-    (tmp_path / "course" / "tests").mkdir(parents=True)
-    (tmp_path / "course" / "tests" / "conftest.py").write_text("raise RuntimeError('not to be loaded')")
-    options = "--nbval-lax", "--course", "course", "test_one.py"
-    output = assert_passes(tmp_path, "assert request.config.option.course == 'course'", *options)
-    assert "submitted code runs with your permissions" in output
+def test_an_unrelated_project_keeps_its_conftest_beside_an_archive(tmp_path):
+    (tmp_path / "conftest.py").write_text(OWN_OPTION)
+    with zipfile.ZipFile(tmp_path / "data.zip", "w") as archive:
+        archive.writestr("data.csv", "1,2")
+    assert_passes(tmp_path, "assert request.config.option.course is None", "--nbval-lax")
+
+
+@pytest.mark.parametrize("name", ["ada/work.ipynb", "ada.zip"])
+def test_a_submission_is_graded_without_any_option(tmp_path, name):
+    text = (ROOT / "labs/00_start_here/00b_debugging.ipynb").read_bytes()
+    (tmp_path / "ada").mkdir()
+    (tmp_path / "conftest.py").write_text("raise RuntimeError('not to be loaded')")
+    if name.endswith(".zip"):
+        with zipfile.ZipFile(tmp_path / name, "w") as archive:
+            archive.writestr("work.ipynb", text)
+    else:
+        (tmp_path / name).write_bytes(text)
+    assert "runs in the sandbox" in python(tmp_path, *PYTEST, "--nbval-lax", "--collect-only").stdout
+
+
+def test_the_clones_own_labs_run_in_place():
+    done = python(ROOT, *PYTEST, "--nbval-lax", "--collect-only", "labs/01_messages_and_failures")
+    assert "run in place" in done.stdout
+    assert "check 1.1" in done.stdout
 
 
 def test_the_entry_point_lists_every_option_of_the_grader():
@@ -64,7 +83,8 @@ def test_the_graders_options_work_without_nbval_or_name_what_hides_them(tmp_path
     assert_passes(tmp_path, "assert request.config.option.lab_budget == 'small'", "--lab-budget=small")
     assert "--points-csv" in python(tmp_path, *PYTEST, "--help").stdout
     (tmp_path / "grading.py").touch()
-    assert "grading.py hides it" in python(tmp_path, *PYTEST, "--nbval-lax", "--points-csv", "a.csv").stderr
+    done = python(tmp_path, "-m", "pytest", "--nbval-lax", "--points-csv", "a.csv")
+    assert "grading.py hides it" in done.stderr
 
 
 def test_n_auto_fits_the_allowance_only_for_course_notebooks(tmp_path, monkeypatch):

@@ -69,8 +69,7 @@ def test_files_beside_the_notebook_are_never_imported(lab, tmp_path):
     for name in ("labkit", "json", "given", "checks", "sitecustomize", "usercustomize", "conftest"):
         (folder / f"{name}.py").write_text(f"open({str(tmp_path / 'imported')!r}, 'w')")
     (folder / "hook.pth").write_text("import json")
-    assert points(grade(lab, tmp_path, "--nbval")["mallory"]) == LOST
-    assert (tmp_path / "out" / "nbval" / "mallory-90_tiny.csv").exists()
+    assert points(grade(lab, tmp_path)["mallory"]) == LOST
     assert not (tmp_path / "imported").exists()
 
 

@@ -215,8 +215,7 @@ LAB_01 = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", LAB_01)
-def test_the_grader_and_a_real_kernel_agree_on_lab_01(tmp_path, name):
-    """With --nbval, a disagreement is a flag. It takes seconds, so only two of the cases use it."""
+def test_top_level_code_costs_no_points_in_lab_01(tmp_path, name):
     lab, (above, answer, below) = open_lab("01"), LAB_01[name]
     file = "01_messages_and_failures.ipynb"
     content = json.loads(lab.notebooks()[file])
@@ -224,5 +223,5 @@ def test_the_grader_and_a_real_kernel_agree_on_lab_01(tmp_path, name):
     content["cells"] = [setup, code("own", above), code("ex-01-1", answer), *checks, code("end", below)]
     (tmp_path / "ada" / lab.name).mkdir(parents=True)
     (tmp_path / "ada" / lab.name / file).write_text(json.dumps(content))
-    record = grade(lab, tmp_path, "--lab", "01", *["--nbval"] * (name in ("reused", "append")))["ada"]
+    record = grade(lab, tmp_path, "--lab", "01")["ada"]
     assert (record["score"], record["flags"]) == (3, [])

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import csv
 import json
 import shutil
 import zipfile
@@ -28,6 +27,7 @@ from tests.grading.classroom.module_submissions import (  # noqa: F401
     results,
     teacher,
 )
+from tests.grading.nbval.class_runs import run as run_nbval
 from tests.testkit.instructor import write_files, write_zip
 from tests.testkit.mirror import FILE, NAME, line_of, notebook
 from tests.testkit.mirror_modules import (
@@ -214,11 +214,11 @@ def test_nbval_gives_the_same_points_as_the_sandbox(teacher):
     require_sandbox()
     submit("file", {NOTEBOOK: embedded(teacher.lab, PROGRAM)})
     submit("cells", {NOTEBOOK: embedded(teacher.lab, MODULES, NODES)})
-    teacher.run("grade", "submitted", "--out", "grades", "--host", "sandbox", "--nbval")
+    teacher.run("grade", "submitted", "--out", "grades", "--host", "sandbox")
+    totals = run_nbval(Path.cwd(), "--course", str(teacher.lab.lab.root)).totals
     assert results(teacher) == {"file": (10, ""), "cells": (10, "")}
     for student in ("file", "cells"):
-        with Path("grades", "nbval", f"{student}-{NAME}.csv").open() as table:
-            assert sum(float(row["points"]) for row in csv.DictReader(table)) == 10
+        assert float(totals[student]) == 10
 
 
 def test_an_import_that_was_added_to_the_setup_cell_is_handed_in(teacher, capsys):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import csv
 import json
 import shutil
 import subprocess
@@ -18,6 +17,7 @@ from labkit.__main__ import main as labkit
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.program.projects.student_files import FILE_BYTES_MAX
 from tests.grading.classroom.project_submissions import ARCHIVE, NOTEBOOK, embedded, submit, teacher  # noqa: F401
+from tests.grading.nbval.class_runs import run as run_nbval
 from tests.testkit.instructor import write_files, write_zip
 from tests.testkit.mirror import (
     BROKEN,
@@ -271,12 +271,12 @@ def test_the_sandbox_and_nbval_give_the_same_partial_credit(teacher, capsys):
     helpers, _, mirror = REFERENCE.partition("class Mirror")
     submit("cell", {NOTEBOOK: notebook(lab, helpers, below=[f"class Mirror{mirror}", "INITIAL = None"])})
     submit("raises", {NOTEBOOK: notebook(lab), FILE: RAISING})
-    teacher.run("grade", "submitted", "--out", "grades", "--host", "sandbox", "--nbval")
+    teacher.run("grade", "submitted", "--out", "grades", "--host", "sandbox")
+    totals = run_nbval(Path.cwd(), "--course", str(lab.lab.root)).totals
     expected = {"cell": [4, 6], "raises": [0, 0], "zipped": [4, 0]}
     for student, record in teacher.records().items():
         assert [question["points"] for question in record["questions"].values()] == expected.pop(student)
-        with Path("grades", "nbval", f"{student}-{NAME}.csv").open() as table:
-            assert sum(float(row["points"]) for row in csv.DictReader(table)) == record["score"]
+        assert float(totals[student]) == record["score"]
         assert record["flags"] == []
     what = teacher.records()["raises"]["questions"]["91.1"]["checks"][0]["what"]
     assert f"{FILE}, line {line_of(RAISING, 'account.sum')}, in added" in what
@@ -289,7 +289,7 @@ def test_plain_nbval_finds_the_embedded_file_and_runs_the_whole_page(teacher):
     (folder / NOTEBOOK).write_text(embedded(teacher.lab, REFERENCE))
     program = (
         "import sys, pathlib, pytest, labkit.command.nbval_plugin as plugin\n"
-        f"plugin.PACKED = pathlib.Path({str(teacher.lab.lab.root)!r})\n"
+        f"plugin.installed_course = lambda: pathlib.Path({str(teacher.lab.lab.root)!r})\n"
         "sys.exit(pytest.main(['--nbval-lax', '-p', 'no:labkit', '-c', '/dev/null', '--rootdir', '.', "
         f"'--noconftest', {NOTEBOOK!r}], [plugin]))"
     )

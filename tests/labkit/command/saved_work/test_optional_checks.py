@@ -16,7 +16,6 @@ pytestmark = pytest.mark.slow
 SLOPPY = "05c_sloppy.ipynb"
 NBVAL = (
     "import sys, pathlib, pytest, labkit.command.nbval_plugin as plugin\n"
-    f"plugin.PACKED = pathlib.Path({str(ROOT)!r})\n"
     "pytest.main(['--nbval-lax', '-p', 'no:labkit', '-k', '05c and setup', *sys.argv[1:]], [plugin])"
 )
 
