@@ -36,7 +36,7 @@ CHECKING_SHARE = 0.8
 """The share of the timeout that the checks may use. The rest is for starting, stopping and reporting."""
 
 
-def run(id: str, budget: str, base: Path, timeout: float = TIMEOUT) -> int:
+def run(id: str, base: Path, timeout: float = TIMEOUT) -> int:
     """Grade ``submission/`` in `base` for the lab `id`, and write ``results/results.json``.
 
     Return the exit status. If the grader fails, write no results.
@@ -44,12 +44,11 @@ def run(id: str, budget: str, base: Path, timeout: float = TIMEOUT) -> int:
     lab = open_lab(id)
     info = _SubmissionInfo(json.loads((base / "submission_metadata.json").read_bytes()))
     settings = _gradescope_settings(id, info, timeout)
-    record = _grade(lab, settings, budget, base, submitted_at=info.raw["created_at"])
+    record = _grade(lab, settings, base, submitted_at=info.raw["created_at"])
     if record.get("failed"):  # the grader failed, not the student's code
         return 1
 
-    # Apply the late policy and the instructor's adjustments, which need the student's real identifiers.
-    policy = Policy(settings, Directory([(STUDENT, info.submitter_identifiers)]))
+    policy = Policy(settings, Directory([(STUDENT, [])]))
     record["origin"] = record.get("origin", {}) | {"due": info.extended_due_date}
     record = policy.apply(record)
     print(summary(record))  # only the instructor sees the log
@@ -57,7 +56,7 @@ def run(id: str, budget: str, base: Path, timeout: float = TIMEOUT) -> int:
     return 0
 
 
-def _grade(lab: CourseLab, settings: Settings, budget: str, base: Path, submitted_at: str) -> Record:
+def _grade(lab: CourseLab, settings: Settings, base: Path, submitted_at: str) -> Record:
     """Copy the submitted files into the usual layout, ``STUDENT/LAB/``, and run the checks on them."""
     host = "process" if sandbox.lacking() else "sandbox"
     print(f"Not sandboxed: {sandbox.lacking()}" if sandbox.lacking() else "Sandboxed.")
@@ -70,7 +69,7 @@ def _grade(lab: CourseLab, settings: Settings, budget: str, base: Path, submitte
         uploads = [Upload(replace(file, changed=None), STUDENT, time=submitted_at) for file in files]
         collection.add(uploads)
 
-        grading = Grading(settings, out=Path(temporary, "out"), host=host, budget=budget)
+        grading = Grading(settings, out=Path(temporary, "out"), host=host, budget=settings.budget)
         worker = Worker(ROOT, grading, private=(base,))
         folder = collection.target / STUDENT / lab.name
         return worker.grade(Location(STUDENT, assignment=lab.name, lab=lab.id, folder=folder))
@@ -81,13 +80,6 @@ class _SubmissionInfo:
     """The contents of Gradescope's ``submission_metadata.json``."""
 
     raw: dict[str, Any]
-
-    @property
-    def submitter_identifiers(self) -> list[str]:
-        identifiers = []
-        for user in self.raw.get("users", ()):
-            identifiers += [str(user.get(key) or "") for key in ("name", "email", "sid")]
-        return identifiers
 
     @property
     def assignment_due_date(self) -> str:
@@ -127,5 +119,5 @@ def _gradescope_settings(lab_id: str, info: _SubmissionInfo, timeout_minutes: fl
 
 
 if __name__ == "__main__":
-    # ``RUN`` passes the lab, the budget, the base folder and the timeout.
-    sys.exit(run(sys.argv[1], sys.argv[2], Path(sys.argv[3]).resolve(), *map(float, sys.argv[4:])))
+    # ``RUN`` passes the lab, the base folder and the timeout.
+    sys.exit(run(sys.argv[1], Path(sys.argv[2]).resolve(), *map(float, sys.argv[3:])))

@@ -1,27 +1,41 @@
 """Build a Gradescope autograder for one lab, on the instructor's machine.
 
-The autograder is a zip archive with the grader, the course and two scripts. Gradescope runs ``SETUP`` once to
+The autograder is a zip archive with the grader, the lab and two scripts. Gradescope runs ``SETUP`` once to
 build its image, and ``RUN`` for each submission.
+
+Gradescope usually cannot run the sandbox, so submitted code can read the whole archive. It therefore has only
+what this lab needs, and neither the course's secret nor any student's entries.
 """
 
 from __future__ import annotations
 
+import hashlib
+import hmac
+import json
 import shutil
+import tomllib
 import zipfile
+from collections.abc import Iterator, Mapping
+from datetime import date
 from importlib import metadata
 from pathlib import Path
+from typing import Any
 
 import labkit
 from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.records.safe_output import require_replaceable
-from grading.content.course import GRADING, CourseLab, all_labs, open_lab
+from grading.content.course import GRADING, CourseLab, open_lab
 from labkit.command.update.course_files import learners_files
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.location import PACKED
+from labkit.notebook.program.answers import earlier_labs
 from labkit.notebook.program.python_versions import libraries
+from labkit.notebook.program.reference_solutions import REFERENCE_PROGRAM
 
 PACKAGES = (*libraries.PACKAGES.values(), "nbformat", "pyyaml", "tzdata")
 """The packages that a program may import, and those that only the grader needs."""
+GRADER_PACKAGES = ("classroom", "content", "lms", "untrusted")
+"""The parts of ``grading`` that the autograder imports. Others have the exam bank, or are tools."""
 SETUP = """\
 #!/usr/bin/env bash
 set -euo pipefail
@@ -48,7 +62,7 @@ RUN = """\
 #!/usr/bin/env bash
 set -euo pipefail
 cd "$(dirname "$0")/source"
-exec venv/bin/python -m grading.lms.autograder {lab} {budget} .. {timeout}
+exec venv/bin/python -m grading.lms.autograder {lab} .. {timeout}
 """
 TIMEOUT = 10
 TIMEOUT_MAX = 40
@@ -56,7 +70,7 @@ TIMEOUT_MAX = 40
 
 
 def write_autograder(
-    lab: CourseLab, settings: Settings, file: Path, folder: Path, budget: str, timeout: int = TIMEOUT
+    lab: CourseLab, settings: Settings, file: Path, folder: Path, timeout: int = TIMEOUT
 ) -> Path:
     """Write the autograder to a new folder, zip it as ``FOLDER.zip``, and return the archive's path.
 
@@ -69,11 +83,13 @@ def write_autograder(
     if not settings.is_secret:
         raise CourseError("An autograder needs the course's secret. Create it with: labkit-grader init")
 
-    _copy_course(lab.lab.root, folder)
-    (folder / "course.toml").write_bytes(file.read_bytes() if file.exists() else b"")
-    (folder / "course-secret").write_bytes(settings.secret)
+    _copy_programs(folder)
+    _copy_lab(lab, folder)
+    (folder / "course.toml").write_text(_lab_settings(lab.id, settings, file), encoding="utf-8")
+    lab_secret = hmac.new(settings.secret, f"autograder/{lab.id}".encode(), hashlib.sha256).hexdigest()
+    (folder / "course-secret").write_text(lab_secret, encoding="utf-8")
     (folder / "requirements.txt").write_text("".join(map(_requirement_line, PACKAGES)), encoding="utf-8")
-    script = RUN.format(lab=lab.id, budget=budget, timeout=timeout)
+    script = RUN.format(lab=lab.id, timeout=timeout)
     for name, text in {"setup.sh": SETUP, "run_autograder": script}.items():
         (folder / name).write_text(text, encoding="utf-8", newline="\n")
         (folder / name).chmod(0o755)
@@ -87,27 +103,71 @@ def _is_autograder(path: Path) -> bool:
         return {"run_autograder", "course-secret"}.issubset(archive.namelist())
 
 
-def _copy_course(root: Path, folder: Path) -> None:
-    """Copy labkit, the grader, and the instructor's and students' files of the course at `root`."""
+def _copy_programs(folder: Path) -> None:
+    """Copy labkit without its packed course, and the parts of the grader that grade a submission."""
     shutil.copytree(Path(labkit.__file__).parent, folder / "labkit", ignore=_names_to_skip)
-    shutil.copytree(GRADING, folder / "grading", ignore=_names_to_skip)
-    # Copy every lab, because validating course.toml needs each lab that the file mentions.
-    for lab_id in all_labs(root):
-        instructor_folder = open_lab(lab_id, root).own
-        target = folder / "grading" / instructor_folder.name
-        shutil.copytree(instructor_folder, target, ignore=shutil.ignore_patterns("__pycache__"))
-    for name, path in learners_files(root).items():
-        (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copyfile(path, folder / name)
+    for name in GRADER_PACKAGES:
+        shutil.copytree(GRADING / name, folder / "grading" / name, ignore=_names_to_skip)
+    shutil.copyfile(GRADING / "__init__.py", folder / "grading" / "__init__.py")
 
 
 def _names_to_skip(folder: str, names: list[str]) -> set[str]:
     """Select the entries of a package's folder that are not copied with it, such as the packed course."""
-    lab_folders = "[0-9][0-9]_*"  # such as 09_raft; ``_copy_course`` copies these separately
-    ignored = shutil.ignore_patterns("__pycache__", "course.toml", lab_folders, ".*")(folder, names)
+    ignored = shutil.ignore_patterns("__pycache__", ".*")(folder, names)
     if Path(folder).resolve() == PACKED.parent:
         ignored.add(PACKED.name)
     return ignored
+
+
+def _copy_lab(lab: CourseLab, folder: Path) -> None:
+    """Copy the data sets, the lab with its hidden checks, and the labs whose solutions it runs on."""
+    labs = list(_with_bases(lab))
+    wanted = ("datasets/", *(f"labs/{needed.name}/" for needed in labs))
+    files = {name: path for name, path in learners_files(lab.lab.root).items() if name.startswith(wanted)}
+    for needed in labs:
+        paths = [*needed.files("source"), *(needed.files("hidden") if needed is lab else ())]
+        project_solutions = (source.parent / REFERENCE_PROGRAM for source in needed.files("source"))
+        paths += filter(Path.is_file, project_solutions)
+        files |= {f"grading/{path.relative_to(needed.own.parent).as_posix()}": path for path in paths}
+
+    for name, path in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copyfile(path, folder / name)
+
+
+def _with_bases(lab: CourseLab) -> Iterator[CourseLab]:
+    """Yield the lab, and all labs that its given code builds on."""
+    yield lab
+    for lab_id in earlier_labs(lab.lab.given_source):
+        yield from _with_bases(open_lab(lab_id, lab.lab.root))
+
+
+def _lab_settings(lab_id: str, settings: Settings, file: Path) -> str:
+    """Return a ``course.toml`` with the settings that apply to every student in this lab."""
+    raw = tomllib.loads(file.read_text(encoding="utf-8-sig")) if file.exists() else {}
+    lab_table = {int(key): table for key, table in raw.get("labs", {}).items()}.get(int(lab_id), {})
+    weights = settings.weights(lab_id)
+    tables = {
+        "grading": _only(raw.get("grading", {}), "late", "timezone") | {"budget": settings.budget},
+        "late": raw.get("late", {}),
+        "limits": raw.get("limits", {}),
+        "course": {"optional": list(weights.optional)},
+        "points": weights.points,
+        f"labs.{lab_id}": _only(lab_table, "due", "scale"),
+    }
+    lines = []
+    for name, table in tables.items():
+        lines += [f"[{name}]", *(f'"{key}" = {_toml(value)}' for key, value in table.items()), ""]
+    return "\n".join(lines)
+
+
+def _only(table: Mapping[str, Any], *keys: str) -> dict[str, Any]:
+    return {key: table[key] for key in keys if key in table}
+
+
+def _toml(value: object) -> str:
+    """Format a date, a number, a string or a list of strings. JSON's notation for the last three is valid."""
+    return value.isoformat() if isinstance(value, date) else json.dumps(value, ensure_ascii=False)
 
 
 def _requirement_line(package: str) -> str:

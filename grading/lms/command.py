@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import argparse
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 
 from grading.classroom.configuration.settings import read_settings, settings_file
@@ -51,7 +52,7 @@ def add_to(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> Non
     add("--lab", required=True)
     add("--to", type=Path, required=True, metavar="DIR", help="a new folder; DIR.zip is the file to upload")
     add("--settings", type=Path, metavar="FILE", help="the course.toml to use")
-    add("--budget", choices=tuple(BUDGETS), default="hidden", help="how many runs each check makes")
+    add("--budget", choices=tuple(BUDGETS), help="how many runs each check makes; overrides course.toml")
     add("--timeout", type=int, default=TIMEOUT, metavar="MINUTES", help=f"Gradescope's timeout ({TIMEOUT})")
     parser.set_defaults(run=_export_autograder)
 
@@ -197,7 +198,8 @@ def _export_autograder(args: argparse.Namespace) -> int:
         raise CourseError(NO_POINTS.format(lab.id))
 
     settings_path = args.settings or settings_file(args.root)
-    archive = write_autograder(lab, settings, settings_path, args.to, args.budget, args.timeout)
+    settings = replace(settings, budget=args.budget or settings.budget)
+    archive = write_autograder(lab, settings, settings_path, args.to, args.timeout)
 
     print(f"Upload {archive.name}, and set the autograder points to {points:g}.")
     print(
@@ -211,5 +213,6 @@ def _export_autograder(args: argparse.Namespace) -> int:
     print("It uses the newest Python in Gradescope's image, which may be 3.11. See setup.sh to change that.")
     if settings.late_policy.slip_days:
         print("Warning: the autograder sees only one lab, so it applies no slip days.")
-    print("It contains the solutions and the secret, and Gradescope usually cannot sandbox submissions.")
+    print("It has no extensions or adjustments from course.toml. Grant those in Gradescope.")
+    print("It contains this lab's solutions, and Gradescope usually cannot sandbox submissions.")
     return 0

@@ -163,6 +163,10 @@ def test_the_autograder_grades_a_late_submission_as_gradescope_runs_it(instructo
     base = tmp_path / "autograder"
     with zipfile.ZipFile("upload.zip") as archive:
         archive.extractall(base / "source")
+    shipped = {path.name for path in (base / "source/grading").rglob("*")}
+    assert "hidden.py" in shipped
+    assert shipped.isdisjoint({"questions", "exams", "wrong.py", "right.py"})
+    assert "hush" not in (base / "source/course-secret").read_text()
     required = (base / "source/requirements.txt").read_text().split()
     assert {f"{name}<={metadata.version(name)}" for name in ("pytest", *PACKAGES.values())} <= set(required)
     about = {"created_at": "2027-02-02T14:22:32.365935-07:00", "users": [{"name": "Ann Lee"}]}

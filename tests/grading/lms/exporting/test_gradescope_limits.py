@@ -84,7 +84,7 @@ def run(instructor, monkeypatch):
             "submission_metadata.json": json.dumps(about),
             "submission/a.ipynb": instructor.notebook(**answers),
         }
-        assert autograder.run("90", "small", Path(write_files("base", files)).resolve(), timeout) == 0
+        assert autograder.run("90", Path(write_files("base", files)).resolve(), timeout) == 0
         return json.loads(Path("base/results/results.json").read_text())
 
     return run
