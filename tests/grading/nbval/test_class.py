@@ -303,7 +303,7 @@ def test_reweighted_points_keep_the_proportions_of_partial_credit(tmp_path):
     lab = open_lab("01")
     wrong = prefixed(lab.exercises["1.3"].solved, "if request.f == 'append': return None")
     notebooks = with_answers(lab, lambda cell: wrong if cell.name == "1.3" else cell.released)
-    save(notebooks, tmp_path / "submitted" / "ada")
+    save(notebooks, tmp_path / "submitted" / "ada" / lab.name)
     (tmp_path / "course.toml").write_text("[points]\n1.3 = 21")
     result = run(tmp_path, "--lab-budget", "small", "-k", "check")
     (submission,) = find_submissions(tmp_path / "submitted", [lab])
