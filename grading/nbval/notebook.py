@@ -80,6 +80,8 @@ class LabNotebook(CourseNotebook):
             problem = f"{self.path.name} cannot be run in the kernel: {error}"
             yield Unreadable.from_parent(self, name="the notebook", problem=problem)
             return
+        if self.compare_outputs:  # ``--nbval`` asks for every saved output to be compared
+            needed = {cell for cell in [*self.first, *self.cells] if kind_of(cell.id) != "check"}
         yield from (item for item in items if isinstance(item, LabCell) and item.content in needed)
 
     def saved_file(self) -> Path:
