@@ -2,7 +2,7 @@
 
 This command replaces ``jupyterhub-singleuser`` in ``c.Spawner.cmd``, so it runs as the student (docs/hub.md).
 A *dedicated* hub serves only this course, so its servers get the root and the settings of ``labkit lab``. Any
-other hub keeps its own, and only gains the server extension in ``shared_hub.py``.
+other hub keeps its own, and only gains `HUB_SETTINGS` and the server extension in ``shared_hub.py``.
 """
 
 from __future__ import annotations
@@ -32,6 +32,9 @@ from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import has_record
 from labkit.notebook.course.location import COURSE
 
+HUB_SETTINGS = Path(__file__).with_name("hub_settings")
+"""A Jupyter config directory for every hub. It turns off JupyterLab's debugger, for which a kernel would open
+a TCP port that any user of the machine can connect to."""
 SHARED_HUB_SETTINGS = Path(__file__).with_name("shared_hub_settings")
 """A Jupyter config directory that only enables the course's server extensions."""
 COURSE_URL = "/labkit"
@@ -85,7 +88,8 @@ def _serve(settings: Path, arguments: list[str]) -> None:
     from jupyter_core.paths import SYSTEM_CONFIG_PATH
     from jupyterhub.singleuser import main as serve
 
-    SYSTEM_CONFIG_PATH.append(str(settings))  # last on the path, so that the user's settings override ours
+    # Last on the path, so that the user's settings override ours.
+    SYSTEM_CONFIG_PATH.extend([str(HUB_SETTINGS), str(settings)])
     serve(arguments)
 
 

@@ -69,6 +69,7 @@ def test_the_package_contains_the_jupyter_settings_of_labkit_lab(package: dict[s
     settings = {path.relative_to(ROOT).as_posix() for path in SETTINGS.rglob("*.json")}
     assert len(settings) == 3
     assert settings <= package.keys()
+    assert "labkit/command/hub_settings/labconfig/page_config.json" in package
 
 
 @pytest.mark.slow
