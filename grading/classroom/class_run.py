@@ -30,10 +30,10 @@ from grading.classroom.ray_workers import on_ray
 from grading.classroom.reading import fingerprints
 from grading.classroom.reading.submissions import Location, missing_submission
 from grading.classroom.reading.unread_files import other_files
+from grading.classroom.records.page_files import delete_pages
 from grading.classroom.records.record import (
     Record,
     checks_were_run,
-    has_manual_points,
     is_waived,
     lab_of,
     without_policy,
@@ -145,7 +145,7 @@ class ClassRun:
                 )
 
     def forget(self, student: str) -> None:
-        """Remove a student's rows from the tables. The store keeps the earlier records."""
+        """Remove a student's rows from the tables, and their pages. The store keeps the earlier records."""
         if self._locations_of([student]):
             raise CourseError(f"{student} still has a folder of submissions. Remove it, then use --forget.")
         for key in self.store.keys_of(student):
@@ -153,6 +153,7 @@ class ClassRun:
             record.update({"questions": {}, "score": 0.0, "max_score": 0.0, "inputs": "", "origin": {}})
             record.pop("weights", None)
             self.store.add(record | {"code": [], "flags": ["removed with --forget"]})
+        delete_pages(self._worker.grading.out, student)
 
     def write_tables(self) -> None:
         """Apply the policy to each submission's latest record, and write the grade tables."""
@@ -308,10 +309,11 @@ class Rescorer:
         if not self._has_row(rescaled):
             return None
 
+        # A row without a submission has no name or ID ("origin") to match to a roster, so use another lab's.
+        is_anonymous = not checks_were_run(rescaled) and not rescaled.get("origin")
+        if is_anonymous and (identity := self._identity(rescaled["student"])):
+            rescaled = rescaled | {"origin": identity}
         record = self.apply_policy_and_marks(rescaled, stored)
-        # A grade without a submission has no name or ID ("origin") for the export, so use another lab's.
-        if self._is_graded_only_by_hand(record) and not record.get("origin"):
-            record["origin"] = self._identity(record["student"])
         location = self.locations.get(key)
         self.staleness.mark(record, stored, is_present=bool(location and not location.problem))
 
@@ -352,7 +354,3 @@ class Rescorer:
             if origin := self.store.read(key).get("origin"):
                 return {name: value for name, value in origin.items() if name in PERSONAL}
         return {}
-
-    def _is_graded_only_by_hand(self, record: Record) -> bool:
-        is_by_hand = has_manual_points(record) or self.marks.is_marked(lab_of(record), record["student"])
-        return is_by_hand and not checks_were_run(record)

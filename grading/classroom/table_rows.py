@@ -16,6 +16,7 @@ from grading.classroom.records.record import (
     checks_of,
     earned_score,
     final_score,
+    has_grade,
     lab_of,
     question_points,
 )
@@ -93,7 +94,7 @@ def summary_row(record: Record) -> dict[str, Any]:
         "student_id": record["student"],
         "name": record.get("origin", {}).get("name", ""),
         "assignment": record["assignment"],
-        "score": final_score(record),
+        "score": final_score(record) if has_grade(record) else "",
         "max_score": record["max_score"],
         "flags": "; ".join(record["flags"]),
         "days_late": record.get("days_late") or "",

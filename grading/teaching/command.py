@@ -20,6 +20,7 @@ from grading.classroom.configuration.settings import (
 )
 from grading.classroom.configuration.settings_labs import Item
 from grading.classroom.last_run import RunDetails
+from grading.classroom.records.page_files import FEEDBACK, OVERVIEW, OVERVIEW_PAGES
 from grading.classroom.records.record import Record, lab_of
 from grading.classroom.records.record_text import printable
 from grading.classroom.records.safe_output import replacing
@@ -70,7 +71,6 @@ def add_to(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> Non
     """Add this module's commands to a parser's subcommands."""
     parser = commands.add_parser("init", help="create course.toml and the course's secret")
     parser.add_argument("--settings", type=Path, metavar="FILE", help="the course.toml to use or create")
-    parser.add_argument("--new-secret", action="store_true", help="do not copy the secret of the clone")
     parser.set_defaults(run=_init)
 
     parser = commands.add_parser("handout", help="create or update the folder that students get")
@@ -140,7 +140,7 @@ def _init(arguments: argparse.Namespace) -> int:
     if arguments.settings:
         lines = initialise(arguments.root, arguments.settings)
     else:
-        lines = initialise_here(arguments.root, new_secret=arguments.new_secret)
+        lines = initialise_here(arguments.root)
     for line in lines:
         print(line)
     return 0
@@ -228,7 +228,7 @@ def _feedback(arguments: argparse.Namespace) -> int:
         students = {one_student(students_of(records), text) for text in arguments.student}
         records = [record for record in records if record["student"] in students]
 
-    folder = arguments.grades / "feedback"
+    folder = arguments.grades / FEEDBACK
     details = RunDetails.read(arguments.grades)
     pages = feedback.write_pages(records, folder, names, details.title)
     print(f"Wrote {counted(len(pages), 'page')} to {folder}")
@@ -260,12 +260,12 @@ def _overview(arguments: argparse.Namespace) -> int:
     names = feedback.display_names(records, roster)
     # Write the linked pages to their own folder, so that they do not overwrite the pages in feedback/ that
     # the instructor is about to send to students.
-    linked = feedback.write_pages(records, arguments.grades / overview.PAGES, names, details.title)
+    linked = feedback.write_pages(records, arguments.grades / OVERVIEW_PAGES, names, details.title)
 
     warnings = list(details.warnings)
     warnings += [f"Mark left out: {message}" for _, message in details.unused_marks]
     page = overview.page(records, roster, warnings, linked, details.title)
-    path = arguments.grades / "overview.html"
+    path = arguments.grades / OVERVIEW
     with replacing(path) as file:
         file.write(page)
     print(f"Wrote {path}")

@@ -18,7 +18,7 @@ from typing import Any
 
 from grading.classroom.adjusting.policy_flags import submitted_at
 from grading.classroom.records.explanation import for_student
-from grading.classroom.records.record import CheckResult, Record, final_score, question_points
+from grading.classroom.records.record import CheckResult, Record, final_score, has_grade, question_points
 from grading.classroom.records.record_text import label, lateness_text
 from grading.classroom.records.safe_output import replacing, require_replaceable
 from grading.classroom.records.stored_counterexamples import counterexample_of
@@ -104,7 +104,7 @@ def page(records: Sequence[Record], name: str = "", title: str = "") -> str:
     labs = [_lab_section(for_student(record)) for record in records]
     style = "".join(map(stylesheet, ("base", "report", "replicas")))
     name = name or _submitter_name(records[0])
-    return render("feedback.html", name=name, labs=labs, report_style=style, course=title)
+    return render("feedback.html", name=name, labs=labs, report_style=style, course=title, headline=headline)
 
 
 def display_names(records: Sequence[Record], roster: Roster | None) -> dict[str, str]:
@@ -148,7 +148,7 @@ def _lab_section(record: Record) -> dict[str, Any]:
     return {
         "record": record,
         "title": lab_title(record["assignment"]),
-        "score": final_score(record),
+        "score": final_score(record) if has_grade(record) else None,
         "submitted": _time_text(submitted),
         "due": _time_text(due),
         "lateness": lateness_text(record),
@@ -165,9 +165,7 @@ def _question(question_id: str, record: Record) -> Question:
     graded = record["questions"].get(question_id)
     override = record.get("overrides", {}).get(question_id, {})
     checks = graded["checks"] if graded else []
-    failed = [check for check in checks if check["status"] not in ("passed", "unwritten", "waits")]
-    # Definite failures come before inconclusive results. Within each group, a lower rank is more specific.
-    failed.sort(key=lambda check: (check["status"] != "failed", check.get("rank", 0)))
+    failed = failed_checks(checks)
 
     checks_result = _result_text(checks, failed)
     if "points" not in override:
@@ -188,6 +186,18 @@ def _question(question_id: str, record: Record) -> Question:
         comment=override.get("comment", ""),
         passed=f"{passed_count} of {counted(len(checks), 'check')} passed",
     )
+
+
+def failed_checks(checks: Sequence[CheckResult]) -> list[CheckResult]:
+    """Return the checks that ran and did not pass, in the order of the feedback."""
+    failed = [check for check in checks if check["status"] not in ("passed", "unwritten", "waits")]
+    # Definite failures come before inconclusive results. Within each group, a lower rank is more specific.
+    return sorted(failed, key=lambda check: (check["status"] != "failed", check.get("rank", 0)))
+
+
+def headline(check: CheckResult) -> str:
+    """Return the problem that stopped a check, or else the property that it found violated."""
+    return check.get("problem") or check.get("rule", check["title"])
 
 
 def _result_text(checks: Sequence[CheckResult], failed: Sequence[CheckResult]) -> str:

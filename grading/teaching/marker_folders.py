@@ -131,7 +131,21 @@ class Block(NamedTuple):
     content: Content
     rows: list[list[Content]]
     prompt: str = ""
-    """The lab's text that the following blocks answer."""
+    """The lab's text that the following blocks answer, as escaped HTML."""
+
+
+class _WithoutLinks(mistune.HTMLRenderer):
+    """Render only the text of links and images, because their targets are not in a marker's folder."""
+
+    def link(self, text: str, url: str, title: str | None = None) -> str:
+        return text
+
+    def image(self, text: str, url: str, title: str | None = None) -> str:
+        return text
+
+
+def _prompt_html(prompt: str) -> str:
+    return str(mistune.create_markdown(renderer=_WithoutLinks(escape=True), plugins=["table"])(prompt))
 
 
 def blocks_of(record: Record) -> Iterator[Block]:
@@ -144,7 +158,7 @@ def blocks_of(record: Record) -> Iterator[Block]:
     prompts = dict(enumerate(record.get("prompts", ())))
     for cell_number, text in enumerate(record.get("prose", ())):
         if prompt := prompts.get(cell_number):
-            yield Block(content=[], rows=[], prompt=prompt)
+            yield Block(content=[], rows=[], prompt=_prompt_html(prompt))
         figures = [figure for figure in record.get("figures", ()) if figure["cell"] == cell_number]
         start = 0
         for match in _tables(text):

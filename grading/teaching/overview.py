@@ -1,17 +1,22 @@
-"""Render the class overview: a student table, score distributions and the most frequently failed checks."""
+"""Render the class overview: a student table, score distributions and the most common failures."""
 
 from __future__ import annotations
 
 import os
+from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from typing import Any, TypedDict
+from typing import Any, NamedTuple, TypedDict
 from urllib.parse import quote
 
 import pandas as pd
 
+from grading.classroom.people.person import KINDS
+from grading.classroom.records.explanation import for_student
+from grading.classroom.records.page_files import OVERVIEW_PAGES
 from grading.classroom.records.record import (
     Record,
     checks_of,
+    checks_were_run,
     final_score,
     has_grade,
     has_manual_points,
@@ -20,15 +25,14 @@ from grading.classroom.records.record import (
 from grading.classroom.records.record_text import lateness_text
 from grading.lms.exporting.gradebook_rows import match_class
 from grading.lms.rosters.roster import Roster
-from grading.teaching.feedback import display_names, lab_title
+from grading.teaching.feedback import display_names, failed_checks, headline, lab_title
 from grading.teaching.pages import data_url, render
 from labkit.figures import vega
 from labkit.figures.theme import NODE_COLOURS
 
-PAGES = "overview_pages"
-"""The folder, next to overview.html, that holds the feedback pages linked from the overview."""
-CHECKS_SHOWN = 10
+FAILURES_SHOWN = 10
 BINS = 10
+NO_SUBMISSION = "no submission"
 NOT_ATTEMPTED = ("unwritten", "waits")
 """The statuses of a check whose exercise has no answer, or needs another exercise that has none."""
 
@@ -52,19 +56,25 @@ class _OverviewRow(TypedDict):
     flags: Sequence[str]
 
 
+class _NotStarted(NamedTuple):
+    name: str
+    id: str  # "" unless another student has the same name
+    reason: str
+
+
 class _OverviewSection(TypedDict):
     """What the template ``overview.html`` shows for one lab."""
 
     id: str
     title: str
-    started: int  # the number of students who have started; the next three describe only them
-    late: int
+    started: int  # the number of students who have started; the median and mean describe only them
     median: float | None
     mean: float | None
+    late: int  # the number of late submissions, started or not
     maximum: float  # the points that the lab is worth
     marked_items: Mapping[str, object]  # by name
     charts: list[_ChartImage]
-    not_started: list[tuple[str, str]]  # (name, reason)
+    not_started: list[_NotStarted]
     flagged: int  # the number of submissions with flags
     students: list[_OverviewRow]
 
@@ -126,7 +136,7 @@ def _lab_section(
     scores = scores_frame(records).query("started")
     charts = []
     if len(scores):
-        charts = [_score_histogram(scores), *_most_failed_charts(checks_frame(records))]
+        charts = [_score_histogram(scores), *_failure_charts(records)]
 
     students = [_student_row(record, names[record["student"]], linked) for record in records]
     students.sort(key=lambda row: (not row["flags"], row["name"].casefold()))  # flagged students first
@@ -134,7 +144,7 @@ def _lab_section(
         "id": _lab_id(assignment),
         "title": lab_title(assignment),
         "started": len(scores),
-        "late": int((scores.days_late > 0).sum()),
+        "late": sum(bool(record.get("days_late")) for record in records),
         "median": float(scores.score.median()) if len(scores) else None,
         "mean": float(scores.score.mean()) if len(scores) else None,
         "maximum": records[0]["max_score"],
@@ -161,7 +171,7 @@ def _student_row(record: Record, name: str, linked: Collection[str]) -> _Overvie
     link = ""
     if record["student"] in linked:
         quoted_name = quote(os.fsencode(record["student"]))
-        link = f"{PAGES}/{quoted_name}.html"
+        link = f"{OVERVIEW_PAGES}/{quoted_name}.html"
 
     return {
         "name": name,
@@ -182,26 +192,41 @@ def _has_started(record: Record) -> bool:
 
 def _not_started(
     records: Sequence[Record], roster: Roster | None, names: Mapping[str, str]
-) -> Iterator[tuple[str, str]]:
-    """Yield (name, reason) for each student who has not started a lab."""
-    for record in records:
-        has_grader_failed = record.get("failed")
-        if not _has_started(record) and not has_grader_failed:
-            reason = "no exercise written" if record["questions"] else "no readable notebook"
-            yield names[record["student"]], reason
-    for name in _without_submission(records, roster, names):
-        yield name, "no submission"
+) -> Iterator[_NotStarted]:
+    """Yield each student who has not started a lab."""
+    students = [
+        (names[record["student"]], record["student"], _reason_not_started(record))
+        for record in records
+        if not _has_started(record) and not record.get("failed")
+    ]
+    students += [(name, id_, NO_SUBMISSION) for name, id_ in _without_record(records, roster, names)]
+
+    students_by_name = Counter(names.values())
+    for name, id_, reason in students:
+        has_namesakes = students_by_name[name] > 1 or (roster is not None and roster.has_namesakes(name))
+        yield _NotStarted(name, id_ if has_namesakes else "", reason)
 
 
-def _without_submission(
+def _reason_not_started(record: Record) -> str:
+    if checks_were_run(record):
+        return "no exercise written"
+    is_missing = any(flag.startswith("nothing handed in") for flag in record["flags"])
+    return NO_SUBMISSION if is_missing else "no readable notebook"
+
+
+def _without_record(
     records: Sequence[Record], roster: Roster | None, names: Mapping[str, str]
-) -> list[str]:
-    """Return the names of the students who have no record: those on the roster, or else those in `names`."""
+) -> list[tuple[str, str]]:
+    """Return (name, ID) of the students who have no record: those on the roster, or else those in `names`."""
     if roster:
         matched_rows = {index for match in match_class(records, roster).values() for index in match.rows}
-        return [roster.name(row) for index, row in enumerate(roster.rows) if index not in matched_rows]
+        return [
+            (roster.name(row), ", ".join(dict.fromkeys(roster.person(row).texts(*KINDS))))
+            for index, row in enumerate(roster.rows)
+            if index not in matched_rows
+        ]
     submitted = {record["student"] for record in records}
-    return [name for student, name in names.items() if student not in submitted]
+    return [(name, student) for student, name in names.items() if student not in submitted]
 
 
 def _score_histogram(scores: pd.DataFrame) -> _ChartImage:
@@ -226,18 +251,21 @@ def _score_histogram(scores: pd.DataFrame) -> _ChartImage:
     return _image(chart, f"Students by score: {', '.join(bars)}.")
 
 
-def _most_failed_charts(checks: pd.DataFrame) -> list[_ChartImage]:
-    """Chart only the most-failed check per question, because one mistake often fails several checks."""
-    failed = checks[checks.status != "passed"].groupby(["question", "check"]).student.nunique()
-    if failed.empty:
+def _failure_charts(records: Sequence[Record]) -> list[_ChartImage]:
+    """Chart the failures that the feedback shows first, because one mistake often fails several checks."""
+    students_by_failure: Counter[str] = Counter()
+    for record in records:
+        for question_id, question in for_student(record)["questions"].items():
+            if failed := failed_checks(question["checks"]):
+                prefix = "" if failed[0]["status"] == "failed" else "no verdict on: "
+                students_by_failure[f"{question_id} {prefix}{headline(failed[0])}"] += 1
+    if not students_by_failure:
         return []
-    frame = failed.rename("students").reset_index().sort_values("students", ascending=False, kind="stable")
-    frame = frame.drop_duplicates("question").head(CHECKS_SHOWN)
-    frame = frame.assign(label=frame.question + " " + frame.check)
+    frame = pd.DataFrame(students_by_failure.most_common(FAILURES_SHOWN), columns=["label", "students"])
 
     altair = vega.enable()
-    title = "Checks that the most students fail"
-    heading = altair.Title(title, subtitle="One check per question; unwritten answers are not counted")
+    title = "Most common failures"
+    heading = altair.Title(title, subtitle="The first failure of each question in each student's feedback")
     # Leave extra room for the labels: the browser's font may be wider than the one used to lay out the SVG.
     padding = {"left": 80, "top": 5, "right": 5, "bottom": 5}
     chart = altair.Chart(frame, title=heading, width=260, padding=padding).mark_bar(color=NODE_COLOURS[0])

@@ -15,6 +15,7 @@ with Li Wei and Wei Li, is only a *guess*: it is applied, but the instructor is 
 from __future__ import annotations
 
 import difflib
+import re
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from datetime import datetime
@@ -152,9 +153,20 @@ class Entries:
 
 
 def _resembles(text: str, names: list[str]) -> bool:
-    """Return True if `text` closely resembles one of the names. Email domains are ignored."""
-    known = sorted(keys(name.partition("@")[0] for name in names))
-    spellings = sorted(keys([text.partition("@")[0]]))
+    """Return True if `text` closely resembles one of the names. Email domains are ignored.
+
+    Numbered names, such as u101 and u108, are alike throughout a class, so their numbers must agree.
+    """
+    text = text.partition("@")[0]
+    local_names = (name.partition("@")[0] for name in names)
+    known = sorted(keys(name for name in local_names if _numbers_agree(text, name)))
+    spellings = sorted(keys([text]))
     return any(
         difflib.get_close_matches(spelling, known, n=1, cutoff=SIMILARITY_MIN) for spelling in spellings
     )
+
+
+def _numbers_agree(one: str, other: str) -> bool:
+    """Whether one of the texts has every number that the other has, ignoring leading zeros."""
+    first, second = ({number.lstrip("0") for number in re.findall(r"\d+", text)} for text in (one, other))
+    return first <= second or second <= first

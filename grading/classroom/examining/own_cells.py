@@ -29,9 +29,13 @@ def own_code(submission: Submission, lab: CourseLab) -> Iterator[CodeCell]:
     for cell in _edited(submission.cells, lab):
         if cell.cell_type == "code" and cell.source.strip():
             exercises = sorted(answered_in(cell.source))
-            if not exercises and kind_of(cell.id) == "ex":  # an exercise cell without its @exercise line
+            is_exercise_cell = kind_of(cell.id) == "ex"
+            if is_exercise_cell and not exercises:  # it has no @exercise line
                 exercises = [str(exercise_of(cell.id))]
-            yield {"exercises": exercises, "source": cell.source}
+            code: CodeCell = {"exercises": exercises, "source": cell.source}
+            if is_exercise_cell and lab.project:  # all milestones share this cell
+                code["title"] = "Program"
+            yield code
 
 
 def own_prose(submission: Submission, lab: CourseLab) -> Iterator[Cell]:

@@ -60,7 +60,7 @@ class CodeCell(TypedDict):
     exercises: list[str]
     source: str
     title: NotRequired[str]
-    """The file name, if `source` is a project's program file rather than a cell."""
+    """For a project's program, the name of its file, or "Program" if it is in a cell."""
 
 
 class Override(TypedDict, total=False):
