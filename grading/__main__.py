@@ -11,6 +11,7 @@ import errno
 import re
 import sys
 from collections.abc import Sequence
+from contextlib import nullcontext
 from importlib import import_module
 from pathlib import Path
 
@@ -38,6 +39,7 @@ from grading.authoring.revisions import declarations
 from grading.authoring.soak import soak_and_print
 from grading.authoring.validation import require_valid_sources
 from grading.classroom.configuration.settings import configured_roster, settings_above
+from grading.classroom.records.safe_output import private_output
 from grading.classroom.reference_grade import verify_reference
 from grading.content.course import FIRST_OWN_LAB, ROOT, CourseLab, all_labs, open_lab
 from grading.content.installation import require_matching_kit
@@ -63,6 +65,8 @@ COMMAND_MODULES = (
     "grading.exams.command",
 )
 """The modules that define further commands. They are imported in this order, until the command is found."""
+PUBLIC_COMMANDS = frozenset({"build", "new", "project", "variant", "handout", "release", "hub", "sample"})
+"""The commands that write the course or a synthetic class. The output of every other command is private."""
 LAB_SEEDS = 200
 """The default number of seeds for ``soak``, in a lab that is not a project."""
 HOST_HELP = "run answers in a sandbox, in separate processes (the default), or locally in this process"
@@ -80,7 +84,8 @@ def _execute(args: argparse.Namespace) -> int:
         require_matching_kit()
         _apply_class_settings(args)
         _apply_default_roster(args)
-        return int(args.run(args))
+        with nullcontext() if args.command_name in PUBLIC_COMMANDS else private_output():
+            return int(args.run(args))
     except (AnswersError, CourseError, HostFailed, SourceError, WorkerLost) as error:
         print(error, file=sys.stderr)
         return 2
@@ -294,7 +299,7 @@ def _parser(argv: Sequence[str] = ()) -> argparse.ArgumentParser:
     parser.add_argument("--version", action="version", version=usage.version())
     parser.add_argument("--root", type=Path, default=ROOT, help="the folder that contains labs/ and grading/")
     commands = parser.add_subparsers(
-        prog=parser.prog, required=True, metavar="COMMAND", help=argparse.SUPPRESS
+        prog=parser.prog, dest="command_name", required=True, metavar="COMMAND", help=argparse.SUPPRESS
     )
     _add_build_commands(commands)
     _add_test_commands(commands)

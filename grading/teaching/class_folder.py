@@ -19,6 +19,7 @@ from pathlib import Path
 
 from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.configuration.settings import named_secret, read_settings, settings_file
+from grading.classroom.records.store import STORE
 from grading.content.course import GRADING, sources_of
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.location import PACKED
@@ -27,12 +28,12 @@ SECRET_LINE = re.compile(r"(?m)^([ \t]*(?:grading\.)?secret[ \t]*=).*$")
 """Matches a line such as ``secret = "../old-secret"``, and captures it up to the equals sign."""
 
 
-def initialise_here(root: Path, *, new_secret: bool = False) -> Iterator[str]:
+def initialise_here(root: Path) -> Iterator[str]:
     """Make the current folder a class folder, and yield status messages.
 
     The instructor may already have graded here with the clone's settings and secret, which apply wherever
-    there is no ``course.toml``. The folder therefore starts with copies of them, so that the due dates and
-    seeds stay the same. With `new_secret`, it gets a random secret instead of the copy.
+    there is no ``course.toml``. The folder therefore starts with a copy of the settings. It gets a copy of
+    the secret only if it has grades, whose seeds must stay the same. A new class gets its own secret.
     """
     class_toml = Path("course.toml")
     clone_toml = sources_of(root) / "course.toml"
@@ -46,12 +47,10 @@ def initialise_here(root: Path, *, new_secret: bool = False) -> Iterator[str]:
         active_toml = settings_file(root)  # ./course.toml if it exists, or else `clone_toml`
         yield from initialise(root, active_toml)
     else:
-        yield from _initialise_from_clone(root, class_toml, clone_toml, new_secret=new_secret)
+        yield from _initialise_from_clone(root, class_toml, clone_toml)
 
 
-def _initialise_from_clone(
-    root: Path, class_toml: Path, clone_toml: Path, *, new_secret: bool
-) -> Iterator[str]:
+def _initialise_from_clone(root: Path, class_toml: Path, clone_toml: Path) -> Iterator[str]:
     """Like ``initialise``, but start from the clone's settings and secret instead of the defaults."""
     clone_settings = read_settings(root, file=clone_toml)
     if not class_toml.exists():
@@ -64,9 +63,18 @@ def _initialise_from_clone(
                 "Check that they still fit."
             )
 
-    clone_has_secret = clone_settings.is_secret
-    secret_to_copy = clone_settings.secret_file if clone_has_secret and not new_secret else None
+    secret_to_copy = clone_settings.secret_file if clone_settings.is_secret and _has_grades() else None
     yield from initialise(root, class_toml, secret_to_copy)
+
+
+def _has_grades() -> bool:
+    """Whether there are grades in or below the current folder, other than in another class's folder."""
+    for folder, subfolders, files in os.walk(os.curdir):
+        if folder != os.curdir and "course.toml" in files:
+            subfolders.clear()
+        elif STORE in files:
+            return True
+    return False
 
 
 def initialise(root: Path, file: Path, secret_to_copy: Path | None = None) -> Iterator[str]:
@@ -96,10 +104,7 @@ def _create_secret(root: Path, file: Path, secret_to_copy: Path | None) -> list[
     _write_secret(path, secret_to_copy)
     messages = [f"Created {path}. Do not share it with students, and keep it until all grades are final."]
     if secret_to_copy:
-        messages.append(
-            f"It is a copy of {secret_to_copy}, so a class that was graded with that secret keeps its seeds. "
-            f"If this is a new class, delete {path} and run: labkit-grader init --new-secret"
-        )
+        messages.append(f"It is a copy of {secret_to_copy}, so the grades in this folder keep their seeds.")
     return messages
 
 

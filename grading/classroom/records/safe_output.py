@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import csv
+import os
 import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
@@ -25,6 +26,17 @@ def replacing(path: Path) -> Iterator[IO[str]]:
             yield file
     except OSError as error:
         raise CourseError(f"{path} cannot be written: {error.strerror}") from error
+
+
+@contextmanager
+def private_output() -> Iterator[None]:
+    """Deny other users access to new files. The group keeps what the umask allows, so staff can share."""
+    previous = os.umask(0o077)
+    os.umask(previous | 0o007)
+    try:
+        yield
+    finally:
+        os.umask(previous)
 
 
 def require_replaceable(path: Path, is_earlier_output: Callable[[Path], bool]) -> None:

@@ -13,6 +13,7 @@ one of those, its solutions must be included.
 
 from __future__ import annotations
 
+import json
 import shlex
 import tomllib
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -22,7 +23,6 @@ from pathlib import Path
 from grading.classroom.configuration.adaptation import Adaptation, short_name
 from grading.classroom.configuration.hint_policy import HintPolicy
 from grading.classroom.configuration.weights import questions_in
-from grading.classroom.reading.notebooks import notebook_files
 from grading.classroom.reading.submitted_notebook import read
 from grading.content.confidential import ADVICE, secrets_in_file, secrets_in_sources, tracked_files
 from grading.content.course import CourseLab
@@ -94,11 +94,11 @@ def hand_out(
         yield f"Left out {name}: {reason}.".encode(errors="replace").decode()  # names may be invalid UTF-8
 
     _require_no_secrets(folder, chosen_labs, files)
+    _require_no_answers(folder, chosen_labs)
     _require_current_imports(folder, chosen_labs, files)
     plan = HandoutPlan(chosen_labs, solved, files, hints, adaptation)
     yield from write_handout(root, folder, plan, replace=replace)
     yield from handout_settings.summary_lines(chosen_labs, adaptation, scales)
-    yield from _warnings_about_answers(chosen_labs, folder)
     yield from _warnings_about_strays(strays, folder)
     yield from _warnings_about_added_files(files, folder)
     yield _summary(plan, folder)
@@ -119,17 +119,37 @@ def _is_unused(folder: Path) -> bool:
     return names <= {".labkit", "labs"} and not lab_folders(folder)
 
 
-def _warnings_about_answers(labs: Mapping[str, CourseLab], folder: Path) -> Iterator[str]:
-    """Yield a warning for each handout notebook that contains answers.
+def _require_no_answers(folder: Path, labs: Mapping[str, CourseLab]) -> None:
+    """Raise HandoutConflict if somebody has solved an exercise inside the handout.
 
-    An update preserves edits, so answers that the instructor typed into the handout would reach the students.
+    An update preserves edits and saved answers, so they would reach the students.
     """
-    for lab in labs.values():
-        for path in notebook_files(folder / "labs" / lab.name):
-            with suppress(ValueError):
-                answers = read(lab, path).content.written
-                if answers:
-                    yield f"Warning: {path} contains answers. Delete it, then run this command again."
+    if paths := sorted({*_solved_notebooks(folder, labs), *_saved_answers(folder)}):
+        problems = "".join(f"{path} contains answers.\n" for path in paths)
+        raise HandoutConflict(
+            f"{problems}Students would get them. Nothing was changed. Move these files out of {folder}, and "
+            "run this command again. To try a lab, use a copy of the handout."
+        )
+
+
+def _solved_notebooks(folder: Path, labs: Mapping[str, CourseLab]) -> Iterator[Path]:
+    """Yield the notebooks that contain answers, including Jupyter's checkpoints and an update's backups."""
+    for path in folder.rglob("*.ipynb"):
+        folder_names = path.relative_to(folder).parts
+        own_labs = [lab for lab in labs.values() if lab.name in folder_names]
+        for lab in own_labs or labs.values():
+            with suppress(ValueError):  # not a notebook of this lab
+                if read(lab, path).content.written:
+                    yield path
+
+
+def _saved_answers(folder: Path) -> Iterator[Path]:
+    """Yield the progress files in which a check has saved an answer that passed."""
+    for path in folder.glob(".labkit/answers/*.json"):
+        with suppress(ValueError):
+            progress = json.loads(path.read_bytes())
+            if isinstance(progress, dict) and progress.get("answers"):
+                yield path
 
 
 def _warnings_about_strays(strays: Collection[str], folder: Path) -> Iterator[str]:

@@ -39,14 +39,21 @@ def test_a_class_that_used_the_clones_secret_keeps_its_seeds_and_due_dates(instr
     assert (clone / ".labkit/course-secret").read_text() == "hush\n"
 
 
-@pytest.mark.parametrize("options", [["--new-secret"], ["--settings", "course.toml"]])
-def test_a_new_class_can_have_a_new_secret_but_never_loses_one(instructor, clone, options):
+@pytest.mark.parametrize("options", [[], ["--settings", "course.toml"]])
+def test_a_new_class_gets_a_new_secret_but_never_loses_one(instructor, clone, options):
     write_files(clone, {".labkit/course-secret": "hush\n"})
     instructor.run("init", *options)
     secret = read_settings(clone).secret
     assert len(secret) == 64
     assert "was kept" in instructor.run("init", *options)
     assert read_settings(clone).secret == secret
+
+
+def test_the_grades_of_another_class_below_do_not_bring_the_clones_secret(instructor, clone):
+    write_files(clone, {".labkit/course-secret": "hush\n"})
+    write_files("last-year", {"course.toml": "", "grades/grades.jsonl": ""})
+    instructor.run("init")
+    assert len(read_settings(clone).secret) == 64
 
 
 def test_the_clone_itself_can_still_be_the_class_folder(instructor, clone, monkeypatch):

@@ -64,7 +64,28 @@ def test_answers_in_the_instructors_clone_are_not_handed_out(instructor):
         if path.is_file() and "return 2 * number" in path.read_text()
     ]
     write_files(f"handout/labs/{LAB}", files)
-    assert "copy.ipynb contains answers" in instructor.run("handout", "handout")
+    assert "copy.ipynb contains answers" in instructor.run("handout", "handout", status=2)
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        f"labs/{LAB}/.ipynb_checkpoints/{LAB}-checkpoint.ipynb",
+        f".labkit/backups/1/labs/{LAB}/{LAB}.ipynb",
+        "mine.ipynb",
+        ".labkit/answers/90.json",
+    ],
+)
+def test_answers_anywhere_in_a_handout_stop_the_command(instructor, name):
+    solved, unsolved = instructor.notebook(**SOLVED), instructor.notebook()
+    if name.endswith(".json"):
+        solved = '{"answers": {"90.2": {"source": "return 2 * number", "own": []}}}'
+        unsolved = '{"attempts": {"90.2": 1}, "answers": {}}'
+    instructor.run("handout", "handout")
+    write_files("handout", {name: solved})
+    assert f"{Path(name)} contains answers" in instructor.run("handout", "handout", status=2)
+    write_files("handout", {name: unsolved})
+    instructor.run("handout", "handout")
 
 
 @pytest.mark.slow
