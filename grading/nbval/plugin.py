@@ -14,13 +14,14 @@ from __future__ import annotations
 import os
 import warnings
 from collections.abc import Generator, Iterable, Iterator
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from grading.classroom.records.record_text import printable
-from grading.classroom.records.safe_output import has_headings, require_replaceable
+from grading.classroom.records.safe_output import has_headings, private_output, require_replaceable
 from grading.content.course import ROOT
 from grading.content.installation import require_matching_kit
 from grading.lms.attribution.uploads import listed
@@ -144,6 +145,9 @@ def pytest_configure(config: pytest.Config) -> None:
             require_replaceable(Path(name), _is_table_of_points)
         except CourseError as error:
             raise pytest.UsageError(str(error)) from None
+    session = ExitStack()
+    session.enter_context(private_output())  # the tables, and the reports of pytest and its other plugins
+    config.add_cleanup(session.close)
     set_cell_timeout(config)
     config.pluginmanager.import_plugin(PARALLEL_PLUGIN)
     config.pluginmanager.register(scoreboard)

@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.testkit.instructor import SOLVED, instructor, write_zip  # noqa: F401
+from tests.grading.nbval.class_runs import run
+from tests.testkit.instructor import SOLVED, instructor, write_files, write_zip  # noqa: F401
 
 pytestmark = pytest.mark.skipif(os.name == "nt", reason="Windows has no permissions for other users")
 
@@ -42,3 +43,11 @@ def test_a_stricter_umask_is_kept(instructor, umask):
     instructor.run("init")
     assert os.umask(0o022) == 0o077
     assert stat.S_IMODE(Path("course.toml").stat().st_mode) == 0o600
+
+
+@pytest.mark.slow
+def test_the_output_of_nbval_is_private(tmp_path, umask):
+    write_files(tmp_path, {"submitted/ada/01_messages_and_failures.ipynb": "damaged"})
+    run(tmp_path, "--points-csv", "points.csv", "--junitxml", "junit.xml", "--lab-host", "process")
+    for name in ("students.csv", "points.csv", "junit.xml"):
+        assert stat.S_IMODE((tmp_path / name).stat().st_mode) == 0o640
