@@ -10,13 +10,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from grading.classroom.people.names import is_printable
-from grading.classroom.records.record import Record, final_score
+from grading.classroom.records.record import Record, final_score, has_grade
 from labkit.nodes.plain_data.plain_text import counted
 
 
 def summary(record: Record) -> str:
     """Return a one-line summary of a record, including the first line of each flag."""
-    line = f"{label(record)}: {final_score(record):g} of {record['max_score']:g}"
+    score = f"{final_score(record):g} of {record['max_score']:g}" if has_grade(record) else "no grade"
+    line = f"{label(record)}: {score}"
     for note in (*policy_notes(record), *mark_notes(record)):
         line += f" ({note})"
     if earlier := record.get("origin", {}).get("time_from"):

@@ -45,6 +45,14 @@ def test_an_untouched_notebook_is_late_and_scores_zero_but_a_pdf_has_no_grade(in
     assert ("no grade" in page, "0 of 6" in page) == (True, False)
 
 
+def test_grade_prints_no_score_for_work_that_has_no_grade(instructor):
+    write_files(".", {f"submitted/bob/{LAB}/lab.pdf": "%PDF"})
+    instructor.submit("ada")
+    printed = instructor.grade()
+    assert f"ada/{LAB}: 0 of 6" in printed
+    assert f"bob/{LAB}: no grade " in printed
+
+
 def test_namesakes_who_have_not_started_are_shown_with_their_ids(instructor):
     roster = 'Student,ID,Section\n"Lee, Ann",11,A\n"Lee, Ann",12,A\n"Lee, Ann",13,A\n"Ek, Ed",14,A\n'
     write_files(".", {"roster.csv": roster})
