@@ -109,7 +109,11 @@ class Export:
                 f"! {record['student']} is excused from {record['item']}. This format cannot say so, and has "
                 "no grade for it. Excuse the student in your gradebook."
             )
-        return [record for record in self._exportable(records) if not is_item(record) or has_grade(record)]
+
+        usable = self._exportable(records)
+        if ungraded := [label(record) for record in usable if not is_item(record) and not has_grade(record)]:
+            self.notes.append(f"No grade, so left out: {'; '.join(ungraded)}")
+        return list(filter(has_grade, usable))
 
     def leave_out_guess(self, record: Record, causes: Iterable[str]) -> None:
         """Report a grade that is not exported, because its late penalty would be a guess."""

@@ -137,6 +137,16 @@ def test_nbgraders_csv(instructor):
     ]
 
 
+def test_unreadable_work_is_not_exported_as_zero_but_an_untouched_notebook_is(instructor):
+    write_files(".", {f"submitted/bob/{LAB}/lab.pdf": "%PDF"})
+    instructor.submit("ada")
+    instructor.grade()
+    for name, target in (("nbgrader", "out.csv"), ("gradescope", "out")):
+        assert f"No grade, so left out: bob/{LAB}" in instructor.run("export", name, "grades", "--to", target)
+    assert [line.strip() for line in lines("out.csv")[1:]] == [f"{LAB},,,ada,,,,0.0,0.0,0.0,6.0"]
+    assert [path.name for path in Path("out").iterdir()] == ["ada"]
+
+
 def test_gradescopes_results(instructor):
     instructor.submit("ada", ex1=FORGETFUL, ex2=DOUBLE)
     instructor.grade()
