@@ -44,7 +44,7 @@ class CounterProject:
 
     def add_check(self, text: str) -> None:
         """Add a file of public checks."""
-        header = "from labkit import *\nfrom labkit.judging.verdict import trial\n"
+        header = "from labkit import *\nfrom labkit.testing import trial\n"
         (self.public / "checks_z.py").write_text(header + text)
 
     def plant(self, *edits, milestone="92.1", rejected_by="adds_up", design="reference") -> None:

@@ -25,9 +25,9 @@ from tests.testkit.released_data import RELEASED, unpack
 LABS = ("01", "02", "11")
 
 
-def with_answers(lab, answer):
+def with_answers(lab, answer, texts=None):
     """Return the lab's notebooks by file name, with each exercise cell set to `answer(source cell)`."""
-    notebooks = {name: json.loads(text) for name, text in lab.notebooks().items()}
+    notebooks = {name: json.loads(text) for name, text in (texts or lab.notebooks()).items()}
     sources = {lab.ids[cell]: answer(cell) for cell in lab.exercises.values()}
     for cell in cells_of(notebooks):
         cell["source"] = sources.get(cell["id"], "".join(cell["source"]))
@@ -166,14 +166,15 @@ def prefixed(answer, statement):
 
 def write(folder, name, id):
     """Write the submission of student `name` for lab `id` into `folder`."""
-    student, lab = STUDENTS[name], open_lab(id)
+    student, lab, texts = STUDENTS[name], open_lab(id), None
     with tempfile.TemporaryDirectory() as old:
-        if student.is_old_release:
+        if student.is_old_release:  # this kit cannot run its checks, and so cannot build its notebooks
             lab = open_lab(id, unpack(RELEASED / "622ba01" / "course.tar.xz", Path(old)))
+            texts = {path.name: path.read_bytes() for path in Path(old, "labs", lab.name).glob("*.ipynb")}
         answers = {key: cell.solved for key, cell in list(lab.exercises.items())[: student.solved]}
         if student.first:
             answers[f"{int(id)}.1"] = prefixed(answers[f"{int(id)}.1"], student.first)
-        notebooks = with_answers(lab, lambda cell: answers.get(cell.name, cell.released))
+        notebooks = with_answers(lab, lambda cell: answers.get(cell.name, cell.released), texts)
     edited = student.editor(notebooks) if student.editor else notebooks
     save(edited, folder / name / lab.name, student.encoding, student.newline)
 

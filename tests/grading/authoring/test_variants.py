@@ -42,7 +42,7 @@ def soak(project):
 
 def with_two_replies(project, *, costly, error="CheckViolation"):
     declare(project, "'twice': Change(SendTwice(Messages()))", costly=["*+twice"] if costly else [])
-    project.add_check(f"from labkit.judging.verdict import {error}" + ONE_REPLY.format(error=error))
+    project.add_check("from labkit.testing import NotExercised, Undecided" + ONE_REPLY.format(error=error))
 
 
 def test_a_drawn_variant_depends_on_the_seed_and_has_one_change_of_a_group(project):

@@ -65,8 +65,9 @@ def test_no_way_to_divide_the_cells_fails_a_right_answer(lab, tmp_path, options)
     hand_in(lab, tmp_path, "ada", "TWO = 2", ex1=ADD, ex2=DOUBLE.replace("2 *", "TWO *"))
     result = run(tmp_path, "-v", *options.split())
     assert (result.status, result.totals) == (0, {"ada": "6"}), result.text
-    workers = set(re.findall(r"\[(gw\d)\].*PASSED", result.text))
-    assert len(workers) <= 1 or "each" in options
+    for kind in ("(?!check)", "check"):  # the cells share a kernel, and the checks a judge
+        workers = set(re.findall(rf"\[(gw\d)\].*PASSED.*::{kind}", result.text))
+        assert len(workers) == {"-n 2 --dist each": 2, "-k check": 0}.get(options, 1)
 
 
 def test_a_check_that_did_not_run_is_not_a_zero(small_class):

@@ -145,8 +145,8 @@ def test_the_overview_counts_scores_failures_and_missing_students(instructor):
     assert "Di Do no exercise written Ed Ek no submission" in page.text
     scores, failures = page.all("img")
     assert scores["alt"] == "Students by score: 1 from 0 to 0.6, 1 from 0.6 to 1.2, 1 from 5.4 to 6."
-    assert "90.1 any numbers add up: 2" in failures["alt"]
-    assert "90.1 any numbers add up" in content(failures["src"])
+    assert "90.1 the answer is the sum so far: 2" in failures["alt"]
+    assert "90.1 the answer is the sum so far" in content(failures["src"])
     assert set(checks_frame(read_results(Path("grades"))).student) == {"ada", "bob", "cy"}
 
 

@@ -62,7 +62,7 @@ def test_macos_grades_in_processes_without_a_memory_limit(instructor, monkeypatc
         return launch.launch([*argv[:3], "-c", script, *argv[3:]], **options)
 
     monkeypatch.setattr(channel, "launch", launch_as_macos)
-    for module in ("node_pipe", "control_pipe"):  # there is no /proc
+    for module in ("node_pipe", "channel"):  # there is no /proc
         monkeypatch.setattr(f"grading.untrusted.{module}.usage_of", lambda _pid: None)
     monkeypatch.delattr(socket, "SO_PASSCRED")
     monkeypatch.setattr(sys, "platform", "darwin")

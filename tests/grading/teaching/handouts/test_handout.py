@@ -102,6 +102,8 @@ def test_a_clone_hands_out_only_tracked_files_and_lists_the_others(instructor):
     assert not [name for name in strays if Path("handout", name).exists()]
     assert Path("handout/labs/für alle.md").exists()
     write_files("handout", {strays[0]: instructor.notebook(**SOLVED)})
+    assert "Untitled.ipynb contains answers" in instructor.run("handout", "handout", status=2)
+    write_files("handout", {strays[0]: instructor.notebook()})
     assert "Untitled.ipynb is still in the handout" in instructor.run("handout", "handout")
 
 
