@@ -87,7 +87,7 @@ class SavedNotebook:
         `budget` ("small" or "public") sets how thorough the checks are. If `names` is not empty, only the
         checks with those names run.
         """
-        if self._project_code and (report := self._project_code.report(question)):
+        if self._project_code and (report := self._project_code.report(question)) is not None:
             return report  # the project is unwritten or cannot run
 
         def run(bundle: Bundle) -> Report:

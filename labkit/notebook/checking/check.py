@@ -1,7 +1,7 @@
 """``check``, ``replay`` and ``debug``: check the learner's program, and report the result.
 
 A learner calls ``check("9.1")`` in a notebook. It collects the bundle from the cells that were run, passes it
-to ``runner.run_job``, saves the learner's progress, and returns the report.
+to ``runner.run_job``, saves the learner's progress, and shows the report.
 
 Errors in the learner's code are reported, never raised, and nothing is written to stderr. In strict mode
 (LABKIT_STRICT=1, nbval or nbgrader), a check that does not pass shows its report and raises CheckFailed.
@@ -60,11 +60,12 @@ class CheckFailed(AssertionError):
     """Raised for a check that does not pass, under nbval or nbgrader, or with ``LABKIT_STRICT=1``."""
 
 
-@watched()  # on KeyboardInterrupt, the traceback shows the learner's code instead of the kit's
 def check(
     exercise: str, *, budget: str = "", should: str = "pass", on: str = "here", address: str | None = None
 ) -> Report:
     """Run the checks of an exercise ("9.1") or a part ("9.E") on the cells that you have run.
+
+    The report is shown at once. It is also returned, and is true only if the checks passed.
 
     Output that your handlers ``print`` appears under the corresponding step, up to five lines per step. If a
     counterexample has no output, the report shows the first output from elsewhere in the check.
@@ -73,6 +74,14 @@ def check(
     ``on="ray"`` spreads the runs over all cores, or over the Ray cluster at `address`, and gives the
     same verdict.
     """
+    return check_quietly(exercise, budget=budget, should=should, on=on, address=address).shown()
+
+
+@watched()  # on KeyboardInterrupt, the traceback shows the learner's code instead of the kit's
+def check_quietly(
+    exercise: str, *, budget: str = "", should: str = "pass", on: str = "here", address: str | None = None
+) -> Report:
+    """Like ``check``, but leave it to the caller to show the report."""
     _validate_options(on, should)
 
     # Read these before the learner's code runs, since it could change the directory or the environment.
@@ -81,7 +90,7 @@ def check(
 
     program = current_program(lab)
     unusable_report = program.problem_report(exercise)  # None, unless a project has no usable program
-    if unusable_report and exercise in lab.questions():  # for an unknown id, the runner raises below
+    if unusable_report is not None and exercise in lab.questions():  # the runner rejects an unknown id
         return _reject(lab, unusable_report, strict=strict)
 
     job = Job(lab, program.bundle(), exercise, budget=budget or os.environ.get("LABKIT_BUDGET", "public"))
@@ -179,7 +188,7 @@ def _fail(report: Report, uses_failing: Sequence[str] = ()) -> NoReturn:
     if uses_failing:
         note = f"This check uses {', '.join(uses_failing)}, which also failed. The mistake may be there."
         report = replace(report, warnings=(note, *report.warnings))
-    show(report)
+    report.shown()
     raise CheckFailed(report.summary)
 
 
@@ -200,7 +209,7 @@ def replay(exercise: str, name: str = "", *, file: str | Path | None = None) -> 
     with Ticker(exercise) as ticker:
         report = check_bundle(lab, bundle, exercise, file=path, ticker=ticker)
     report = mark_not_run(report, lab, bundle)
-    return with_debugger(replace(report, whole=True), lab, bundle, path)
+    return with_debugger(replace(report, whole=True), lab, bundle, path).shown()
 
 
 def debug(source: Any = None, name: str = "", *, file: str | Path | None = None) -> Debugger:
@@ -213,16 +222,6 @@ def debug(source: Any = None, name: str = "", *, file: str | Path | None = None)
     from labkit.notebook.checking import debugging  # imported late: every check defines ``debug``
 
     return debugging.debug(source, name, file=file)
-
-
-def show(report: Report) -> None:
-    """Display a report: as HTML in a notebook, otherwise as text."""
-    if notebook_shell() is None:
-        print(report)
-    else:
-        from IPython.display import display
-
-        display(report)
 
 
 # -- Adding warnings, hints and a debugger to a report ---------------------------------------------

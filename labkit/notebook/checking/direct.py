@@ -32,16 +32,9 @@ DUPLICATE_WARNING = (
 
 @dataclass(frozen=True, repr=False)
 class DirectReport(Report):
-    """A report without an exercise. It is shown at once, and not again as the value of the same cell."""
+    """A report without an exercise."""
 
     file: str = ""  # the saved counterexample
-    shown_in: int | None = None  # the cell's execution count
-
-    def __bool__(self) -> bool:
-        return self.passed
-
-    def __repr__(self) -> str:
-        return f"{self.mark} {self.result}"
 
     @property
     def result(self) -> str:
@@ -57,12 +50,6 @@ class DirectReport(Report):
             return []
         file = os.path.relpath(self.file) if notebook_shell() else self.file  # a notebook may be published
         return [ReportField("debug", f"from labkit import debug; debug(file={file!r})")]
-
-    def _ipython_display_(self) -> None:
-        from IPython.display import display
-
-        if notebook_shell().execution_count != self.shown_in:
-            display(self._repr_mimebundle_(), raw=True)
 
 
 def report_on(
@@ -113,14 +100,9 @@ def report_on(
             file = str(saved_tests.save(example, check, classes))
     verdict = replace(verdict, check=replace(verdict.check, title=title))
     call = f"{name}({', '.join(role.__name__ for role in classes)})"
-    report = DirectReport(call, (verdict,), tuple(dict.fromkeys(warnings)), file=file)
-    if shell := notebook_shell():
-        report._ipython_display_()
-        report = replace(report, shown_in=shell.execution_count)
-    else:
-        print(report)
+    report = DirectReport(call, (verdict,), tuple(dict.fromkeys(warnings)), file=file).shown()
 
-    needs_pass = not shell and not raises_like_check
+    needs_pass = not notebook_shell() and not raises_like_check
     if errors and (needs_pass or raises_like_check):
         raise errors[0].with_traceback(None)
     if needs_pass and not report.passed:

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from labkit.notebook.checking import workers
 from labkit.notebook.checking.caller import calling_files, is_in_notebook
-from labkit.notebook.checking.check import check, show
+from labkit.notebook.checking.check import check_quietly
 from labkit.notebook.checking.project_module import project_module
 from labkit.notebook.course.cell_kinds import lab_in
 from labkit.notebook.course.errors import CourseError
@@ -46,7 +46,7 @@ def check_project(*, budget: str = "") -> None:
     reports = []
     with workers.shared(dict.fromkeys(milestones, ()), stops_at_failure=True):
         for index, milestone in enumerate(milestones):
-            report = check(milestone, budget=budget)
+            report = check_quietly(milestone, budget=budget)
             reports.append(report)
             print(report.summary, flush=True)
 
@@ -59,7 +59,7 @@ def check_project(*, budget: str = "") -> None:
     print(f"{passed} of {len(milestones)} milestones pass the public checks.")
     failed = [report for report in reports if report.has_failed]
     if failed:
-        show(failed[0])
+        failed[0].shown()
 
 
 def _current_project() -> tuple[Lab, Project]:

@@ -3,18 +3,36 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
-from typing import Any
+from dataclasses import dataclass, field, replace
+from typing import Any, Self
 
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.explanation import broken_rule
 from labkit.notebook.display.layout import as_text
 from labkit.notebook.display.outline import Outline
+from labkit.notebook.display.shell import notebook_shell
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, repr=False)
 class Report(Outline):
-    """The verdicts from one ``check(...)`` call. It displays as text, or as HTML with a picture."""
+    """The verdicts from one ``check(...)`` call. It is true only if the checks passed."""
+
+    shown_in: int | None = field(default=None, kw_only=True, compare=False)
+    """The execution count of the cell that has shown the report."""
+
+    def __bool__(self) -> bool:
+        return self.passed
+
+    def shown(self) -> Self:
+        """Show the report now, and return a copy that does not show again as the value of the same cell."""
+        shell = notebook_shell()
+        if shell is None:
+            print(self)
+            return self
+        from IPython.display import display
+
+        display(self._repr_mimebundle_(), raw=True)
+        return replace(self, shown_in=shell.execution_count)
 
     @property
     def only_waits(self) -> bool:
@@ -31,6 +49,13 @@ class Report(Outline):
 
     def __str__(self) -> str:
         return as_text(self)
+
+    def __repr__(self) -> str:
+        return f"{self.mark} {self.result}"
+
+    def _ipython_display_(self) -> None:
+        if notebook_shell().execution_count != self.shown_in:
+            self.shown()
 
     def _repr_mimebundle_(self, **_: Any) -> dict[str, str]:
         from labkit.notebook.display.card import as_html  # imported late: a terminal needs no figures

@@ -112,10 +112,10 @@ class Ticker:
 
 
 def _is_one_check(cell: str) -> bool:
-    """Whether the cell is a single call of ``check`` or ``replay`` whose result is displayed.
+    """Whether the cell is a single call of ``check`` or ``replay``.
 
     >>> [_is_one_check(cell) for cell in ('check("1.1")', 'check("1.1");', 'x = check("1.1")', "mine()")]
-    [True, False, False, False]
+    [True, True, False, False]
     """
     try:
         body = ast.parse(cell).body
@@ -123,7 +123,7 @@ def _is_one_check(cell: str) -> bool:
         return False
     match body:
         case [ast.Expr(ast.Call(ast.Name("check" | "replay") | ast.Attribute(attr="check" | "replay")))]:
-            return not cell.rstrip().endswith(";")
+            return True
     return False
 
 

@@ -35,7 +35,6 @@ from labkit.judging.seeded_runs import search_fallback
 from labkit.judging.verdicts.check_types import Undecided
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.schedule_step import ScheduleStep
-from labkit.notebook.checking import direct
 from labkit.runs.schedules.experiment import Experiment
 from tests.labkit.notebook.protocols import (
     JUDGED,
@@ -428,7 +427,7 @@ class TestReports:
                 self.send("n2" if self.id == "n1" else "c1", call)
 
         reports = []
-        monkeypatch.setattr(direct, "print", reports.append, raising=False)
+        monkeypatch.setattr("labkit.notebook.display.report.print", reports.append, raising=False)
         failure(model_check, Relay, 2, **SETUP, judge=linearizable(Register()))
         html = unescape(reports[0]._repr_mimebundle_()["text/html"])
         first_screen = html.partition('<div class="lk-next">')[0]

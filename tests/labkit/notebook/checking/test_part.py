@@ -176,7 +176,7 @@ def test_an_interactive_report_grows_and_the_saved_output_is_one_report(client, 
     running = client(notebook, timeout=600, resources={"metadata": {"path": str(folder)}})
     running.execute()
     (output,) = notebook.cells[-1].outputs
-    assert output.output_type == "execute_result"
+    assert output.output_type == "display_data"
     assert "✓ Part 1.A" in output.data["text/plain"]
     assert "more check" not in output.data["text/plain"]
     assert any("more check" in text for text in running.shown) == grows
