@@ -12,14 +12,13 @@ from dataclasses import replace
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.evidence import Cause
 from labkit.judging.verdicts.inspector import ALWAYS_FAIL, EXPLAIN
-from labkit.nodes.tracebacks import origin
 
 
 def explained(verdict: Verdict, causes: Mapping[Cause, str]) -> Verdict:
     """Return the verdict with the causes that an ``Inspector`` found, each of which has a message.
 
     A cause in ALWAYS_FAIL, such as shared state, fails even a check that passed. One in EXPLAIN, such as
-    reading the wall clock, only goes before the message of a check that failed anyway.
+    a method that never runs, only goes before the message of a check that failed anyway.
     """
     lacks_an_answer = verdict.status in ("unwritten", "waits")
     if not causes or lacks_an_answer:
@@ -37,17 +36,9 @@ def main_cause(verdict: Verdict) -> Cause | None:
     """Return the cause that a report must name in place of the property that the check tests, if any."""
     if verdict.status not in ("failed", "not exercised"):
         return None
-    for cause in (Cause.NOT_LOADED, *ALWAYS_FAIL, *EXPLAIN):
-        if cause not in verdict.causes:
-            continue
-        if cause is Cause.WALL_CLOCK and _has_traceback(verdict):
-            continue  # the clock does not explain an exception or a handler that does not return
-        return cause
-    return None
-
-
-def _has_traceback(verdict: Verdict) -> bool:
-    return bool(origin(verdict.what))
+    return next(
+        (cause for cause in (Cause.NOT_LOADED, *ALWAYS_FAIL, *EXPLAIN) if cause in verdict.causes), None
+    )
 
 
 def failed_because(verdict: Verdict, cause: Cause, what: str) -> Verdict:

@@ -20,9 +20,9 @@ from labkit.mistakes import nondeterminism
 from labkit.mistakes.class_mistakes import class_mistakes
 from labkit.mistakes.shared import SharedState
 
-ALWAYS_FAIL = (Cause.REDEFINED_CLASS, Cause.SHARED_STATE)
+ALWAYS_FAIL = (Cause.REDEFINED_CLASS, Cause.SHARED_STATE, Cause.WALL_CLOCK)
 """The causes that fail a check whose properties all held."""
-EXPLAIN = (Cause.CLASS_MISTAKE, Cause.WALL_CLOCK)
+EXPLAIN = (Cause.CLASS_MISTAKE,)
 """The causes that come first in the report of a failure. After a pass, they are only warnings."""
 ONLY_WARN = (
     Cause.FORBIDDEN_OPERATION,

@@ -65,7 +65,6 @@ OUTPUT = {
     "pprint": case("pprint(['hello'])", "from pprint import pprint"),
 }  # fmt: skip
 WARNED = {
-    "time.monotonic()": case("self.at = clock()", "from time import monotonic as clock"),
     "random.uniform()": case("self.wait = r.uniform(1, 2)", "import random as r"),
     "random.Random": case("self.wait = R.randint(1, 2)", "import random\nR = random.Random(0)"),
     "uuid.uuid4()": case("self.name = uuid.uuid4().hex", "import uuid"),
@@ -77,6 +76,8 @@ FAILING = {
     "Counter.on_message is a generator": case("yield"),
     "calls add, which is async": case("self.add()" + BUG, members="async def add(self): pass"),
     "calls add, which is a generator": case("self.add()" + BUG, members="def add(self): yield"),
+    "wall clock with time.monotonic()": case("self.at = clock()", "from time import monotonic as clock"),
+    "wall clock with time.time_ns()": case("self.at = time.time_ns()", "import time"),
     "wall clock with time.time()": case("self.at = time.time()" + BUG, "import time"),
     "wall clock with time.perf_counter()": case("self.at = now()" + BUG,
         "from time import perf_counter as now"),
