@@ -25,7 +25,7 @@ from grading.untrusted.served_node import ServedNode
 from labkit.loading.loaded import Loaded
 from labkit.loading.sections import Section
 from labkit.mistakes import blocking
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.program import HostedProgram
 
 CPU_S = 2.0
 """The CPU time limit for one reply, and for loading the program."""
@@ -53,7 +53,7 @@ def run(
         stopwatch.ticks = 0
 
         problems = [*loaded.omissions, *loaded.problems]  # skipped statements, and load errors
-        node = ServedNode(LocalProgram(loaded.namespace), LeftoverState(loaded.namespace), problems)
+        node = ServedNode(HostedProgram(loaded.namespace), LeftoverState(loaded.namespace), problems)
         timeout_message = "; ".join(loaded.problems) if timed_out else None
         serve(channel, node, stopwatch, timeout_message)
 

@@ -15,6 +15,7 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
 from functools import lru_cache
 from typing import Any, Protocol
 
@@ -25,6 +26,7 @@ from labkit.nodes.exception_text import exercise_id_in_stub_error
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Client, Node, make_node, own_attributes
+from labkit.nodes.plain_data.copying import copied
 from labkit.nodes.plain_data.plain import ALWAYS_PLAIN, BYTES_MAX, plain, size_estimate, surely_plain
 from labkit.nodes.tracebacks import explain
 from labkit.nodes.tracebacks import is_given as is_given
@@ -61,24 +63,30 @@ class Handle(Protocol):
 
 
 class LocalHandle:
-    """A handle for a node that runs in the current process."""
+    """A handle for a node that runs in the current process.
 
-    __slots__ = ("_events_until_size_check", "_id", "_peers", "_seed", "_stated", "_system", "node", "role")
+    The node gets copies of its inputs, as it would in another process.
+    """
+
+    __slots__ = (
+        "_events_until_size_check", "_id", "_peers", "_seed", "_stated", "_system", "copy", "node", "role",
+    )  # fmt: skip
 
     def __init__(
         self, role: type[Node], id: NodeId, peers: Iterable[NodeId], system: Iterable[NodeId], seed: str
     ) -> None:
         self.role = role  # the node's class
-        self._id = id
+        self.copy: Callable[[Any], Any] = copied  # a ``HostedProgram`` replaces this
+        self._id: NodeId = copied(id)
         self._seed = seed
-        self._peers = tuple(peers)
+        self._peers: tuple[NodeId, ...] = copied(tuple(peers))
         self._system = frozenset(system)  # every id that the node may send to
         self._stated: dict[Any, Any] = {}  # the pairs from `Node.facts()` that are already reported
         self._events_until_size_check = MEASURE_EVERY
         self.node: Node
 
     def start(self, storage: Mapping[str, Any], life: int, now_us: int | None) -> list[Effect]:
-        node = self.place(storage, life)
+        node = self.place({name: self.copy(value) for name, value in storage.items()}, life)
         return self._run(now_us, node.on_start)
 
     def place(self, storage: Mapping[str, Any], life: int) -> Node:
@@ -94,14 +102,16 @@ class LocalHandle:
         self._stated = {}
 
     def deliver(self, source: NodeId, message: Any, now_us: int | None) -> list[Effect]:
-        return self._run(now_us, self.node.on_message, source, message)
+        return self._run(now_us, self.node.on_message, self.copy(source), self.copy(message))
 
     def fire(self, timer: Any, now_us: int | None) -> list[Effect]:
-        return self._run(now_us, self.node.on_timer, timer)
+        return self._run(now_us, self.node.on_timer, self.copy(timer))
 
     def invoke(self, operation: Operation, now_us: int | None) -> list[Effect]:
         if not isinstance(self.node, Client):
             return [("error", f"{self._id} is not a Client, so it cannot invoke {operation.f}.")]
+        client, f, key, value = self.copy((operation.client, operation.f, operation.key, operation.value))
+        operation = replace(operation, client=client, f=f, key=key, value=value)
         return self._run(now_us, self.node.on_invoke, operation)
 
     def observe(self) -> dict[str, Any]:

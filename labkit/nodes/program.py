@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import inspect
 import sys
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextvars import ContextVar
 from importlib import import_module
 from typing import Any, Protocol, TypeGuard
@@ -19,6 +19,7 @@ from labkit.nodes.handle import Handle, LocalHandle
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
 from labkit.nodes.plain_data.classes import program_classes
+from labkit.nodes.plain_data.copying import copied, unchanged
 from labkit.nodes.tracebacks import explain, is_given
 from labkit.nodes.views import view
 
@@ -68,6 +69,8 @@ class Program(Protocol):
 class LocalProgram:
     """A program that runs in this process. Its classes and functions are looked up in `namespace`."""
 
+    _copy: Callable[[Any], Any] = staticmethod(copied)  # applied to the inputs of its nodes and functions
+
     def __init__(self, namespace: Mapping[str, Any]) -> None:
         self.namespace = namespace
         self.nodes = 0  # the number of handles created
@@ -88,14 +91,16 @@ class LocalProgram:
         self, role: str, id: NodeId, peers: Iterable[NodeId], system: Iterable[NodeId], seed: str
     ) -> LocalHandle:
         self.nodes += 1
-        return LocalHandle(self.role(role), id, peers, system, seed)
+        handle = LocalHandle(self.role(role), id, peers, system, seed)
+        handle.copy = self._copy
+        return handle
 
     def call(self, function: str, *given: Any) -> Any:
         target = self.namespace.get(function) or self._stub(function)
         if not callable(target):
             raise MissingFunction(f"there is no function {function!r}; define it in its exercise's cell")
         try:
-            return view(target(*given))
+            return view(target(*self._copy(given)))
         except NotImplementedError as error:
             raise Unwritten(str(error)) from error
         except Exception as error:
@@ -124,6 +129,12 @@ class LocalProgram:
         # That package depends on this one, so it is imported late. This method is public API, so it stays.
         lint = import_module("labkit.mistakes.lint")
         return [finding for name in sorted(set(roles)) for finding in lint.findings_in(self.role(name))]
+
+
+class HostedProgram(LocalProgram):
+    """A program in a node's own process. Its inputs are decoded from bytes, so they need no copying."""
+
+    _copy = staticmethod(unchanged)
 
 
 def _is_node_class(value: object) -> TypeGuard[type[Node]]:

@@ -35,7 +35,7 @@ from labkit.cluster.host.untraced import UntracedServer
 from labkit.cluster.host.wire import Incoming
 from labkit.loading.bundle import Bundle
 from labkit.nodes.message import NodeId
-from labkit.nodes.program import LocalProgram, ProgramError
+from labkit.nodes.program import HostedProgram, ProgramError
 from labkit.nodes.system import System
 from labkit.nodes.views import within_size_limit
 from labkit.runs.network import Link, Network
@@ -99,7 +99,7 @@ class Host:
         """Load the member without starting it. Return its address, and its ``failed_imports``."""
         bundle = Bundle.from_encoded(request["bundle"])
         loaded = bundle.load()
-        program = LocalProgram(loaded.namespace)
+        program = HostedProgram(loaded.namespace)
         system = System.from_encoded(request["system"], program.classes)
         if loaded.problems and any(role not in loaded.namespace for _, role in system.members):
             raise ProgramError("; ".join(loaded.problems))  # such as an import that fails only here

@@ -26,12 +26,11 @@ from labkit.judging.verdicts.explanation import headline
 from labkit.judging.verdicts.inspector import EXPLAIN, ONLY_WARN
 from labkit.judging.verdicts.load_errors import with_load_error
 from labkit.judging.verdicts.storm_ordering import safety_first, seeks_cause_of_storm
-from labkit.loading.analysis.statements import parsed, statements_in
+from labkit.loading.analysis.statements import statements_in
 from labkit.loading.analysis.syntax import find_nodes
 from labkit.loading.bundle import Bundle
 from labkit.loading.loaded import Loaded, is_in_file
 from labkit.loading.sections import Section
-from labkit.mistakes.identity import identity_warnings
 from labkit.nodes.plain_data.plain_text import listed
 from labkit.notebook.checking import failures, workers
 from labkit.notebook.checking.blame import findings_of
@@ -252,7 +251,6 @@ def all_warnings(suite: Suite, report: Report, verdicts: Sequence[Verdict]) -> I
         yield from _load_warnings(suite.loaded)
     yield from report.warnings
     yield from _cause_warnings(verdicts)
-    yield from _identity_warnings(job)
     yield from data_file_warnings(job.bundle, job.lab.folder)
     yield from given_warnings(job.lab)
     if not report.passed:
@@ -268,7 +266,7 @@ def _load_warnings(loaded: Loaded) -> Iterator[str]:
 
 
 def _cause_warnings(verdicts: Sequence[Verdict]) -> Iterator[str]:
-    """Yield one warning for each kind of problem that the checks observed, such as reading the wall clock.
+    """Yield one warning for each kind of problem that the checks observed, such as unseeded randomness.
 
     A problem that is already reported as the main cause of a failure is left out.
     """
@@ -278,20 +276,6 @@ def _cause_warnings(verdicts: Sequence[Verdict]) -> Iterator[str]:
         descriptions = [verdict.causes[cause] for verdict in verdicts if cause in verdict.causes]
         if descriptions and cause not in main_causes:
             yield descriptions[0]
-
-
-def _identity_warnings(job: Job) -> Iterator[str]:
-    """Warn of ``is`` between values in the functions of the tested answers and of all helpers."""
-    tests_all = is_part(job.exercise) or project_of(job.lab)
-    for section in (*job.bundle.sections, *job.bundle.modules):
-        answered = answered_in(section.source)
-        is_tested = tests_all or job.exercise in answered or not answered
-        if is_tested and not section.is_reference:
-            for top_level in parsed(section.source).statements:
-                if any(
-                    isinstance(node, ast.FunctionDef | ast.Lambda) for node in ast.walk(top_level.statement)
-                ):
-                    yield from identity_warnings(top_level.statement, section.name)
 
 
 def _changed_requirements(suite: Suite) -> Iterator[str]:
