@@ -61,9 +61,6 @@ Argument = str | int | os.PathLike[str]
 class HandInError(CourseError):
     """The submission could not be created or checked. Notebooks show the message without a traceback."""
 
-    def _render_traceback_(self) -> list[str]:
-        return [str(self)]
-
 
 def hand_in(*what: Argument, to: str | os.PathLike[str] | None = None, budget: str = "public") -> None:
     """Create a lab's submission ZIP, and show which of its exercises pass the public checks.

@@ -52,9 +52,6 @@ _DEATH_RESULT = {
 class NotEnoughMemory(CourseError):
     """A check could not finish on this machine. Notebooks show the message without a traceback."""
 
-    def _render_traceback_(self) -> list[str]:
-        return [str(self)]
-
 
 class Task(NamedTuple):
     """The check at `position` in a job, and the base seed to run it with."""

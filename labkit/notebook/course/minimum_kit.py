@@ -46,10 +46,6 @@ class DamagedDeclaration(CourseError):
 class KitMismatch(CourseError):
     """Raised if a lab is too old or too new for this kit."""
 
-    def _render_traceback_(self) -> list[str]:
-        """Make IPython show only the message, because the learner's code is not at fault."""
-        return [str(self)]
-
 
 def declaration_text() -> str:
     """Return the content of the file ``DECLARATION`` for labs that this kit has built."""

@@ -28,9 +28,6 @@ from labkit.notebook.program.projects.project_source import in_dependency_order
 class ProjectError(CourseError):
     """A project's program cannot be run. A notebook shows the message without a traceback."""
 
-    def _render_traceback_(self) -> list[str]:
-        return [str(self)]
-
 
 @dataclass(frozen=True, slots=True)
 class ProjectCode:
