@@ -36,6 +36,9 @@ ROOT_DIR = "--ServerApp.root_dir"
 DEFAULT_URL = "--LabApp.default_url"
 DEFAULT_WORKSPACE = "default-37a8.jupyterlab-workspace"
 """JupyterLab's name for the file with the open tabs. The digits are a hash of "default"."""
+PRIVATE_KERNELS = (
+    "--MultiKernelManager.kernel_manager_class=labkit.command.private_kernels.PrivateKernelManager"
+)
 ALIASES = {"--notebook-dir": ROOT_DIR}
 
 
@@ -44,7 +47,7 @@ def start(labs: Path, options: Sequence[str], page: str = FIRST_PAGE) -> int:
     os.environ.pop("TERM_PROGRAM", None)  # the editor is now JupyterLab, even if VS Code's terminal starts it
     if page == FIRST_PAGE:
         page = prepare_start_page(labs)
-    if "JUPYTERHUB_API_URL" in os.environ:
+    if is_on_hub():
         print(f"JupyterLab is already running on this hub: open {labs / page} in its file browser.")
         if page.endswith(".md"):
             print("If it opens as plain text, right-click it and choose Open With > Markdown Preview.")
@@ -69,6 +72,11 @@ def start(labs: Path, options: Sequence[str], page: str = FIRST_PAGE) -> int:
         add_to_workspace(page, without=continued_notebook(labs, root=labs))
     LabApp.launch_instance([*defaults, *options])  # type: ignore[no-untyped-call]
     return 0
+
+
+def is_on_hub() -> bool:
+    """Return whether this process runs in a terminal or kernel of a JupyterHub server."""
+    return "JUPYTERHUB_API_URL" in os.environ
 
 
 def prepare_start_page(labs: Path) -> str:
@@ -123,11 +131,13 @@ def add_to_workspace(page: str, without: str = "") -> None:
 
 
 def arguments(labs: Path, page: str = FIRST_PAGE) -> list[str]:
-    """Return JupyterLab's default arguments, which set the root folder and the start page.
+    """Return JupyterLab's default arguments, for the root folder, the start page and private kernels.
 
     Add ``--allow-root`` if the current user is root.
     """
     defaults = [f"{ROOT_DIR}={labs}", f"{DEFAULT_URL}=/lab/tree/{quote(page)}"]
+    if sys.platform != "win32":  # Jupyter's kernels cannot use Unix sockets there
+        defaults.append(PRIVATE_KERNELS)
     is_root = hasattr(os, "getuid") and os.getuid() == 0
     if is_root:
         defaults.append("--allow-root")

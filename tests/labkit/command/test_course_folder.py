@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 
 import pytest
@@ -149,3 +150,20 @@ def test_copy_only_says_why_it_does_nothing(chemistry, opened, capsys, words, ca
     assert main(["lab", "--copy-only", *words]) == 2
     assert cause in capsys.readouterr().err
     assert (snapshot(chemistry), opened) == (before, [])
+
+
+@pytest.mark.parametrize(("case", "mode"), [("new", 0o700), ("existing", 0o755), ("on a hub", 0o755)])
+def test_only_a_new_folder_outside_a_hub_is_made_private(home, opened, monkeypatch, case, mode):
+    folder = home / "term" / "course"
+    monkeypatch.delenv("JUPYTERHUB_API_URL", raising=False)
+    umask = os.umask(0o022)
+    try:
+        if case == "existing":
+            folder.mkdir(parents=True)
+        if case == "on a hub":
+            monkeypatch.setenv("JUPYTERHUB_API_URL", "set by the hub")
+        assert main(["lab", str(folder)]) == 0
+    finally:
+        os.umask(umask)
+    assert opened == [(folder, [])]
+    assert [path.stat().st_mode & 0o777 for path in (folder, folder.parent)] == [mode, 0o755]
