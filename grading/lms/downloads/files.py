@@ -88,7 +88,7 @@ class Download:
     ignored: int = 0
     """The number of hidden or tool-generated files that were skipped."""
     problems: list[str] = field(default_factory=list)
-    """A message for each top-level folder that contains no files to read."""
+    """A message for each folder that cannot be read, or is at the top and has no files to read."""
     skipped_homes: list[str] = field(default_factory=list)
     """The names of the home directories that have no notebooks to collect."""
 

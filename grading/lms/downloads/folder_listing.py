@@ -25,6 +25,7 @@ from grading.lms.downloads.homes import (
     is_shared,
     lab_files_in_home,
     subfolders,
+    unreadable_folders,
 )
 from grading.lms.downloads.safe_reading import open_regular_file, read_regular_file
 from labkit.notebook.course.errors import CourseError
@@ -88,8 +89,11 @@ class FolderLister:
                 yield from self._list_home(path)
 
     def _list_home(self, home: Path) -> list[File]:
+        unreadable = unreadable_folders(home)
+        for folder, reason in unreadable.items():
+            name = folder.relative_to(home.parent).as_posix()
+            self.download.problems.append(f"{name}/ was not collected: {reason}")
         try:
-            os.listdir(home)  # an unreadable home must not pass for one without the course
             files = list(islice(lab_files_in_home(home, self.only), HOME_FILES_MAX + 1))
         except OSError as error:
             self.download.problems.append(f"{home.name}/ was not collected: {error.strerror}")
@@ -98,7 +102,7 @@ class FolderLister:
             problem = f"{home.name}/ was not collected: its labs have more than {HOME_FILES_MAX:,} files"
             self.download.problems.append(problem)
             return []
-        if not files:
+        if not files and not unreadable:  # an unreadable folder may hold the course
             self.download.skipped_homes.append(home.name)
         return files
 

@@ -122,6 +122,27 @@ def subfolders(folder: Path) -> list[Path]:
         return []
 
 
+def unreadable_folders(home: Path) -> dict[Path, str]:
+    """Return the folders in a home that may hold lab files but cannot be read, each with the reason."""
+    courses = courses_in_home(home)
+    searched = level = [home]
+    for _ in range(COURSE_DEPTH_MAX):
+        level = [
+            inner for outer in level if outer == home or outer not in courses for inner in subfolders(outer)
+        ]
+        searched = searched + level
+    for labs in filter(is_folder, [folder / "labs" for folder in searched]):
+        searched = [*searched, labs, *subfolders(labs)]
+
+    reasons = {}
+    for folder in searched:
+        try:
+            os.scandir(os.path.join(folder, os.curdir)).close()  # needs the rights to list and to enter it
+        except OSError as error:
+            reasons[folder] = error.strerror or "it cannot be read"
+    return reasons
+
+
 def lab_files_in_home(home: Path, only: str = "") -> Iterator[File]:
     """Yield the files ``COURSE/labs/NN_name/*.ipynb`` and a project's ``*.py``, and nothing else.
 

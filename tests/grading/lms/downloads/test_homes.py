@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import hashlib
+import os
+from contextlib import contextmanager
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import pytest
 
@@ -101,3 +104,30 @@ def test_a_roster_names_the_students_among_many_skipped_homes(c):
     assert "in the course's labs/ folder; pass --roster" in c.collect(files, source="prod")
     write({"class.csv": "Name,Login\nAda,ada\nBen,user7"})
     assert "No submission so far from: Ben" in c.collect(files, "--roster", "class.csv", source="prod")
+
+
+@contextmanager
+def without_root():
+    """Make permissions apply, even if the tests run as root."""
+    user = os.geteuid()
+    os.seteuid(user or 65534)
+    try:
+        yield
+    finally:
+        os.seteuid(user)
+
+
+@pytest.mark.parametrize("mode", [0o000, 0o444])
+@pytest.mark.parametrize(
+    "closed", ["ada", "ada/uni", "ada/uni/ds", "ada/uni/ds/labs", f"ada/uni/ds/labs/{LAB}"]
+)
+def test_a_folder_that_cannot_be_read_is_named(closed, mode):
+    files = home("ada", course="uni/ds") | home("ben") | {"ben/.ssh/config": "", "cem/diary.ipynb": ""}
+    with without_root(), TemporaryDirectory() as name:  # only its owner may enter pytest's folder
+        source = write(files, Path(name, "home"))
+        (source / closed).chmod(mode)
+        (source / "ben/.ssh").chmod(0o000)  # it is never searched
+        with open_download(source, all_homes=True) as download:
+            assert f"{closed}/ was not collected: Permission denied" in download.problems
+            assert all(problem.startswith("ada/") for problem in download.problems)
+            assert ([file.parts[0] for file in download.files], download.skipped_homes) == (["ben"], ["cem"])
