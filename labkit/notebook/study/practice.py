@@ -35,7 +35,7 @@ def practice(
 
     Enter your answers in the form. If widgets are not available, pass the question's `number` and one answer
     for each part: ``practice("09", 3, answer=["S1, S3", "S1", 2])``. Without `number`, the answers apply to
-    the most recently shown question. Pass only `number` to show a question again.
+    the most recently shown question. Pass only `number` to show a question again, with your latest answers.
 
     With ``schedules=True``, the question shows a protocol with one change. You deliver and drop messages and
     crash nodes until a property is violated, or decide that the change is harmless.
@@ -56,7 +56,7 @@ def practice(
         session.number = number or session.last_shown()
         session.submit(_answer_texts(answer, session.question.parts))
     elif number is not None:
-        session.show(number)
+        session.reopen(number)
     else:
         session.show_next()
     return session
@@ -98,6 +98,17 @@ class Practice(QuestionSequence):
 
     def submit(self, typed: Sequence[str]) -> None:
         """Grade one answer per question part. If any cannot be parsed, nothing is graded or revealed."""
+        self._mark(typed)
+        if self.marks:
+            self._record_seen(answered=True, answer=[mark.typed for mark in self.marks])
+
+    def _restore(self, answer: Any) -> None:
+        has_every_part = isinstance(answer, list) and len(answer) == len(self.question.parts)
+        if has_every_part and all(isinstance(text, str) for text in answer):
+            self._mark(answer)
+            self.problems = {}  # an update may have changed a part's options
+
+    def _mark(self, typed: Sequence[str]) -> None:
         marks = []
         self.problems = {}
         for index, (part, text) in enumerate(zip(self.question.parts, typed, strict=True)):
@@ -106,8 +117,6 @@ class Practice(QuestionSequence):
             except UnreadableAnswer as error:
                 self.problems[index] = str(error) if text.strip() else _unanswered_message(part)
         self.marks = [] if self.problems else marks
-        if self.marks:
-            self._record_seen(answered=True)
 
     def apply(self, command: Mapping[str, Any]) -> None:
         """Handle a click in the widget. A late click on a question that has been replaced is ignored.

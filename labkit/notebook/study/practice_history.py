@@ -1,4 +1,4 @@
-"""Remember which practice questions a student has seen, and choose the next one.
+"""Remember which practice questions a student has seen and how they answered, and choose the next one.
 
 The history identifies questions by *fingerprint*, a hash of their content, so it stays valid when a course
 update adds or reorders questions.
@@ -6,7 +6,8 @@ update adds or reorders questions.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass, field
+from typing import Any
 
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.strict import is_strict
@@ -24,6 +25,8 @@ class _Seen:
     answered: bool = False
     turn: int = 0
     """A sequence number for the last time that the question was shown or answered; 0 means never."""
+    answer: Any = field(default=None, compare=False)
+    """The student's latest answer as JSON data, or None if none is stored."""
 
 
 class QuestionSequence:
@@ -40,10 +43,21 @@ class QuestionSequence:
         self._seen = dict.fromkeys(self._fingerprints, _Seen())
 
     def show(self, number: int, notice: str = "") -> None:
-        """Switch to a question, and record that the student has seen it."""
+        """Switch to a question for a new attempt, and record that the student has seen it."""
         self.number = number
         self.notice = notice
         self._record_seen(answered=False)
+
+    def reopen(self, number: int) -> None:
+        """Switch to a question, with the student's latest answer to it."""
+        self.show(number)
+        answer = self._seen[self._fingerprints[number - 1]].answer
+        if answer is not None:
+            self._restore(answer)
+
+    def _restore(self, answer: Any) -> None:
+        """Show a stored answer to the current question, unless it is damaged or no longer fits."""
+        raise NotImplementedError
 
     def show_next(self) -> None:
         """Switch to the first unseen question. If all have been seen, repeat a question with a notice."""
@@ -62,14 +76,18 @@ class QuestionSequence:
         for fingerprint in self._fingerprints:
             match saved.get(fingerprint):
                 case {"answered": bool(answered), "turn": int(turn)} if turn > self._seen[fingerprint].turn:
-                    self._seen[fingerprint] = _Seen(answered, turn)
+                    self._seen[fingerprint] = _Seen(answered, turn, saved[fingerprint].get("answer"))
         return [self._seen[fingerprint] for fingerprint in self._fingerprints]
 
-    def _record_seen(self, *, answered: bool) -> None:
-        """Make the current question the most recently seen one. Once answered, it stays answered."""
+    def _record_seen(self, *, answered: bool, answer: Any = None) -> None:
+        """Make the current question the most recently seen one, and store `answer` if there is one.
+
+        Once answered, a question stays answered.
+        """
         turn = max(seen.turn for seen in self._load_history()) + 1
         fingerprint = self._fingerprints[self.number - 1]
-        answered = answered or self._seen[fingerprint].answered
-        self._seen[fingerprint] = _Seen(answered, turn)
+        before = self._seen[fingerprint]
+        seen = _Seen(answered or before.answered, turn, before.answer if answer is None else answer)
+        self._seen[fingerprint] = seen
         if not is_strict():
-            progress_file.remember(self.lab, "practice", fingerprint, {"answered": answered, "turn": turn})
+            progress_file.remember(self.lab, "practice", fingerprint, asdict(seen))

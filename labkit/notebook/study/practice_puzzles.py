@@ -111,6 +111,11 @@ class SchedulePractice(QuestionSequence):
         super().show(number, notice)
         self.reset()
 
+    def _restore(self, answer: Any) -> None:
+        # The schedule itself starts empty, so that a cell that takes steps can run again.
+        if isinstance(answer, str):
+            self.notice = f"Your latest answer: {answer}"
+
     # -- for students ---------------------------------------------------------------------------
 
     def fire(self, node: str, event: str) -> Self:
@@ -145,10 +150,12 @@ class SchedulePractice(QuestionSequence):
         """Answer that no schedule violates a property."""
         if self.question.is_safe:
             self._reveal_explanation(
-                "✓ Correct: the change is harmless. Compare your argument with this one."
+                "✓ Correct: the change is harmless. Compare your argument with this one.",
+                answer="It is safe. ✓ Correct.",
             )
         else:
             self.feedback = "✗ Some schedule violates a property. Keep looking, or see the solution."
+            self._record_seen(answered=False, answer="It is safe. ✗ Incorrect.")
         return self
 
     def solution(self) -> Self:
@@ -177,15 +184,16 @@ class SchedulePractice(QuestionSequence):
         self.feedback = ""
         if self.schedule.violated:
             steps = f"The shortest violation takes {len(self.question.solution)} steps."
-            self._reveal_explanation(f"✓ Correct: your schedule violates {self._violated_names()}. {steps}")
+            verdict = f"✓ Correct: your schedule violates {self._violated_names()}."
+            self._reveal_explanation(f"{verdict} {steps}", answer=" ".join([*self.schedule.lines(), verdict]))
         return self
 
     def _violated_names(self) -> str:
         return " and ".join(f"“{name}”" for name in self.schedule.violated)
 
-    def _reveal_explanation(self, verdict: str) -> None:
+    def _reveal_explanation(self, verdict: str, answer: str | None = None) -> None:
         self.feedback = f"{verdict}\n{self.question.explanation}"
-        self._record_seen(answered=True)
+        self._record_seen(answered=True, answer=answer)
 
     # -- display --------------------------------------------------------------------------------
 

@@ -216,3 +216,33 @@ def test_each_core_lab_ends_with_practice_and_accepts_its_own_answers(monkeypatc
         for answer in ([p.answer for p in question.parts], [p.answer_text for p in question.parts]):
             marks = practice(lab, number, answer=answer).marks
             assert [mark.is_correct for mark in marks] == [True] * len(question.parts)
+
+
+def test_a_question_is_shown_again_with_the_latest_answers_and_marks():
+    practice("09", 1, answer=RIGHT)
+    practice("09", 1).apply({"number": 1, "answers": ["S2", "2, 0", "no"]})
+    practice("09", 1, answer=["S1", "many", "no"])  # it cannot be read, so it replaces nothing
+    for _ in range(2):
+        again = practice("09", 1)
+        assert again.marks == [("S2", False), ("2, 0", True), ("no", True)]
+        assert "You answered: S2" in again._repr_mimebundle_()["text/html"]
+    assert practice("09", 2).marks == []
+
+
+def test_a_question_that_comes_round_again_is_blank_and_keeps_its_stored_answers():
+    for number in (1, 2, 3):
+        practice("09", number, answer=RIGHT)
+    repeated = practice("09")
+    assert (repeated.number, repeated.marks) == (1, [])
+    assert [mark.typed for mark in practice("09", 1).marks] == RIGHT
+
+
+@pytest.mark.parametrize(
+    "answer", [{}, *({"answer": bad} for bad in (7, ["S1"], [1, 2, 3], ["S9", "2, 0", "no"]))]
+)
+def test_a_question_without_a_usable_stored_answer_is_blank_and_stays_answered(answer):
+    stored = {"answered": True, "turn": 1, **answer}
+    progress_file.remember(load_lab("09"), "practice", QUESTIONS[0].fingerprint, stored)
+    again = practice("09", 1)
+    assert (again.marks, again.problems) == ([], {})
+    assert progress_file.kept(load_lab("09"))["practice"][QUESTIONS[0].fingerprint]["answered"]

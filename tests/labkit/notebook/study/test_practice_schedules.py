@@ -136,3 +136,16 @@ def test_mistaken_calls_and_damaged_files_are_explained(file):
     file.unlink()
     with pytest.raises(CourseError, match="lab 09 has no schedule questions.*for project 25, lab 09"):
         puzzle()
+
+
+def test_the_latest_answer_is_shown_above_an_empty_schedule():
+    assert puzzle().safe().notice == ""
+    assert puzzle().notice == "Your latest answer: It is safe. ✗ Incorrect."
+    for _ in range(2):  # as when a student runs the same cell again
+        puzzle().fire("C1", "call").deliver(1).crash("S1").deliver(1)
+    puzzle().solution()
+    again = puzzle()
+    assert again.schedule.moves == []
+    assert "3. S1 crashes and restarts" in again.notice
+    assert again.notice.endswith("✓ Correct: your schedule violates “At most once”.")
+    assert puzzle(2).notice == ""
