@@ -32,7 +32,7 @@ def predict_view(asked: Any) -> dict[str, Any]:
 
     view.on_msg(save_guess)
     guess_line = f"your guess: {saved_guess}" if saved_guess else "Run this cell to see your guess."
-    lines = [f"<b>{clean(asked.question)}</b>", clean(", ".join(view.options)), clean(guess_line)]
+    lines = [f"<b>{clean(asked.question)}</b>", *map(clean, view.options), clean(guess_line)]
     bundle, _metadata = view.bundle("<br>".join(lines), {"text/plain": repr(asked)})
     return bundle
 

@@ -72,7 +72,7 @@ class PredictionPrompt(VerbatimText):
 
         text = f"{asked.text}\n"
         if self.options:
-            text += f"options: {', '.join(self.options)}\n"
+            text += "options:\n" + "".join(f"- {option}\n" for option in self.options)
         if guess is None:
             text += "no guess yet: click one, or add answer=... to the call"
         else:

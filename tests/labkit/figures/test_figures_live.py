@@ -52,6 +52,7 @@ class TestInJupyterLab:
         bundle = predict_view(PredictionQuestion())
         assert set(bundle) == {"text/html", "text/plain"}
         assert "How many &lt;leaders&gt;?" in bundle["text/html"]
+        assert "<br>one<br>two<br>" in bundle["text/html"]
 
     def test_a_linked_figure_is_a_placeholder_with_a_view_that_needs_no_kernel(self) -> None:
         linked = spacetime(cluster().run(200)).widget()

@@ -38,7 +38,7 @@ def lab(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Lab:
 def test_a_guess_survives_rewording_and_reordering(lab: Lab) -> None:
     predict("1.1", "Which value?", OPTIONS, key="read").keep("a stale value")
     again = predict("1.2", "What is read?", {"stale": "old data", "fresh": "new data"}, key="read")
-    assert repr(again) == "What is read?\noptions: old data, new data\nyour guess: old data"
+    assert repr(again) == "What is read?\noptions:\n- old data\n- new data\nyour guess: old data"
     assert read_guess(load_lab("01"), "read") == "stale"
     assert "no guess yet" in repr(predict("1.2", "What is read?", ["this", "that"], key="read"))
 
