@@ -69,6 +69,7 @@ retries = Tour(
     request=lambda order: (f"{order.f} {order.value or order.key}", f"got {order.result}"),
     heading="Server and client",
     example=("append", TABLE, "bun;"),
+    operations={"get": (str, None), "put": (str, str), "append": (str, str)},
 )
 
 

@@ -75,6 +75,8 @@ clocks = Tour(
     request=lambda send: (f"{send.key} → {send.value}", "delivered"),
     heading="Nodes",
     example=("send", "n1", "n3"),
+    operations={"send": ({*NODES}, {*NODES})},
+    field_labels=("sender", "receiver"),
 )
 
 

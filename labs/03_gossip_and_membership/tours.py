@@ -54,6 +54,8 @@ gossip = Tour(
     request=lambda call: (f"{call.f} {call.value or ''}", "done"),
     heading="Nodes",
     example=("post", "n2", "hail"),
+    operations={"post": ({*NODES}, str), "read": ({*NODES}, None)},
+    field_labels=("node", "text"),
 )
 
 

@@ -76,6 +76,7 @@ failover = Tour(
     request=request,
     heading="View service, servers and clients",
     example=("get", "tab", None),
+    operations={"get": (str, None), "put": (str, str), "append": (str, str)},
 )
 
 

@@ -34,6 +34,7 @@ register = Tour(
     card=card,
     monitor_reads_disks=True,
     example=("read", None, None),
+    operations={"read": (None, None), "write": (None, str)},
 )
 
 

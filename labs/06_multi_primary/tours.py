@@ -86,6 +86,7 @@ siblings = Tour(
     card=card,
     request=request,
     example=("get", CART, None),
+    operations={"get": (str, None), "add": (str, (str, int)), "put": (str, [(str, int)])},
 )
 
 

@@ -88,6 +88,7 @@ recovery = Tour(
     card=card,
     request=request,
     example=("append", "sold", "Dee "),
+    operations={"get": (str, None), "put": (str, str), "append": (str, str)},
 )
 
 

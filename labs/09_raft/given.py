@@ -500,6 +500,9 @@ class ShopClient(Client):
         self.number = self.tries = 0
 
     def on_invoke(self, operation: Operation) -> None:
+        if (operation.key and operation.key not in self.peers) or not isinstance(operation.value, str | tuple):
+            self.fail(operation)
+            return
         self.pending = operation
         self.asked = operation.key or self.asked
         self.number, self.tries = self.number + 1, 0

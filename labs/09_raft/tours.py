@@ -344,6 +344,8 @@ replication = Tour(
     request=lambda operation: (f"submit {operation.value}", f"done, index {operation.result}"),
     card=card,
     example=("submit", None, "scone"),
+    operations={"submit": ({None, *NODES}, str)},
+    field_labels=("first node to ask", "command"),
 )
 
 

@@ -87,6 +87,7 @@ sessions = Tour(
     card=card,
     request=request_card,
     example=("append", "cart", "fig "),
+    operations={"get": (str, None), "put": (str, str), "append": (str, str), "cas": (str, (str, str))},
 )
 
 

@@ -71,6 +71,7 @@ failover = Tour(
     card=lambda _id, state: {"role": state["role"], "view": f"view {state['view']}"},
     request=lambda operation: (f"submit {operation.value}", f"done, position {operation.result}"),
     example=("write", None, "w"),
+    operations={"write": (None, str)},
 )
 
 

@@ -123,6 +123,7 @@ blocking = Tour(
     heading="Coordinator and shards",
     explain=explain,
     example=transfer(5),
+    operations={"txn": (None, [({"append"}, {"ana", "ben"}, int)])},
 )
 
 

@@ -99,6 +99,8 @@ replication = Tour(
     card=card,
     request=request_card,
     example=("produce", None, "letter"),
+    operations={"produce": ({None, "0", "1", "all"}, str), "read": (None, int | None)},
+    field_labels=("acks", "value"),
 )
 
 

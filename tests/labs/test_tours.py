@@ -112,3 +112,12 @@ def test_a_projects_recording_draws_only_given_messages(lab: str, variable: str,
         assert {arrow["type"] for arrow in step["arrows"]} <= given
         assert not step["timers"]
         assert not any(arrow["text"] for arrow in step["arrows"])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("lab", FILES)
+def test_no_request_that_the_client_form_accepts_makes_a_handler_raise(lab: str) -> None:
+    command = [sys.executable, "-m", "tests.labs.tour_forms", lab]
+    environment = os.environ | {"PYTHONPATH": str(ROOT)}
+    typed = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, check=False)
+    assert (typed.returncode, typed.stdout) == (0, ""), typed.stderr

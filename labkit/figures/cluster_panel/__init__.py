@@ -4,5 +4,5 @@ The *panel* runs in the kernel, and its *widget* draws it in the browser. The wi
 each click, and *heartbeats* while it is visible.
 
 Read ``panel`` first. ``panel_state``, ``node_summary`` and ``panel_nodes`` build the data that the widget
-shows. ``panel_commands``, ``presets`` and ``client_form`` implement its controls.
+shows. ``panel_commands``, ``presets``, ``client_form`` and ``form_rules`` implement its controls.
 """

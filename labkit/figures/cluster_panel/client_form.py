@@ -11,6 +11,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
+from labkit.figures.cluster_panel.form_rules import LABELS, FormRules
 from labkit.nodes.history import Operation
 from labkit.nodes.plain_data.plain import plain
 from labkit.nodes.system import Call
@@ -35,10 +36,19 @@ class _Request:
 class ClientForm:
     """The form's contents and the user's requests. `workload` has the planned calls of each client.
 
-    The form of a client without a workload is filled in with `example`, or else another client's call.
+    The form of a client without a workload is filled in with `example`, or else another client's call. With
+    `rules`, the form refuses a request that does not fit them.
     """
 
-    def __init__(self, workload: Mapping[str, Sequence[Call]], example: Call | None = None) -> None:
+    def __init__(
+        self,
+        workload: Mapping[str, Sequence[Call]],
+        example: Call | None = None,
+        rules: FormRules | None = None,
+    ) -> None:
+        self.labels = rules.labels if rules else LABELS
+        self._rules = rules
+        self._refusal = ""  # why the latest request was not sent
         self._workload = workload
         first_calls = {client: calls[0] for client, calls in workload.items() if calls}
         fallback = example or next(iter(first_calls.values()), ("", None, None))
@@ -49,16 +59,28 @@ class ClientForm:
         """Return each client's initial operation, key and value, as text."""
         return {client: [*map(_as_text, call)] for client, call in self._examples.items()}
 
-    def request(self, client: str, texts: Sequence[str], operations: Sequence[Operation]) -> Call:
-        """Convert the form's three fields to a call, and remember it. `operations` is the history so far."""
-        name, key_text, value_text = texts
-        _, example_key, example_value = self._examples[client]
-        call = (name.strip(), _parsed(key_text, example_key), _parsed(value_text, example_value))
+    def request(self, client: str, texts: Sequence[str], operations: Sequence[Operation]) -> Call | None:
+        """Convert the form's three fields to a call, and remember it. Return None if the rules refuse it.
+
+        `operations` is the history so far.
+        """
+        try:
+            call = self._call(client, *texts)
+        except ValueError as error:
+            self._refusal = f"Not sent: {error}."
+            return None
+        self._refusal = ""
 
         started = sum(operation.client == client for operation in operations)
         planned = len(self._workload[client])
         self._requests.append(_Request(client, call, position=max(started, planned)))
         return call
+
+    def _call(self, client: str, name: str, key: str, value: str) -> Call:
+        if self._rules:
+            return self._rules.call(name.strip(), (key, value))
+        _, example_key, example_value = self._examples[client]
+        return name.strip(), _parsed(key, example_key), _parsed(value, example_value)
 
     def lines(self, operations: Sequence[Operation]) -> list[str]:
         """Describe the latest operations of the history.
@@ -76,6 +98,8 @@ class ClientForm:
 
         lines = [_line(operation) for operation in operations[-LINES_MAX:] if operation.id not in claimed]
         lines += user_lines[-USER_LINES_MAX:]
+        if self._refusal:
+            lines.append(self._refusal)
         return lines[-LINES_MAX:]
 
 

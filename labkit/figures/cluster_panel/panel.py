@@ -19,6 +19,7 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Any, Protocol, Self
 
 from labkit.figures.cluster_panel.client_form import ClientForm
+from labkit.figures.cluster_panel.form_rules import FormRules
 from labkit.figures.cluster_panel.node_summary import node_summary
 from labkit.figures.cluster_panel.panel_commands import Commands
 from labkit.figures.cluster_panel.panel_nodes import state_tables
@@ -47,8 +48,8 @@ class Panel:
     """The panel's state and commands. The panel displays as a widget, with a static image as a fallback.
 
     It draws the servers and clients in `shown`, by default all servers. `example` fills in the form for
-    client requests. A simulation advances by `speed` simulated seconds per second, and its handlers run
-    within ``guard()``, which may stop them with a ProgramError.
+    client requests, and `rules` restrict it. A simulation advances by `speed` simulated seconds per second,
+    and its handlers run within ``guard()``, which may stop them with a ProgramError.
     """
 
     def __init__(
@@ -59,6 +60,7 @@ class Panel:
         *,
         shown: Sequence[str] = (),
         example: Call | None = None,
+        rules: FormRules | None = None,
         guard: Callable[[], AbstractContextManager[object]] = nullcontext,
     ) -> None:
         self.tick_s = tick_s
@@ -67,6 +69,7 @@ class Panel:
         self.playing = True
         self._shown = shown
         self._example = example
+        self._rules = rules
         self._guard = guard
         self._attach(cluster)
 
@@ -86,7 +89,7 @@ class Panel:
         self._program_error = ""
 
         workload = {name: system.calls(name) for name in self.clients} if system else {}
-        self._form = ClientForm(workload, self._example)
+        self._form = ClientForm(workload, self._example, self._rules)
         default_name = "run" if self.is_simulation else "cluster"
         self._commands = Commands(cluster, self.nodes, self._form, self._leader, default_name)
 
@@ -142,6 +145,7 @@ class Panel:
             "replicas": self._tables(replicas),
             "clients": list(self.clients),
             "prefilled": self._form.prefilled(),
+            "fieldLabels": list(self._form.labels),
             "colours": node_colours(self.nodes),
             "cuts": sorted(self.cuts),
             "link": self.link,

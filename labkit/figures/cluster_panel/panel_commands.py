@@ -78,8 +78,9 @@ class Commands:
 
     def _do_invoke(self, client: str, operation: str, key: str, value: str) -> None:
         call = self.form.request(client, (operation, key, value), self.cluster.history.operations)
-        self.cluster.invoke(client, *call)
-        self._record(f"invoke({client!r}, " + ", ".join(map(repr, call)) + ")")
+        if call:
+            self.cluster.invoke(client, *call)
+            self._record(f"invoke({client!r}, " + ", ".join(map(repr, call)) + ")")
 
     def _set_cuts(self, wanted: Iterable[tuple[str, str]]) -> None:
         """Cut exactly the `wanted` links. ``heal`` restores all links, so some may need to be cut again."""

@@ -37,6 +37,7 @@ class PanelState(TypedDict):
     replicas: Element | None  # the tables of the nodes' state
     clients: list[str]
     prefilled: dict[str, list[str]]  # each client's initial operation, key and value in the request form
+    fieldLabels: list[str]  # the form's labels for the key and the value
     colours: list[str]  # one for each node
     cuts: list[tuple[str, str]]  # the (source, destination) links that drop all messages
     link: dict[str, float]  # the sliders' values: "delay_ms" and "loss"

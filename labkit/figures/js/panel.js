@@ -166,7 +166,7 @@ class PanelView {
     const form = this.row("Client", 1, "form");
     const client = element("select", { "aria-label": "Client" }, form);
     this.state.clients.forEach((name) => element("option", {}, client, name));
-    const fields = ["operation", "key", "value"].map((name) =>
+    const fields = ["operation", ...(this.state.fieldLabels ?? ["key", "value"])].map((name) =>
       element("input", { type: "text" }, element("label", {}, form, name)));
     fields[0].required = true;
     const prefill = () => this.state.prefilled[client.value].forEach((text, place) => { fields[place].value = text; });

@@ -18,6 +18,7 @@ from dataclasses import asdict
 from typing import Any
 
 from labkit.cluster import Cluster
+from labkit.figures.cluster_panel.form_rules import FormRules
 from labkit.figures.cluster_panel.node_summary import LEADERS
 from labkit.figures.cluster_panel.panel import Panel
 from labkit.figures.cluster_panel.panel_nodes import state_tables
@@ -37,7 +38,8 @@ class TourPanel(Panel):
     """A panel of `cluster`, with the tables that `script` asks for."""
 
     def __init__(self, cluster: Cluster, script: Script) -> None:
-        super().__init__(cluster, shown=script.shown, example=script.example)
+        rules = FormRules(script.operations, script.field_labels) if script.operations else None
+        super().__init__(cluster, shown=script.shown, example=script.example, rules=rules)
         self._script = script
         self.clear_failures()
 

@@ -63,6 +63,8 @@ class Script:
     request: Callable[[Operation], RequestTexts] | None = None  # words a client's call and its result
     monitor: Callable[[Any], Mapping[NodeId, State]] | None = None  # derives node states from the messages
     example: Call | None = None  # the operation that prefills the client form
+    operations: Mapping[str, tuple[Any, Any]] = field(default_factory=dict)  # the form's ``FormRules``
+    field_labels: tuple[str, str] = ("key", "value")
     heading: str = "Replicas"  # the title of the state tables
     monitor_reads_disks: bool = False  # whether `monitor` reports a crashed node's disk as its state
 

@@ -57,6 +57,9 @@ class Tour(Script):
     - `monitor`: a function from the cluster to a state for each id, derived from the messages. It replaces
       the nodes' own state in the script and the recording. A project's tour must have one.
     - `example`: the operation with which the panel's client form is filled in.
+    - `operations`: the requests that this form accepts, as in ``{"get": (str, None), "put": (str, str)}``.
+      The rule for a key or value is None (unused), ``str``, ``int``, ``int | None``, a set of choices, a
+      tuple of rules, or ``[rule]`` for a tuple of any length. `field_labels` renames the two fields.
     - `heading`: the title of the members' tables, such as "Shards".
     - `monitor_reads_disks`: the monitor's state of a crashed node is what the node has on its disk.
     - `explain`: a function of (run, violation) that returns a ``StepFailed`` that rewords it, or None.

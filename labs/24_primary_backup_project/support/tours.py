@@ -33,6 +33,7 @@ failover = Tour(
     card=pictures.card,
     request=pictures.request,
     example=("get", KEY, None),
+    operations={"get": (str, None), "put": (str, str), "append": (str, str)},
 )
 
 

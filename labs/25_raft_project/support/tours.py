@@ -53,6 +53,7 @@ raft = Tour(
     card=card,
     request=request,
     example=("get", KEY, None),
+    operations={"get": (str, None), "put": (str, str), "append": (str, str)},
 )
 
 

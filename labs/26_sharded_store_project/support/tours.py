@@ -52,6 +52,16 @@ bank = Tour(
     card=pictures.card,
     request=pictures.request,
     example=("get", ACCOUNTS[0], None),
+    operations={
+        "get": (str, None),
+        "put": (str, str),
+        "append": (str, str),
+        "txn": (None, [({"transfer"}, {*ACCOUNTS}, ({*ACCOUNTS}, int))]),
+        "join": (None, {*GROUPS}),
+        "leave": (None, {*GROUPS}),
+        "move": ({*range(SHARDS)}, {*GROUPS}),
+        "query": (None, int | None),
+    },
 )
 
 

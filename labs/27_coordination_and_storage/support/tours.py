@@ -50,6 +50,12 @@ fencing = Tour(
     display=monitors.show_locks,
     heading="Servers and workers",
     example=("read", FILE, None),
+    operations={
+        "acquire": ({LOCK}, None),
+        "read": (str, None),
+        "write": (str, str),
+        "release": ({LOCK}, None),
+    },
 )
 
 
@@ -208,6 +214,7 @@ read_leases = Tour(
     heading="Database and clients",
     monitor_reads_disks=True,
     example=("get", KEY, None),
+    operations={"get": (str, None), "put": (str, int)},
 )
 
 
@@ -366,6 +373,8 @@ chunk_failure = Tour(
     heading="Master and chunkservers",
     monitor_reads_disks=True,
     example=("append", PATH, "C"),
+    operations={"get": (str, None), "append": (str, str)},
+    field_labels=("path", "text"),
 )
 
 

@@ -9,6 +9,7 @@ import pytest
 from grading.content.course import open_lab
 from labkit.cluster import Cluster
 from labkit.figures.cluster_panel.client_form import ClientForm
+from labkit.figures.cluster_panel.form_rules import FormRules
 from labkit.figures.cluster_panel.panel import NEWS_MAX, Panel
 from labkit.nodes.history import History
 from labkit.nodes.program import LocalProgram
@@ -77,3 +78,54 @@ def test_the_users_request_stays_in_the_list_under_load() -> None:
     for number in range(50):
         history.ok(history.invoke("c2", "add", None, number).id, number)
     assert form.lines(history.operations)[-2:] == ["c2: add(49) → 49", "c1: add(1) → 'mine'"]
+
+
+RULES = FormRules(
+    {"submit": ({None, "n1", "n2"}, str), "get": (str, None), "add": (None, [(str, int)])},
+    ("node", "command"),
+)
+
+
+@pytest.mark.parametrize(
+    ("texts", "call"),
+    [
+        (("submit", "", "7"), ("submit", None, "7")),
+        (("submit", " n2 ", "tea "), ("submit", "n2", "tea ")),
+        (("get", "x", "left over"), ("get", "x", None)),
+        (("add", "", "(('a', -1),)"), ("add", None, (("a", -1),))),
+    ],
+)
+def test_a_request_that_fits_the_rules_is_sent(texts: Any, call: Any) -> None:
+    assert ClientForm({"c1": []}, rules=RULES).request("c1", texts, []) == call
+
+
+@pytest.mark.parametrize(
+    ("texts", "reason"),
+    [
+        (("put", "x", "a"), "the operation must be add, get or submit"),
+        (("submit", "x", "tea"), "the node must be n1, n2 or empty"),
+        (("submit", "n1", ""), "the command must be text"),
+        (("add", "", "(('a', 'b'),)"), "the command must be a tuple of (text, an integer)"),
+    ],
+)
+def test_any_other_request_is_refused_until_the_next_one(texts: Any, reason: str) -> None:
+    form = ClientForm({"c1": []}, rules=RULES)
+    assert form.request("c1", texts, []) is None
+    assert form.lines([]) == [f"Not sent: {reason}."]
+    form.request("c1", ("get", "x", ""), [])
+    assert form.lines([]) == ["c1: get('x') is queued"]
+
+
+@pytest.mark.slow
+@pytest.mark.lab("09")
+@pytest.mark.parametrize("rules", [None, RULES], ids=["the client fails it", "the form refuses it"])
+@pytest.mark.parametrize("fields", [["x", "tea"], ["tea", "tea"], ["", ""]])
+def test_a_mistaken_request_does_not_block_rafts_client(fields: list[str], rules: FormRules | None) -> None:
+    bundle, system = raft({"tea": []})
+    live = Panel(Simulation(LocalProgram(bundle.load().namespace), system).run(1500), rules=rules)
+    live.apply({"do": "invoke", "given": ["tea", "submit", *fields]})
+    live.apply({"do": "invoke", "given": ["tea", "submit", "n2", "jam"]})
+    live.cluster.run(3000)
+    assert live.look()["violation"] == ""
+    assert [operation.outcome for operation in live.cluster.history] == (["ok"] if rules else ["fail", "ok"])
+    assert live.look()["fieldLabels"] == (["node", "command"] if rules else ["key", "value"])
