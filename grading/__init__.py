@@ -13,6 +13,9 @@ import sys
 from importlib import import_module
 from importlib.util import find_spec
 
+DEPENDENCIES = ("nbval", "tqdm", "xdist")
+"""The modules that the grader needs, and that an installation for students lacks."""
+
 
 def command() -> int:
     """Run the ``labkit-grader`` script. Unlike ``python -m``, it never imports from the current folder."""
@@ -27,4 +30,9 @@ def command() -> int:
         status: int = entry_point.main(sys.argv[1:])
         return status
 
-    return until_interrupted(run)
+    try:
+        return until_interrupted(run)
+    except ModuleNotFoundError as error:
+        if error.name not in DEPENDENCIES:
+            raise
+        sys.exit(f"The grader needs {error.name}; see docs/grading.md. In a clone, run: make .venv/dev")
