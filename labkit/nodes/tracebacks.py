@@ -78,6 +78,8 @@ def explain(error: BaseException) -> str:
         # Given code has no misspelt names: an AttributeError there means that it got the wrong value.
         elif shows_source and (meant := _intended_name(error, frames)):
             headline += f". Did you mean {meant}?"
+        elif shows_source and (name := _class_without_constructor(error, frames[-1])):
+            headline += f". If {name} is a message, write @message above its class."
     return "\n".join([headline, *lines])
 
 
@@ -126,6 +128,15 @@ def _intended_name(error: BaseException, frames: list[FrameType]) -> str:
         if not is_missing_import and not isinstance(error, UnboundLocalError):
             return similar_name(name, [*variables, *frame.f_globals, *frame.f_builtins])
     return ""
+
+
+def _class_without_constructor(error: BaseException, frame: FrameType) -> str:
+    """Return the name of the class that `frame` passed arguments to, if it has no constructor or base."""
+    name = str(error).removesuffix("() takes no arguments")
+    if not isinstance(error, TypeError) or name == str(error):
+        return ""
+    called = frame.f_globals.get(name)
+    return "" if isinstance(called, type) and called.__bases__ != (object,) else name
 
 
 def similar_name(name: str, known: Iterable[str]) -> str:

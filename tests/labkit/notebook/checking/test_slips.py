@@ -249,3 +249,18 @@ class TestReports:
         assert later_failures >= 20
         assert len(misled) <= len(named) / 100, misled
         assert located >= 0.9 * len(named)
+
+
+@pytest.mark.parametrize(
+    ("helper", "is_advised"),
+    [
+        ("class Nack:\n    ballot: int", True),
+        ("from labkit import Node\nclass Nack(Node): ...", False),
+        ("class Nack:\n    def __init__(self): ...", False),
+    ],
+)
+@pytest.mark.parametrize("call", ["Nack(3)", "Nack(ballot=3)"])
+def test_a_message_class_without_its_decorator_is_explained(helper, is_advised, call):
+    with pytest.raises(TypeError) as raised:
+        answer(call, helper=helper).load().namespace["Store"]().handle("n1")
+    assert ("write @message above its class" in explain(raised.value)) == is_advised
