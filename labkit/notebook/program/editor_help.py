@@ -7,9 +7,13 @@ handlers, ``do_complete`` and ``do_inspect``, and rewrites the text that they ge
 from __future__ import annotations
 
 import re
-from collections.abc import Container
+from collections.abc import Mapping
 from contextlib import suppress
+from random import Random
+from types import SimpleNamespace
 from typing import Any
+
+from labkit.nodes.node import Node, Storage
 
 METHOD = re.compile(
     r"^@exercise\([^)]*\binto\s*=\s*(?P<owner>[\w.]+)[^)]*\).*\n"
@@ -20,6 +24,11 @@ METHOD = re.compile(
 """Matches an answer from its decorator to its first parameter."""
 OWNER = re.compile(r"^(?:@exercise\([^)]*\binto\s*=\s*(\w+)|class (\w+)\(\s*(\w*))", re.MULTILINE)
 """Captures the class that an answer is added to, or the name and the first base of a class."""
+SLOT_TYPES = SimpleNamespace(storage=Storage, random=Random, id=str, peers=tuple)
+"""The types of a node's built-in attributes. They are slots, so the class has no values for them."""
+SLOT = re.compile(rf"\bself(?=\.(?:{'|'.join(vars(SLOT_TYPES))})\.)")
+SLOT_TYPES_NAME = "_labkit_node"
+"""The name of ``SLOT_TYPES`` in the notebook, while the kernel answers a request."""
 
 
 def explain_self(shell: Any) -> None:
@@ -39,8 +48,12 @@ def explain_self(shell: Any) -> None:
         with suppress(Exception):
             if not reply["found"]:
                 before = _with_class_for_self(code[:cursor_pos], shell.user_ns)
-                # Level 1 would show the source, which may be a reference solution from ``use_answers``.
-                return inspect(before + code[cursor_pos:], len(before), detail_level=0)
+                shell.user_ns[SLOT_TYPES_NAME] = SLOT_TYPES
+                try:
+                    # Level 1 would show the source, which may be a reference solution from ``use_answers``.
+                    return inspect(before + code[cursor_pos:], len(before), detail_level=0)
+                finally:
+                    del shell.user_ns[SLOT_TYPES_NAME]
         return reply
 
     kernel.do_complete, kernel.do_inspect = do_complete, do_inspect
@@ -51,10 +64,12 @@ def _annotated(method: re.Match[str]) -> str:
     return f"{method['header']}: {method['owner']}".rjust(len(method[0]), "\n")
 
 
-def _with_class_for_self(code: str, defined: Container[str]) -> str:
+def _with_class_for_self(code: str, defined: Mapping[str, Any]) -> str:
     """Replace ``self`` with the class at the end of `code`, or with its base if that class has not run."""
     for names in OWNER.findall(code)[-1:]:
         for name in names:
             if name in defined:
+                if isinstance(defined[name], type) and issubclass(defined[name], Node):
+                    code = SLOT.sub(SLOT_TYPES_NAME, code)
                 return re.sub(r"\bself\.", f"{name}.", code)
     return code

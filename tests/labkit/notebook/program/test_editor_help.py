@@ -120,3 +120,25 @@ def test_a_message_class_shows_its_fields_before_and_after_its_first_use():
             "(euros)",
         ]
         assert (Vote(1).term, Plain(1).term, Signed(1, "n1").term, Price(1).cents) == (1, 1, 1, 100)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("above", [METHOD, "class NotRunYet(Node):\n    def on_start(self):\n        "])
+@pytest.mark.parametrize("method", ["storage.save", "storage.get", "random.choice", "peers.index"])
+def test_shift_tab_knows_the_methods_of_a_nodes_services(kernel, above, method):
+    text = ask(kernel.inspect, f"{above}self.{method}(|")["data"]["text/plain"]
+    assert method.partition(".")[2] in text.partition("Docstring")[0]
+    left_behind = kernel.execute(editor_help.SLOT_TYPES_NAME, reply=True, timeout=60, stop_on_error=False)
+    assert left_behind["content"]["ename"] == "NameError"
+
+
+@pytest.mark.slow
+def test_the_storage_of_a_class_that_is_no_node_is_unknown(kernel):
+    code = "class Notes(LogEntry):\n    def write(self):\n        self.storage.save(|"
+    assert not ask(kernel.inspect, code)["found"]
+
+
+@pytest.mark.slow
+def test_a_course_error_is_shown_without_frames(kernel):
+    error = kernel.execute("from labkit import check; check(9.5)", reply=True, timeout=60)["content"]
+    assert (error["ename"], error["traceback"]) == ("CourseError", [error["evalue"]])
