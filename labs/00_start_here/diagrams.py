@@ -43,7 +43,7 @@ def draw_takeover(trace: Trace, title: str) -> Any:
     return spacetime(
         trace,
         title=title,
-        nodes=("n1", "n3", "n4"),
+        nodes=[node for node in ("n1", "n3", "n4") if node in trace.nodes],
         show=lambda send: send in shown or send in changes,
         notes=note,
         timers=lambda timer: "350 ms of silence" if (timer.node, timer.data) == ("n3", "n1") else None,

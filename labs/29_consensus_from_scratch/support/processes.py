@@ -48,7 +48,15 @@ async def kill_and_restart(server: type[Node], recorded: str = "") -> Any:
     elif len({operation.result for operation in cluster.history if operation.outcome == "ok"}) > 1:
         print("✗ Agreement is violated.")
     title = f"{server.__name__} on real processes"
-    return spacetime(cluster, title=title, nodes=("c1", "n1", "n2", "n3", "c3"))
+    classes = {type(send.data) for send in cluster.trace.of_kind("send")}
+    labels = {cls.__name__: label_with_values for cls in classes if "__label__" not in vars(cls)}
+    return spacetime(cluster, title=title, nodes=("c1", "n1", "n2", "n3", "c3"), labels=labels)
+
+
+def label_with_values(message: object) -> str:
+    """Label a message with its type, and with the proposed values that occur in any of its fields."""
+    values = [value for value in ("Ana", "Cem") if repr(value) in repr(message)]
+    return f"{type(message).__name__}\n{', '.join(values)}"
 
 
 async def propose(cluster: Any, client: str, value: str) -> bool:
