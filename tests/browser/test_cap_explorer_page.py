@@ -218,6 +218,18 @@ def test_messages_travel_before_the_conclusion_unless_motion_is_reduced(notebook
     assert view.texts(".cx-tally") == ["2 of 3", "1 of 1"]
 
 
+def test_jupyterlab_gets_ctrl_s_but_no_letters_from_the_explorer(notebook, lab):
+    view = View(notebook, "cap_explorer()")
+    view.click("Start the tour")
+    page, count = notebook.page, "jupyterapp.shell.currentWidget.content.widgets.length"
+    cells, saved = page.evaluate(count), (lab.root / NOTEBOOK).read_bytes()
+    page.keyboard.type("ddbb")
+    with page.expect_response(lambda reply: reply.request.method == "PUT" and NOTEBOOK in reply.url):
+        page.keyboard.press("Control+s")
+    assert page.evaluate(count) == cells
+    assert (lab.root / NOTEBOOK).read_bytes() != saved
+
+
 def test_a_double_click_takes_one_step(notebook):
     view = View(notebook, "cap_explorer()")
     for step, name in enumerate(["Start the tour", "Next", "Next", "Next", "Wait until", "Next"], 1):

@@ -390,3 +390,11 @@ def test_processes_that_do_not_fit_are_refused_and_can_be_tried_again(monkeypatc
         asyncio.run(click())
         assert f"only {megabytes} MB are free" in cap.html()
         assert "Try again" in cap.html()
+
+
+def test_the_availability_table_says_why_cut_links_are_no_partition(cap):
+    cap.perform("reset")
+    assert "No partition yet" in cap.html()
+    cap.perform("toggle", "Amsterdam", "Singapore")
+    assert "All regions are still connected" in cap.html()
+    assert "No partition yet" not in cap.html()

@@ -59,7 +59,7 @@ async function showChild(model, root) {
 }
 
 function render({ model, el }) {
-  const root = element("div", { class: "lk cx", "data-lm-suppress-shortcuts": "true" }, el);
+  const root = element("div", { class: "lk cx" }, el);
   keepKeys(root);
   return model.get("child") ? showChild(model, root) : showHtml(model, root);
 }

@@ -152,7 +152,7 @@ def _results(session: Session, side: Side) -> str:
     parts = [
         element("b", clean(name)),
         element("div", verdicts, class_="cx-verdicts"),
-        _availability(side.report),
+        _availability(side.report, has_cuts=bool(session.cuts)),
         strips(session, side),
     ]
     return element("div", parts, class_="cx-store cx-results", role="group", aria_label=name)
@@ -164,7 +164,7 @@ def strips(session: Session, side: Side) -> str:
     return tag("svg", drawing.draw_strips(session, side), viewBox=size, role="img", aria_label=words)
 
 
-def _availability(report: Report) -> str:
+def _availability(report: Report, *, has_cuts: bool) -> str:
     """Reads and writes for each side of the latest partition."""
     rows = [[element("th", text, scope="col") for text in (captions.AVAILABILITY_HEADING, "reads", "writes")]]
     for regions, *shares in report.sides:
@@ -176,7 +176,8 @@ def _availability(report: Report) -> str:
         ]
         rows.append([element("th", ", ".join(regions), scope="row"), *cells])
     if not report.sides:
-        rows.append([element("th", "No partition yet", scope="row"), element("td", "–"), element("td", "–")])
+        reason = "All regions are still connected" if has_cuts else "No partition yet"
+        rows.append([element("th", reason, scope="row"), element("td", "–"), element("td", "–")])
     return element("div", element("table", [element("tr", row) for row in rows]), class_="cx-availability")
 
 
