@@ -101,6 +101,19 @@ def test_a_step_is_revealed_until_a_click_and_not_with_reduced_motion(notebook: 
     notebook.page.emulate_media(reduced_motion="no-preference")
 
 
+def test_the_main_button_reads_skip_during_a_reveal(notebook: Notebook) -> None:
+    tour = output_of(notebook, 0).locator(".lk-tour")
+    labels = """tour => {
+      const main = tour.querySelector(".lk-next");
+      const replay = tour.querySelector("[aria-label='Replay this step']");
+      return [replay, main, replay].map(button => (button.click(), main.textContent));
+    }"""
+    during, skipped, replayed = tour.evaluate(labels)
+    assert (during, replayed) == ("Skip", "Skip")
+    assert skipped.startswith("Next: ")
+    expect(tour.locator(".lk-next")).to_have_text(skipped, timeout=WAIT_MS)  # the reveal ends by itself
+
+
 def test_shift_enter_shows_a_tour_whose_steps_fit_the_window(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -55,7 +55,7 @@ class TourView extends PanelView {
 
   /** The main button first ends a reveal, so that nobody misses the narration. */
   next() {
-    if (this.animations.some((animation) => animation.playState === "running")) this.skip();
+    if (this.isRevealing()) this.skip();
     else if (this.earlier === null) this.send("tour", this.state.stage);
     else this.turnTo(this.earlier + 1);
   }
@@ -80,7 +80,11 @@ class TourView extends PanelView {
     const slides = this.model.get("slides");
     const place = this.earlier ?? slides.length - 1;
     const { guide } = this.earlier === null ? this.state : slides[place];
-    if (isNew(this.drawn, "guide", guide)) update(this.guide, built(["div", {}, [guide]]));
+    if (isNew(this.drawn, "guide", guide)) {
+      update(this.guide, built(["div", {}, [guide]]));
+      this.nextLabel = this.guide.querySelector(".lk-next")?.textContent;
+      this.labelNext();
+    }
     if (slides[place] !== this.slide) this.drawSlide(slides[place], place);
     // Free play outdates the picture. Without it, the narration is directly above the ring.
     this.caption.hidden = Boolean(this.state.isFreePlay) && this.earlier === null;
@@ -128,10 +132,23 @@ class TourView extends PanelView {
       ...layers.map((layer) => layer.animate(layer.querySelector("text") ? fade : wipe, timing(layer.dataset.column))),
       ...[...words].map((part) => part.animate(fade, timing(last))),
     ];
+    for (const animation of this.animations) animation.onfinish = () => this.labelNext();
+    this.labelNext();
+  }
+
+  isRevealing() {
+    return this.animations.some((animation) => animation.playState === "running");
+  }
+
+  /** Make the main button say what a click does now. */
+  labelNext() {
+    const main = this.guide.querySelector(".lk-next");
+    if (main) setText(main, this.isRevealing() ? "Skip" : this.nextLabel);
   }
 
   skip() {
     this.animations.splice(0).forEach((animation) => animation.finish());
+    this.labelNext();
   }
 
   drawDiagram(data) {
