@@ -202,6 +202,8 @@ def _allowed(module: str) -> tuple[set[str], set[str]]:
         return {"nbformat", "nbval", "pytest"}, set()
     if module == "command.shared_hub":  # an extension, loaded only by a Jupyter server
         return {"jupyter_core", "jupyter_server", "jupyterlab_server", "tornado"}, set()
+    if module == "command.private_kernels":  # loaded only by a Jupyter server
+        return {"jupyter_server", "traitlets"}, set()
     if module == "command.pytest_entry":
         return {"pytest"}, set()
     if package == "command":
