@@ -61,6 +61,16 @@ def called_exercises(sections: Sequence[Section], graded: set[str], among: Colle
             names |= _names_in(answer.function)
 
 
+def exercises_setting(sections: Iterable[Section], attributes: Collection[str]) -> set[str]:
+    """Return the exercises whose answers assign to one of these attributes."""
+    return {
+        answer.exercise
+        for answer in all_answers(sections)
+        for node in ast.walk(answer.function)
+        if isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store) and node.attr in attributes
+    }
+
+
 def with_only_answers(section: Section, exercises: set[str], written: Collection[tuple[str, str]]) -> Section:
     """Return a copy of `section` that keeps only the answers to `exercises`, and all its other code.
 

@@ -7,16 +7,21 @@ A correct answer may fail because of the other cells in the notebook, so there a
 3. Remove *scratch code*: top-level experiments, such as ``table.clear()``, that modify what the answers use.
    This counts only if every check then passes.
 
+These attempts use the reference solutions of other exercises. A correct answer may instead rely on the
+student's own answers to them, which ``passes_with_own_answers`` tries once all questions have verdicts.
+
 ``Work`` builds each of these programs. A ``LabJudge`` runs checks on one, and returns a verdict per check.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+import re
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 from typing import NamedTuple
 
+from grading.classroom.examining.answer_selection import attempted_exercises, exercises_setting
 from grading.classroom.examining.work import Work, do_nothing, reference_work
 from grading.content.course import CourseLab
 from grading.untrusted.judge import LabJudge, judging
@@ -27,6 +32,8 @@ from labkit.loading.bundle import Bundle
 from labkit.notebook.program.scratch_code import without_scratch_code
 
 NO_CREDIT = "passed, but earns no points: an answer that does nothing passes the same checks"
+NEEDS_OWN_ANSWERS = "it passes only with the student's own answers to other exercises. It was counted."
+MISSING_ATTRIBUTE = re.compile(r"AttributeError: .* has no attribute '(\w+)'")
 
 
 class _GradingAttempt(NamedTuple):
@@ -113,6 +120,44 @@ class Examiner:
 
         return _GradingAttempt(self._runner.run(judge, work.lab, checks, cleaned_program), warning)
 
+    def passes_with_own_answers(
+        self, judge: LabJudge, work: Work, verdicts: Mapping[str, list[Verdict]]
+    ) -> dict[str, list[Verdict]]:
+        """Retry the failed questions with the student's other answers. Return those that then pass fully.
+
+        For example, the answer to 1.5 may count down an attribute that only the student's 1.4 sets.
+        """
+        passes: dict[str, list[Verdict]] = {}
+        while True:  # an answer that now passes may be needed by another one
+            known = len(passes)
+            for question in verdicts:
+                if retried := self._retry_with_own_answers(judge, work, question, {**verdicts, **passes}):
+                    passes[question] = retried
+                    work.flags.append(f"{question}: {NEEDS_OWN_ANSWERS}")
+            if len(passes) == known:
+                return passes
+
+    def _retry_with_own_answers(
+        self, judge: LabJudge, work: Work, question: str, verdicts: Mapping[str, list[Verdict]]
+    ) -> list[Verdict] | None:
+        lab = work.lab
+        failures = [verdict for verdict in verdicts[question] if not verdict.passed]
+        if not failures or work.is_blank(question) or lab.are_classes(lab.exercises_of(question)):
+            return None
+        own = _usable_answers(work, failures, verdicts) - lab.exercises_of(question)
+        program = partial(work.program, question, own=own)
+        if program(()) == work.program(question):
+            return None
+
+        # Most failures are real, so start with one check that has failed.
+        checks = [check for check in lab.checks if check.exercise == question]
+        failed = [check for check in checks if check.name == failures[0].check.name]
+        if not _all_pass(self._runner.run(judge, lab, failed, program)):
+            return None
+        retried = self._runner.run(judge, lab, checks, program)
+        has_skipped_cases = any(verdict.skipped_for & own for verdict in retried)
+        return retried if _all_pass(retried) and not has_skipped_cases else None
+
     @cached_property
     def _runner(self) -> CheckRunner:
         return CheckRunner(self.budget, self.seed)
@@ -139,6 +184,23 @@ class Examiner:
                 if not self._passes_when_empty[check]:
                     return False
         return True
+
+
+def _usable_answers(
+    work: Work, failures: Sequence[Verdict], verdicts: Mapping[str, list[Verdict]]
+) -> set[str]:
+    """Return the exercises whose answers may replace reference solutions in a retry of these `failures`.
+
+    An answer that fails its own public checks could mask a mistake in another one. It is used only if it sets
+    an attribute that was missing.
+    """
+    wrong = {
+        exercise
+        for exercise, found in verdicts.items()
+        if any(not verdict.passed and verdict.check.name in work.lab.public for verdict in found)
+    }
+    missing = {name for failure in failures for name in MISSING_ATTRIBUTE.findall(failure.what)}
+    return (attempted_exercises(work.sections) - wrong) | exercises_setting(work.sections, missing)
 
 
 def _with_omission(verdict: Verdict, omission: str) -> Verdict:

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence, Set
 from typing import NamedTuple
 
 from grading.classroom.examining.answer_selection import (
@@ -79,16 +79,25 @@ class Work:
         """Return the cell-order analysis of the question's notebook."""
         return self._notebooks.order(question)
 
-    def program(self, question: str, also_solved: Collection[str] = (), *, whole: bool = False) -> Bundle:
+    def program(
+        self,
+        question: str,
+        also_solved: Collection[str] = (),
+        *,
+        whole: bool = False,
+        own: Set[str] = frozenset(),
+    ) -> Bundle:
         """Build the program for a question's checks, adding the reference solutions of `also_solved`.
 
         Suppose that an answer reads ``LIMIT``, and a cell below its check cell sets ``LIMIT = 0``. Such a
         *later change* is left out, because the check would not see it if the notebook were run from top to
         bottom. With `whole`, later changes are kept.
+
+        The exercises in `own` keep the student's answers, instead of getting their reference solutions.
         """
         lab = self.lab
-        solved = solutions_to_load(lab, question, also_solved)
-        student_code = self._notebooks.sections_for(question, solved, keep_later_changes=whole)
+        solved = [name for name in solutions_to_load(lab, question, also_solved) if name not in own]
+        student_code = self._notebooks.sections_for(question, solved, own, keep_later_changes=whole)
         solutions = [lab.solution(exercise) for exercise in solved]
 
         # The solutions load last, so that the student cannot override them. If the student's top-level code
@@ -253,12 +262,13 @@ class StudentNotebooks:
         """(exercise, function name) for each answer that the student has filled in."""
 
     def sections_for(
-        self, question: str, from_reference: Collection[str], *, keep_later_changes: bool
+        self, question: str, from_reference: Collection[str], own: Set[str], *, keep_later_changes: bool
     ) -> list[Section]:
         """Apply the three filters.
 
         `from_reference` has the exercises for which the caller loads reference solutions, so that a mistake
         in them costs points only once. The student's answers to those are dropped even if they are called.
+        The answers to the exercises in `own` are kept even if they are not called.
         """
         notebooks = (
             self._sections_by_notebook if keep_later_changes else self._without_later_changes(question)
@@ -269,7 +279,8 @@ class StudentNotebooks:
         sections = self._visible_sections(notebooks, number, graded)
 
         from_student = self.lab.parts[number].of_kind("exercise").keys() - set(from_reference)
-        needed = graded | called_exercises(sections, graded, among=from_student)
+        kept = graded | own
+        needed = kept | called_exercises(sections, kept, among=from_student)
         # This also drops a leftover stub of a written answer, which would otherwise override that answer.
         return [with_only_answers(section, needed, self._written_answers) for section in sections]
 
