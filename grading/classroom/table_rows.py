@@ -13,12 +13,13 @@ from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.records.record import (
     EXCUSED,
     Record,
+    awaits_python,
     checks_of,
     earned_score,
     final_score,
-    has_grade,
     lab_of,
     question_points,
+    shown_score,
 )
 from grading.classroom.records.record_text import comments
 from grading.classroom.records.safe_output import as_text
@@ -72,9 +73,9 @@ def nbgrader_row(record: Record, due: str) -> dict[str, Any]:
         "last_name": last_name,
         "first_name": first_name,
         "email": origin.get("email", ""),
-        "raw_score": round(raw_score, 6),
+        "raw_score": None if awaits_python(record) else round(raw_score, 6),
         "late_submission_penalty": penalty,
-        "score": final_score(record),
+        "score": None if awaits_python(record) else final_score(record),
         "max_score": record["max_score"],
     }
 
@@ -94,7 +95,7 @@ def summary_row(record: Record) -> dict[str, Any]:
         "student_id": record["student"],
         "name": record.get("origin", {}).get("name", ""),
         "assignment": record["assignment"],
-        "score": final_score(record) if has_grade(record) else "",
+        "score": shown_score(record),
         "max_score": record["max_score"],
         "flags": "; ".join(record["flags"]),
         "days_late": record.get("days_late") or "",

@@ -17,7 +17,7 @@ from grading.classroom.configuration.settings import read_settings
 from grading.classroom.examining.grade import Grading
 from grading.classroom.people.identity import Directory
 from grading.classroom.reading.submissions import Location
-from grading.classroom.records.record import Record
+from grading.classroom.records.record import Record, awaits_python
 from grading.classroom.records.record_text import summary
 from grading.classroom.workers import Worker
 from grading.content.course import ROOT, CourseLab, all_labs, open_lab
@@ -39,7 +39,7 @@ CHECKING_SHARE = 0.8
 def run(id: str, base: Path, timeout: float = TIMEOUT) -> int:
     """Grade ``submission/`` in `base` for the lab `id`, and write ``results/results.json``.
 
-    Return the exit status. If the grader fails, write no results.
+    Return the exit status. If the grader fails, or the work has no total, write no results.
     """
     lab = open_lab(id)
     info = _SubmissionInfo(json.loads((base / "submission_metadata.json").read_bytes()))
@@ -52,6 +52,8 @@ def run(id: str, base: Path, timeout: float = TIMEOUT) -> int:
     record["origin"] = record.get("origin", {}) | {"due": info.extended_due_date}
     record = policy.apply(record)
     print(summary(record))  # only the instructor sees the log
+    if awaits_python(record):  # a results file cannot leave the score open
+        return 1
     write_results(record, base / "results" / "results.json")
     return 0
 

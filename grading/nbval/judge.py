@@ -15,6 +15,7 @@ import pytest
 
 from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.examining.grade import Grading
+from grading.classroom.examining.newer_python import no_total_flag
 from grading.classroom.reading.submissions import Submission
 from grading.classroom.records.record import CheckResult, QuestionResult, Record
 from grading.classroom.records.record_text import printable
@@ -96,6 +97,8 @@ class JudgedLab(pytest.Collector):
         self.record = self.judge.grade(self.work.submission)
         if self.record.get("failed"):
             pytest.fail("The grader failed on this submission. Run the command again.", pytrace=False)
+        if version := self.record.get("needs_python"):
+            pytest.fail(no_total_flag(version), pytrace=False)
 
 
 class JudgedQuestion(pytest.Item):

@@ -66,7 +66,7 @@ class Scoreboard:
 
         if config.option.points_csv:
             tables.write_points(Path(config.option.points_csv), results)
-        has_run = bool(results) or "failed" in reporter.stats
+        has_run = bool(results or self.flags) or "failed" in reporter.stats
         if config.option.students_csv and has_run:  # a mistyped command must not erase the last scores
             tables.write_students(Path(config.option.students_csv), rows, plan.labs)
 

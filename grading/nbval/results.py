@@ -55,6 +55,12 @@ def result_of(item: pytest.Item, report: pytest.TestReport) -> AwardedPoints | N
     has_error = report.when == "setup" and report.failed
     if isinstance(item, JudgedQuestion) and has_run:
         return _result_from_judge(item, report)
+    if (
+        isinstance(item, JudgedQuestion)
+        and has_error
+        and "needs_python" in getattr(item.judged, "record", ())
+    ):
+        return AwardedPoints(item.judged.record["student"], flags=item.judged.record["flags"])
     if isinstance(item, LabCell) and has_error:
         return AwardedPoints(item.parent.student, flags=[f"no kernel could be started for {item.path.name}"])
     if isinstance(item, LabCell) and has_run and report.failed:

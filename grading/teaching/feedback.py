@@ -18,7 +18,7 @@ from typing import Any
 
 from grading.classroom.adjusting.policy_flags import submitted_at
 from grading.classroom.records.explanation import for_student
-from grading.classroom.records.record import CheckResult, Record, final_score, has_grade, question_points
+from grading.classroom.records.record import CheckResult, Record, question_points, shown_score
 from grading.classroom.records.record_text import label, lateness_text
 from grading.classroom.records.safe_output import replacing, require_replaceable
 from grading.classroom.records.stored_counterexamples import counterexample_of
@@ -148,7 +148,7 @@ def _lab_section(record: Record) -> dict[str, Any]:
     return {
         "record": record,
         "title": lab_title(record["assignment"]),
-        "score": final_score(record) if has_grade(record) else None,
+        "score": shown_score(record),
         "submitted": _time_text(submitted),
         "due": _time_text(due),
         "lateness": lateness_text(record),

@@ -21,6 +21,7 @@ from grading.classroom.records.record import (
     has_grade,
     has_manual_points,
     mark_text,
+    shown_score,
 )
 from grading.classroom.records.record_text import lateness_text
 from grading.lms.exporting.gradebook_rows import match_class
@@ -85,7 +86,7 @@ def scores_frame(records: Sequence[Record]) -> pd.DataFrame:
         {
             "student": record["student"],
             "lab": _lab_id(record["assignment"]),
-            "score": final_score(record),
+            "score": shown_score(record),
             "max_score": record["max_score"],
             "started": _has_started(record),
             "days_late": record.get("days_late", 0),
@@ -134,9 +135,10 @@ def _lab_section(
 ) -> _OverviewSection:
     records = [record for record in all_records if record["assignment"] == assignment]
     scores = scores_frame(records).query("started")
+    totals = scores.dropna(subset="score")
     charts = []
-    if len(scores):
-        charts = [_score_histogram(scores), *_failure_charts(records)]
+    if len(totals):
+        charts = [_score_histogram(totals), *_failure_charts(records)]
 
     students = [_student_row(record, names[record["student"]], linked) for record in records]
     students.sort(key=lambda row: (not row["flags"], row["name"].casefold()))  # flagged students first
@@ -145,8 +147,8 @@ def _lab_section(
         "title": lab_title(assignment),
         "started": len(scores),
         "late": sum(bool(record.get("days_late")) for record in records),
-        "median": float(scores.score.median()) if len(scores) else None,
-        "mean": float(scores.score.mean()) if len(scores) else None,
+        "median": float(totals.score.median()) if len(totals) else None,
+        "mean": float(totals.score.mean()) if len(totals) else None,
         "maximum": records[0]["max_score"],
         "marked_items": records[0].get("items", {}),
         "charts": charts,

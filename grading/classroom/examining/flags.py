@@ -13,21 +13,18 @@ from __future__ import annotations
 
 import platform
 import re
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from functools import partial
+from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from grading.classroom.examining.leaks import WithheldVerdict
+from grading.classroom.examining.newer_python import LOAD_FAILURES
 from grading.classroom.examining.work import Work
-from grading.classroom.reading.local_results import LocalResults
+from grading.classroom.reading.local_results import LocalResults, minor_version
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.evidence import Cause
-from labkit.loading.bundle import Bundle
 from labkit.loading.cell_loading import UNDEFINED
 from labkit.loading.sections import REFERENCE
 from labkit.nodes.exception_text import BLOCKED_CALL, traceback_functions
-from labkit.notebook.program.python_versions.newer_syntax import PYTHON_MINOR
-from labkit.notebook.program.python_versions.portability import obstacles_in
 
 REVIEW = ("not exercised", "unknown")
 """Statuses that are neither a pass nor a proven failure."""
@@ -93,7 +90,6 @@ A flag names the student's function instead, so that one loop gets one flag, whi
 FLAG_CHARS_MAX = 400
 BREAKPOINT = "has a breakpoint, which was ignored and did not affect the points"
 
-LOAD_FAILURES = frozenset({Cause.NOT_LOADED, Cause.PARTLY_LOADED, Cause.MISSING_FUNCTION})
 VERSION_ERROR = re.compile(r"\b(?:Syntax|Name|Import|ModuleNotFound|Attribute|Type)Error: ")
 """Matches the exceptions that another version of Python can cause."""
 SANDBOX_ERROR = re.compile(r"\b(?:Import|Permission|OS|FileNotFound|Recursion)Error: |can't start new thread")
@@ -179,21 +175,16 @@ class Disagreement(NamedTuple):
     """The ``cause_of`` the failure that `text` explains. That cause needs no flag of its own."""
 
 
-def disagreement(
-    verdicts: Sequence[Verdict], local: LocalResults, program: Callable[[], Bundle]
-) -> Disagreement | None:
-    """Compare one question's verdicts with its `local` results. `program` returns the graded code."""
+def disagreement(verdicts: Sequence[Verdict], local: LocalResults) -> Disagreement | None:
+    """Compare one question's verdicts with its `local` results."""
     student = _StudentRun(local.python, local.labkit, local.results.get(verdicts[0].check.exercise, {}))
     failures = [verdict for verdict in verdicts if not verdict.passed]
 
-    # First, blame the version of Python, if the program needs another one or was written with another one.
+    # First, blame the version of Python, if the program was written with another one.
     if version_errors := list(filter(_may_depend_on_version, failures)):
         failure = version_errors[0]
-        if line := _unsupported_line(program(), student.python_minor):
-            return _flag(failure, student, f"{line} ({_first_line(failure)})")
-        has_other_python = student.python_minor not in (None, PYTHON_MINOR)
         may_have_passed = student.passed_all or not student.statuses
-        if has_other_python and may_have_passed:
+        if student.has_other_python and may_have_passed:
             return _flag(failure, student, _likely_cause(failure, student))
 
     if surprises := _surprising(failures, student, all_failed=len(failures) == len(verdicts)):
@@ -209,8 +200,8 @@ class _StudentRun(NamedTuple):
     statuses: Mapping[str, str]
 
     @property
-    def python_minor(self) -> int | None:
-        return int(self.python.split(".")[1]) if self.python else None
+    def has_other_python(self) -> bool:
+        return bool(self.python) and minor_version(self.python) != minor_version(platform.python_version())
 
     @property
     def passed_all(self) -> bool:
@@ -252,10 +243,8 @@ def _flag(failure: Verdict, student: _StudentRun, cause: str) -> Disagreement:
         where = f"passed on the student's machine ({versions}), but not in {grader}"
     elif student.passed(failure):
         where = f"a check passed on the student's machine ({versions}), but not in {grader}"
-    elif student.python:
-        where = f"fails in {grader}, and was written with {versions}"
     else:
-        where = f"fails in {grader}"
+        where = f"fails in {grader}, and was written with {versions}"
     return Disagreement(f"{where}: {cause}", replaces=cause_of(failure))
 
 
@@ -279,16 +268,6 @@ def _may_depend_on_version(verdict: Verdict) -> bool:
     return not LOAD_FAILURES.isdisjoint(verdict.causes) or bool(VERSION_ERROR.search(verdict.what))
 
 
-def _unsupported_line(program: Bundle, student_minor: int | None) -> str:
-    """Describe the first line that this Python cannot run, but that the student's Python may have run."""
-    for obstacle in obstacles_in(program):
-        supported_minors = obstacle.versions
-        may_run_for_student = student_minor is None or student_minor in supported_minors
-        if PYTHON_MINOR not in supported_minors and may_run_for_student:
-            return str(obstacle)
-    return ""
-
-
 # -- The flags of a whole submission ---------------------------------------------------------------
 
 
@@ -307,7 +286,7 @@ def failure_flags(
         notebook_number = lab.parts.index(lab.part_of(question))
         results = local.get(notebook_number, LocalResults(python="", labkit="", results={}))
         # ``flag.replaces`` is the cause that the flag explains.
-        flag = disagreement(question_verdicts, results, partial(work.program, question, whole=True))
+        flag = disagreement(question_verdicts, results)
         if flag:
             disagreements.append((question, flag.text))
             unexplained += [verdict for verdict in question_verdicts if cause_of(verdict) != flag.replaces]

@@ -23,6 +23,7 @@ from grading.classroom.configuration.course_settings import DEFAULT_BUDGET, Sett
 from grading.classroom.examining.examiner import Examiner
 from grading.classroom.examining.flags import failure_flags
 from grading.classroom.examining.leaks import LeakFilter
+from grading.classroom.examining.newer_python import needed_python, no_total_flag
 from grading.classroom.examining.own_cells import own_code, own_prose, prompts
 from grading.classroom.examining.scoring import Scorer
 from grading.classroom.examining.work import Work
@@ -123,6 +124,9 @@ class Grading:
         # The results of the checks on the student's own machine. They never affect the points.
         local = {notebook.number: read_local_results(notebook.path) for notebook in submission.notebooks}
         flags = [submission.doubt] if submission.doubt else []
+        if version := needed_python(work, verdicts, local):
+            record = record | {"needs_python": version}
+            flags.append(no_total_flag(version))
         flags += failure_flags(work, verdicts, local)
         flags += work.flags
         flags += [f"the instructor must correct this lab: {problem}" for problem in lab.repeated_checks]
@@ -149,6 +153,8 @@ class Grading:
         with judging(lab, self.host, self.settings.limits) as judge:
             for question in self.settings.weights(lab.id).question_points(lab):
                 verdicts[question] = self._run_question(judge, work, question, leaks)
+            # This comes last, so that it cannot use up the time of any question's first attempt.
+            verdicts |= self._examiner.passes_with_own_answers(judge, work, verdicts)
 
         program = Bundle(lab.lab.given_source, tuple(work.sections), lab.bases, work.modules)
         has_program = not work.load_error and not (work.code and work.code.unwritten)

@@ -2,7 +2,7 @@
 
 These *local results* are in the *manifest*, a JSON file in the zip file that the student hands in. It is
 saved next to each notebook that is unpacked from there. The student controls these data, so they never
-affect the points. They can only cause a warning for the instructor. A manifest looks like this::
+affect the points. They can only cause a flag, or postpone the total. A manifest looks like this::
 
     {"python": "3.13.1", "labkit": "1.2.0",
      "files": [{"sha256": "<digest of a notebook>", "results": {"1.2": {"<check>": "passed"}}}]}
@@ -122,6 +122,11 @@ def local_results(manifest: bytes, notebook: bytes | None = None) -> LocalResult
 def python_version(value: object) -> str:
     """Return an untrusted value if it is a version of Python 3, such as "3.14.0rc1", or else ""."""
     return _matching(r"3\.[0-9]{1,2}(\.[0-9]{1,3}((a|b|rc)[0-9]{1,2})?\+?)?", value)
+
+
+def minor_version(python: str) -> int:
+    """Return 13 for "3.13.1"."""
+    return int(python.split(".")[1])
 
 
 def _matching(pattern: str, value: object) -> str:

@@ -151,6 +151,8 @@ class Record(PolicyFields):
     """The grader's version of Python."""
     student_python: NotRequired[str]
     """The version of Python that the submission names."""
+    needs_python: NotRequired[str]
+    """The newer version of Python, such as "3.13", with which the work must be graded to get a total."""
     origin: NotRequired[dict[str, Any]]
     """The submission's metadata from the learning management system: an encoded ``Origin``."""
     code: NotRequired[list[CodeCell]]
@@ -232,12 +234,24 @@ def is_item(record: Record) -> bool:
     return "item" in record
 
 
+def awaits_python(record: Record) -> bool:
+    """Return True if the work has no total until it is graded with a newer Python, or gets manual points."""
+    return "needs_python" in record and not has_manual_points(record)
+
+
+def shown_score(record: Record) -> float | None:
+    """Return the final score, or None if the work has no grade."""
+    return final_score(record) if has_grade(record) else None
+
+
 def has_grade(record: Record) -> bool:
     """Return True if the score is a real grade.
 
     Unreadable submissions and grader errors receive a placeholder score of 0, which is not a grade.
     """
-    return not record.get("failed") and (checks_were_run(record) or has_manual_points(record))
+    if record.get("failed") or awaits_python(record):
+        return False
+    return checks_were_run(record) or has_manual_points(record)
 
 
 def is_waived(record: Record) -> bool:
@@ -259,6 +273,7 @@ def item_record(record: Record, name: str) -> Record:
     result = without_policy(record)
     result.update({"assignment": f"{record['assignment']}-{name}", "item": item["title"], "timestamp": None})
     result.update({"questions": {}, "score": 0.0, "max_score": item["max"], "flags": [], "failed": False})
+    result.pop("needs_python", None)
     if "points" in item:
         result["adjustment"] = item["points"]
     if "excused" in item:

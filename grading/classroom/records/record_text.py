@@ -10,14 +10,15 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from grading.classroom.people.names import is_printable
-from grading.classroom.records.record import Record, final_score, has_grade
+from grading.classroom.records.record import Record, shown_score
 from labkit.nodes.plain_data.plain_text import counted
 
 
 def summary(record: Record) -> str:
     """Return a one-line summary of a record, including the first line of each flag."""
-    score = f"{final_score(record):g} of {record['max_score']:g}" if has_grade(record) else "no grade"
-    line = f"{label(record)}: {score}"
+    score = shown_score(record)
+    result = "no grade" if score is None else f"{score:g} of {record['max_score']:g}"
+    line = f"{label(record)}: {result}"
     for note in (*policy_notes(record), *mark_notes(record)):
         line += f" ({note})"
     if earlier := record.get("origin", {}).get("time_from"):

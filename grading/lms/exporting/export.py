@@ -16,7 +16,15 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 
-from grading.classroom.records.record import Record, final_score, has_grade, is_item, lab_of, subject_of
+from grading.classroom.records.record import (
+    Record,
+    awaits_python,
+    final_score,
+    has_grade,
+    is_item,
+    lab_of,
+    subject_of,
+)
 from grading.classroom.records.record_text import label
 from grading.classroom.records.tables import Table, number, points_text
 from grading.classroom.staleness import differing
@@ -129,6 +137,10 @@ class Export:
         for record in records:
             if record.get("failed"):
                 self.problems.append(f"{label(record)}: the grader failed; run grade again")
+            elif awaits_python(record):
+                self.problems.append(
+                    f"{label(record)}: no total; grade it with Python {record['needs_python']}"
+                )
             elif "penalty_guesses" in record:
                 self.leave_out_guess(record, record["penalty_guesses"])
             else:

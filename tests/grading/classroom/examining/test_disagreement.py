@@ -17,37 +17,22 @@ from grading.classroom.reading.submissions import Location
 from grading.untrusted import sandbox
 from labkit.__main__ import main as labkit
 from labkit.command.saved_work.saved import SavedNotebook
-from labkit.notebook.program.hand_in_file import MANIFEST, ArchivedFile, kit_version, packed
-from labkit.notebook.program.python_versions.newer_syntax import PYTHON_MINOR
-from tests.testkit.instructor import FORGETFUL, LAB, SOLVED, instructor, write_files, write_zip  # noqa: F401
+from labkit.notebook.program.hand_in_file import MANIFEST, kit_version
+from tests.grading.classroom.examining.hand_in_files import (
+    NEWER,
+    NOTEBOOK,
+    PYTHON_MINOR,
+    all_passed,
+    graded,
+    hand_in_file,
+)
+from tests.testkit.instructor import FORGETFUL, LAB, SOLVED, instructor, write_files  # noqa: F401
 from tests.testkit.tiny import ADD, DOUBLE
 
-NOTEBOOK, OURS, NEWER = f"{LAB}.ipynb", platform.python_version(), f"3.{max(14, PYTHON_MINOR + 1)}.2"
+OURS = platform.python_version()
 PASSED = (
     f"passed on the student's machine (Python {NEWER}, labkit 1.2), but not in the grader (Python {OURS})"
 )
-
-
-def all_passed(lab):
-    public = [check for check in lab.checks if check.name in lab.public]
-    return {id: {check.name: "passed" for check in public if check.exercise == id} for id in lab.points}
-
-
-def hand_in_file(instructor, path, answers, results=None, **versions):
-    """Write a hand-in file in which, by default, all public checks passed on a newer Python."""
-    text, results = instructor.notebook(**answers), all_passed(instructor.lab) if results is None else results
-    Path(path).parent.mkdir(parents=True, exist_ok=True)
-    Path(path).write_bytes(
-        packed("90", [ArchivedFile(NOTEBOOK, NOTEBOOK, text.encode())], {NOTEBOOK: results})
-    )
-    with zipfile.ZipFile(path) as archive:
-        manifest = json.loads(archive.read(MANIFEST)) | {"python": NEWER, "labkit": "1.2"} | versions
-    return write_zip(path, {MANIFEST: json.dumps(manifest), NOTEBOOK: text})
-
-
-def graded(instructor, *options):
-    instructor.grade(*options)
-    return instructor.records()["ada"]
 
 
 def handed_in(instructor, monkeypatch):
@@ -114,29 +99,6 @@ def test_an_exception_that_only_the_sandbox_raises_is_flagged(instructor):
     hand_in_file(instructor, f"submitted/ada/{LAB}/a.zip", {"ex1": ADD, "ex2": answer}, python=OURS)
     flag = graded(instructor, "--host", "sandbox")["flags"][0]
     assert ("passed on the student's machine" in flag, "PermissionError" in flag) == (True, True)
-
-
-NEEDS_NEWER = {
-    "type Key = str\n" + DOUBLE: "exercise 90.2, line 1: a `type` statement needs Python 3.12 or newer",
-    DOUBLE.replace("2 * number", 'int(f"{"2"}") * number'): "line 3: an f-string with its own quotes",
-    "from typing import override\n" + DOUBLE: "line 1: typing.override needs Python 3.12 or newer",
-}
-
-
-@pytest.mark.parametrize(("answer", "cause"), NEEDS_NEWER.items())
-@pytest.mark.parametrize("has_manifest", [False, True])
-def test_newer_python_earns_its_points_or_is_named(instructor, answer, cause, has_manifest):
-    if has_manifest:
-        hand_in_file(instructor, f"submitted/ada/{LAB}/a.zip", {"ex1": ADD, "ex2": answer})
-    else:
-        instructor.submit("ada", ex1=ADD, ex2=answer)
-    record = graded(instructor)
-    if PYTHON_MINOR >= 12:
-        assert (record["score"], record["flags"]) == (6, [])
-    else:
-        (flag,) = (flag for flag in record["flags"] if flag.startswith("90.2"))
-        assert (cause in flag, f"the grader (Python {OURS})" in flag) == (True, True), flag
-        assert (NEWER in flag, "deleted" in " ".join(record["flags"])) == (has_manifest, False)
 
 
 @pytest.mark.parametrize(("version", "is_flagged"), [(NEWER, True), (OURS, False), (["3.14"], False)])

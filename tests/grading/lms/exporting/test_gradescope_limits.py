@@ -97,6 +97,14 @@ def test_the_latest_due_date_in_the_group_counts(run, due, days, score):
     assert run(SOLVED, f"[late]\npercent_per_day = 50\n{due}", users)["score"] == score
 
 
+def test_work_that_needs_a_newer_python_gets_no_results(instructor, run, monkeypatch, capsys):
+    monkeypatch.setattr("grading.classroom.examining.grade.needed_python", lambda *_: "3.99")
+    with pytest.raises(AssertionError, match="1 == 0"):
+        run(SOLVED)
+    assert "graded with Python 3.99" in capsys.readouterr().out
+    assert not Path("base/results/results.json").exists()
+
+
 def test_a_slow_submission_keeps_its_points_before_the_timeout(run):
     head, _, body = SOLVED["ex2"].partition(":\n")
     slow = f"{head}:\n    while True: pass\n{body}"
