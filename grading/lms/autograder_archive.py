@@ -26,13 +26,13 @@ from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.records.safe_output import require_replaceable
 from grading.content.course import GRADING, CourseLab, open_lab
 from labkit.command.update.course_files import learners_files
+from labkit.loading.environment import sandbox_rules
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.location import PACKED
 from labkit.notebook.program.answers import earlier_labs
-from labkit.notebook.program.python_versions import libraries
 from labkit.notebook.program.reference_solutions import REFERENCE_PROGRAM
 
-PACKAGES = (*libraries.PACKAGES.values(), "nbformat", "pyyaml", "tzdata")
+PACKAGES = (*sandbox_rules.PACKAGES.values(), "nbformat", "pyyaml", "tzdata")
 """The packages that a program may import, and those that only the grader needs."""
 GRADER_PACKAGES = ("classroom", "content", "lms", "untrusted")
 """The parts of ``grading`` that the autograder imports. Others have the exam bank, or are tools."""

@@ -29,7 +29,6 @@ from labkit.judging.verdicts.inspector import Inspector
 from labkit.judging.verdicts.replayed import base_seed_of
 from labkit.judging.verdicts.trials import Trial
 from labkit.judging.verdicts.trials import trial as trial
-from labkit.loading.environment.deprecations import recording_deprecations
 from labkit.mistakes import nondeterminism
 from labkit.nodes.capture import printing
 from labkit.nodes.capture.print_capture import output_by_step
@@ -89,7 +88,7 @@ def _run_with_inspector(current: Trial, program: LocalProgram) -> Verdict:
         _inspectors[program] = Inspector(program.namespace)
     nodes_before = program.nodes  # the number of nodes created so far
     nondeterminism.observed.clear()  # a simulation outside of any check may have left entries
-    with output_by_step(), recording_deprecations():
+    with output_by_step():
         verdict = run_and_classify(current, program)
     needs_explanation = not verdict.passed and current.explains  # unless only the status matters
     causes = _inspectors[program].causes(ran_nodes=program.nodes > nodes_before, has_failed=needs_explanation)

@@ -19,13 +19,13 @@ import sys
 import types
 from collections.abc import Iterable, Mapping
 from contextvars import ContextVar
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
 from labkit.loading.environment.modules import fresh_module, program_builtins
+from labkit.loading.environment.sandbox_rules import restricted_import, restricted_open
 from labkit.loading.environment.substitutes import Substitutes
-from labkit.loading.environment.system_calls import watched_open
 from labkit.loading.loaded import Loaded
 from labkit.loading.loaded import loading as loading
 from labkit.loading.sections import Section as Section
@@ -50,13 +50,15 @@ class Bundle:
     """The source code of a program: the given code, then the learner's cells in order.
 
     `bases` contains (lab, bundle) pairs for the earlier labs that the given code builds on. `modules`
-    contains the learner's files that a project's program imports, each named like ``log.py``.
+    contains the learner's files that a project's program imports, each named like ``log.py``. If it
+    `is_restricted`, the rules of the grader's sandbox apply to the learner's code.
     """
 
     given: str = ""
     sections: tuple[Section, ...] = ()
     bases: tuple[tuple[str, Bundle], ...] = ()
     modules: tuple[Section, ...] = ()
+    is_restricted: bool = False
 
     def load(self, lab: str = "") -> Loaded:
         """Run the program in a fresh module. Errors in the learner's cells are recorded, not raised.
@@ -78,12 +80,11 @@ class Bundle:
         if self.given:
             loaded.given = _load_given(self.given, self.bases, of)
         builtin_names = program_builtins({"given": loaded.given} if loaded.given else {})
+        if self.is_restricted:
+            builtin_names["__import__"] = restricted_import(builtin_names["__import__"])
+            builtin_names["open"] = restricted_open
         # Intercept the calls that would block a check or make it unrepeatable, such as ``time.sleep``.
-        guards = {
-            "__import__": Substitutes(builtin_names["__import__"]),
-            "input": blocking.guarded_input,
-            "open": watched_open,
-        }
+        guards = {"__import__": Substitutes(builtin_names["__import__"]), "input": blocking.guarded_input}
         loaded.namespace["__builtins__"] = builtin_names | guards
         return loaded
 
@@ -102,6 +103,8 @@ class Bundle:
             raw["modules"] = [[module.name, module.source] for module in self.modules]
         if self.bases:
             raw["bases"] = [[lab, bundle.encoded()] for lab, bundle in self.bases]
+        if self.is_restricted:
+            raw["restricted"] = True
         return raw
 
     @classmethod
@@ -110,12 +113,13 @@ class Bundle:
         bases = tuple((lab, cls.from_encoded(base)) for lab, base in raw.get("bases", ()))
         sections = tuple(Section(name, source) for name, source in raw["sections"])
         modules = tuple(Section(name, source) for name, source in raw.get("modules", ()))
-        return cls(raw["given"], sections, bases, modules)
+        return cls(raw["given"], sections, bases, modules, raw.get("restricted", False))
 
     @property
     def digest(self) -> str:
         """A SHA-256 hash of all the source code, which identifies the program."""
-        return hashlib.sha256(canonical(self.encoded()).encode()).hexdigest()
+        source = replace(self, is_restricted=False).encoded()
+        return hashlib.sha256(canonical(source).encode()).hexdigest()
 
 
 def _load_given(source: str, bases: Iterable[tuple[str, Bundle]], name_suffix: str) -> types.ModuleType:

@@ -18,7 +18,6 @@ from labkit.loading.analysis.selection import Choice, select
 from labkit.loading.analysis.statements import parsed
 from labkit.loading.analysis.unrunnable_assignments import without_unrunnable_assignments
 from labkit.loading.cell_loading import SkippedStatement, optional_imports, run_statements
-from labkit.loading.environment.deprecations import recording_deprecations
 from labkit.loading.own_modules import OwnModules, import_libraries
 from labkit.loading.sections import (
     Section,
@@ -69,7 +68,7 @@ class Loaded:
         token = _loading.set(self)
         try:
             # Redirect output to the trace already: a log handler keeps the sys.stderr that it sees now.
-            with blocking.forbidden(), output_by_step(), recording_deprecations():
+            with blocking.forbidden(), output_by_step():
                 if modules:
                     self._run_with_modules(sections, of, modules)
                 else:

@@ -9,6 +9,7 @@ import csv
 import hashlib
 import re
 from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -46,9 +47,11 @@ def dataset_path(name: str) -> Path:
 
 def _folder_of(name: str) -> Path:
     """Find a data set in the learner's copy of the course, or else in the installed one."""
-    local_folder = course_root() / "datasets" / name  # a team's repository may have only labs/
-    installed_folder = installed_course() / "datasets" / name
-    folder = local_folder if local_folder.is_dir() else installed_folder
+    folder = installed_course() / "datasets" / name
+    with suppress(CourseError):  # the grader's sandbox may have only the data sets
+        local_folder = course_root() / "datasets" / name
+        if local_folder.is_dir():  # a team's repository may have only labs/
+            folder = local_folder
     if not re.fullmatch(r"\w+", name) or not folder.is_dir():
         names = sorted(readme.parent.name for readme in folder.parent.glob("*/README.md"))
         available = ", ".join(names) or "none"

@@ -122,8 +122,8 @@ def test_the_editor_helps_and_a_check_judges_the_screen(notebook):
     run(answer)
     save(notebook)
     report = run(cell_with(notebook, 'check("1.1")'))
-    expect(report).to_contain_text("checks passed")
-    expect(report).to_contain_text("exercise 1.1 has different copies in two cells")
+    expect(report).to_contain_text("✗")
+    expect(report).to_contain_text("exercise 1.1 has two copies, and only the last one counts")
 
     run(draft)
     press(draft, "Escape", "d", "d")

@@ -31,7 +31,8 @@ def test_a_solved_notebook_gives_no_warning(shell, course, name, monkeypatch, ca
     lab = open_lab(name[:2])
     shutil.copytree(ROOT / "grading", course / "grading", dirs_exist_ok=True)  # for earlier notebooks
     path = course / "labs" / lab.name / name
-    path.write_text(lab.notebooks(solved=True)[name], encoding="utf-8")
+    for other, text in lab.notebooks(solved=True).items():  # a check may need a later notebook's answer
+        path.with_name(other).write_text(text, encoding="utf-8")
     monkeypatch.chdir(path.parent)
     monkeypatch.setenv("JPY_SESSION_NAME", str(path))
     cells = read_notebook(path)

@@ -35,7 +35,7 @@ class Student:
     def check(self, question, executor=in_process):
         job = self.job(question)
         report = run_job(job, executor)
-        _save_progress(job, report, as_expected=report.passed)
+        _save_progress(job, report, as_expected=report.is_correct)
         return report
 
 

@@ -91,7 +91,7 @@ def _replay(targets: Sequence[Target], options: argparse.Namespace) -> int:
         _print_steps(target, path, options.node)
     elif report.example and report.example.is_excerpt:
         print("\nThis is an excerpt. Add --all-steps for every step, or --node NAME for those of one node.")
-    return 0 if report.passed else 1
+    return 0 if report.is_correct else 1
 
 
 def _print_steps(target: Target, path: Path, node: str | None) -> None:

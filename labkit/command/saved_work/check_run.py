@@ -24,10 +24,11 @@ from labkit.command.saved_work.seed_sweep import SeedSweep
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.evidence import Cause
 from labkit.notebook.checking import failures, workers
+from labkit.notebook.checking.attempts import settle
 from labkit.notebook.checking.explainer import with_broken_rules
 from labkit.notebook.checking.runner import Executor, every_check, failed_first, in_workers
 from labkit.notebook.course.errors import CourseError
-from labkit.notebook.display.outline import NOT_STARTED
+from labkit.notebook.display.outline import NOT_STARTED, PROVISIONAL
 from labkit.notebook.display.report import Report, skipped_milestones
 from labkit.notebook.program.projects.project import project_of
 from labkit.notebook.study.home_page import update_after_check
@@ -71,9 +72,23 @@ def run_targets(targets: Sequence[Target], options: argparse.Namespace) -> int:
             break
 
     printer.explain_collapsed_failures()
+    settled = [] if options.own_raft else _settle(results, options.budget)
+    _print_summary(targets, results, options.keyword)
     passed = sum(result.counts_as_pass for result in results)
-    _print_summary(targets, passed, not_run=len(targets) - len(results), keyword=options.keyword)
-    return 0 if passed == len(targets) else 1
+    return 0 if passed == len(targets) and all(settled) else 1
+
+
+def _settle(results: Sequence[TargetResult], budget: str) -> list[Report]:
+    """Repeat the provisional passes that have waited for these results, and print their reports."""
+    checked = [result.target.exercise for result in results]
+    reports = []
+    for notebook in dict.fromkeys(target.notebook for target, report, _ in results if report.is_correct):
+        for report, _ in settle(notebook, budget, checked):
+            print(report, end="\n\n", flush=True)
+            failures.note_latest(notebook.lab, report.exercise, report.verdicts)  # for --replay
+            update_after_check(notebook.lab, _current_exercise(results))
+            reports.append(report)
+    return reports
 
 
 def _record(result: TargetResult, current_exercise: str) -> None:
@@ -124,7 +139,7 @@ def _current_exercise(results: Sequence[TargetResult]) -> str:
     for result in results:
         if result.report.has_failed and not result.target.should_fail:
             return result.target.exercise
-        if result.report.passed:
+        if result.report.is_correct:
             exercise = result.target.exercise
     return exercise
 
@@ -139,17 +154,19 @@ def _is_hanging_project(result: TargetResult) -> bool:
     return bool(result.report.never_returned and project_of(result.target.lab))
 
 
-def _print_summary(targets: Sequence[Target], passed: int, *, not_run: int, keyword: str) -> None:
+def _print_summary(targets: Sequence[Target], results: Sequence[TargetResult], keyword: str) -> None:
     warnings = chain.from_iterable(target.warnings for target in targets)
     for warning in dict.fromkeys(warnings):
         print(f"! {warning}")
 
     notes = []
-    if not_run:
+    if provisional := sum(result.report.is_provisional for result in results):
+        notes.append(f"{provisional} {PROVISIONAL}")
+    if not_run := len(targets) - len(results):
         notes.append(f"{not_run} not run")
     if keyword:
         notes.append(f"only the checks that match {keyword!r}")
-    summary = f"{passed} of {len(targets)} passed"
+    summary = f"{sum(result.counts_as_pass for result in results)} of {len(targets)} passed"
     if notes:
         summary += f" ({'; '.join(notes)})"
     print(summary)
@@ -166,7 +183,7 @@ class TargetResult(NamedTuple):
     @property
     def counts_as_pass(self) -> bool:
         """Whether the checks passed or, for a system that is wrong on purpose, failed."""
-        return self.report.is_as_expected(should_fail=self.target.should_fail)
+        return self.report.has_failed if self.target.should_fail else self.report.passed
 
 
 class ReportPrinter:

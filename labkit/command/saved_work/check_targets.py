@@ -68,8 +68,7 @@ def _targets_of_lab(work: WorkFolder, notebooks: LabNotebooks, named_folders: Se
     targets: list[Target] = []
     if files := notebooks.choose(named=[], current=None):
         for file in files:
-            earlier = file.cells_before(files)
-            targets += notebook_targets(lab, file.path, file.cells, named_folders, earlier)
+            targets += notebook_targets(lab, file.path, file.cells, named_folders)
     elif project and (work.folder / project.file).exists():
         targets += main_file_targets(lab, work.folder / project.file, named_folders)
     else:

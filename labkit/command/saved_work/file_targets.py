@@ -12,7 +12,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from labkit.command.saved_work.saved import SavedNotebook, should_fail_by_question
+from labkit.command.saved_work.saved import SavedNotebook
 from labkit.interpreter.alarms import SignalAlarm
 from labkit.judging.verdicts.check_types import Check
 from labkit.judging.verdicts.watchdog import NeverReturned
@@ -25,10 +25,10 @@ from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.display.report import Report
 from labkit.notebook.program.check_history import Standing, standing
-from labkit.notebook.program.earlier_cells import with_earlier, with_unsaved_answers
+from labkit.notebook.program.earlier_cells import notebooks_in
+from labkit.notebook.program.notebook_program import should_fail_by_question
 from labkit.notebook.program.projects.project import project_of
 from labkit.notebook.program.projects.project_file import saved_code
-from labkit.notebook.program.python_versions.local_files import LOCAL_MODULE, local_imports
 
 LOAD_S = 20
 
@@ -103,10 +103,10 @@ class Target:
 
 
 def notebook_targets(
-    lab: Lab, path: Path, cells: Sequence[Cell], file_arguments: Sequence[str], earlier: Sequence[Cell] = ()
+    lab: Lab, path: Path, cells: Sequence[Cell], file_arguments: Sequence[str]
 ) -> list[Target]:
-    """Return the targets of a notebook. `earlier` holds the cells of the lab's preceding notebooks."""
-    every_exercise = _all_targets(lab, path, cells, file_arguments, earlier)
+    """Return the targets of a notebook."""
+    every_exercise = _all_targets(lab, path, cells, file_arguments)
     return _select_by_check_cells(lab, every_exercise, cells)
 
 
@@ -134,28 +134,17 @@ def _select_by_check_cells(lab: Lab, targets: list[Target], cells: Sequence[Cell
     return [by_exercise[exercise] for exercise in mentioned if exercise in by_exercise]
 
 
-def _all_targets(
-    lab: Lab, path: Path, cells: Sequence[Cell], file_arguments: Sequence[str], earlier: Sequence[Cell] = ()
-) -> list[Target]:
+def _all_targets(lab: Lab, path: Path, cells: Sequence[Cell], file_arguments: Sequence[str]) -> list[Target]:
     """Load the program in a file, and return a target for every exercise of the lab."""
-
-    def with_earlier_answers(cells: Sequence[Cell]) -> list[Cell]:
-        return with_unsaved_answers(earlier, with_earlier(cells, lab.root))
-
     project = project_of(lab)
     project_code = saved_code(project, cells, path.parent, lab.folder) if project else None
-    notebook = SavedNotebook(lab, cells, with_earlier_answers, project_code)
+    notebook = SavedNotebook(lab, cells, notebooks_in(lab, path.parent, lab.folder), project_code)
     checks = lab.load_checks(notebook.given)
     if not checks:
         raise CourseError(
             f"{path.name} was not checked: {lab.folder} has no checks. If this is a course folder, "
             "run labkit lab to restore them."
         )
-
-    warnings = []
-    if not project_code:  # only a project's modules are handed in
-        warnings += [LOCAL_MODULE.format(module) for module in local_imports(cells, path.parent)]
-    warnings += notebook.portability_warnings()
 
     should_fail = should_fail_by_question(cells)
     return [
@@ -166,7 +155,6 @@ def _all_targets(
             checks=[check for check in checks if check.exercise == exercise],
             should_fail=should_fail.get(exercise, False),
             arguments=[*file_arguments, exercise],
-            warnings=warnings,
         )
         for exercise in dict.fromkeys(check.exercise for check in checks)
     ]

@@ -39,19 +39,14 @@ from labkit.notebook.course.lab import current_lab_id, lab_at
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.location import is_in_package
 from labkit.notebook.course.strict import is_strict
+from labkit.notebook.display.outline import PROVISIONAL
 from labkit.notebook.display.shell import notebook_file, notebook_shell
 from labkit.notebook.program.cell_recorder import recorder
-from labkit.notebook.program.current import current_code
+from labkit.notebook.program.current import current_program
 from labkit.notebook.program.executed_cells import ExecutedCell, unsaved
 from labkit.notebook.program.hand_in_file import ARCHIVE_BYTES_MAX, ArchivedFile, Results, packed
 from labkit.notebook.program.projects.project import project_of
-from labkit.notebook.program.python_versions.newer_syntax import OLDEST, PYTHON_MINOR
 from labkit.notebook.saving import without_widget_state
-
-NEWER_PYTHON_WARNING = (
-    f"You use Python 3.{PYTHON_MINOR}. Methods that are newer than 3.{OLDEST} may get no warning here, "
-    "but fail in a grader with an older Python. Ask your instructor which version grades your work."
-)
 
 LAB_ARGUMENT = re.compile(r"(?:lab ?)?(?P<number>\d\d?)[a-z]?(?:_\w+)?", re.IGNORECASE)
 """A way to name a lab, such as "9", "lab 09", "09b" or "09_raft"."""
@@ -111,7 +106,7 @@ def write_and_check(what: Sequence[Argument], to: Path | None, budget: str) -> i
     warnings += checker.warnings
 
     advice = _no_work_message(work, archive) if is_blank else _upload_message(archive, len(warnings))
-    return _conclude(notebooks, checker.passed, advice)
+    return _conclude(notebooks, checker, advice)
 
 
 def _choose_files(
@@ -142,15 +137,16 @@ def _check_and_record(
     return checker
 
 
-def _conclude(notebooks: LabNotebooks, passed: int, advice: str) -> int:
+def _conclude(notebooks: LabNotebooks, checker: HandInChecker, advice: str) -> int:
     """Print how many questions passed and what to do next. Return the exit status."""
     total = sum(len(notebooks.graded(name)) for name in notebooks.questions)
     if not total:
         print("\nNothing in this lab is graded.")
         return 0
-    print(f"\n{passed} of {total} pass the public checks. The grader also runs hidden checks.")
+    so_far = f" ({checker.provisional} more {PROVISIONAL})" if checker.provisional else ""
+    print(f"\n{checker.passed} of {total} pass the public checks{so_far}. The grader may run further checks.")
     print(advice)
-    return 1 if passed < total else 0
+    return 1 if checker.passed < total else 0
 
 
 def _is_blank(lab: Lab, submitted: Sequence[NotebookFile]) -> bool:
@@ -180,10 +176,7 @@ def _no_work_message(work: WorkFolder, archive: Path) -> str:
 
 def _upload_message(archive: Path, warnings: int) -> str:
     see_above = f" Read the {counted(warnings, 'warning')} above first." if warnings else ""
-    message = f"Upload {archive.name}; nothing has been submitted yet.{see_above}"
-    if PYTHON_MINOR > OLDEST:  # the minor versions of this Python and of the oldest supported one
-        return f"{NEWER_PYTHON_WARNING}\n{message}"
-    return message
+    return f"Upload {archive.name}; nothing has been submitted yet.{see_above}"
 
 
 # -- Writing the ZIP -------------------------------------------------------------------------------
@@ -364,7 +357,7 @@ def refuse_unsaved_edits(
 
 def _cells_to_compare(lab: Lab, executed: Sequence[ExecutedCell]) -> Sequence[ExecutedCell]:
     """Return the cells whose answers must also be in the saved notebook."""
-    project_code = current_code(lab)
+    project_code = current_program(lab).code if project_of(lab) else None
     if not project_code:
         return executed
     if project_code.file_text:  # the program is in a file, and not in cells

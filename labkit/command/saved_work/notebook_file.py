@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -49,14 +49,3 @@ class NotebookFile:
             if is_in_program(cell) and kind_of(cell.id) == OWN:
                 texts.add(cell.source.strip())
         return texts - {""}
-
-    def cells_before(self, files: Iterable[NotebookFile]) -> list[Cell]:
-        """Return the code that defines the student's program in the lab's earlier notebooks among `files`.
-
-        Names sort in the lab's order: ``09a_...`` comes before ``09b_...``.
-        """
-        cells = []
-        for file in files:
-            if file.name < self.name:
-                cells += [cell for cell in file.cells if is_in_program(cell)]
-        return cells

@@ -24,8 +24,6 @@ class Cause(StrEnum):
     CLASS_MISTAKE = auto()  # a name clash, or a method whose body never runs
     RANDOMNESS = auto()
     NONDETERMINISM = auto()  # another source of it, such as threads or hash()
-    FORBIDDEN_OPERATION = auto()  # the sandbox does not allow it, such as writing a file
-    DEPRECATION = auto()  # the program caused a DeprecationWarning
     IGNORED_BREAKPOINT = auto()
     # Only the grader reports the following.
     OMISSION = auto()  # a statement that an answer needs was skipped

@@ -11,10 +11,7 @@ from functools import cached_property
 from typing import Any
 
 from labkit.interpreter import breakpoints
-from labkit.interpreter.namespaces import namespaces_of
 from labkit.judging.verdicts.evidence import Cause
-from labkit.loading.environment.deprecations import DEPRECATED
-from labkit.loading.environment.system_calls import FORBIDDEN
 from labkit.loading.loaded import CLASH
 from labkit.mistakes import nondeterminism
 from labkit.mistakes.class_mistakes import class_mistakes
@@ -24,13 +21,7 @@ ALWAYS_FAIL = (Cause.REDEFINED_CLASS, Cause.SHARED_STATE, Cause.WALL_CLOCK)
 """The causes that fail a check whose properties all held."""
 EXPLAIN = (Cause.CLASS_MISTAKE,)
 """The causes that come first in the report of a failure. After a pass, they are only warnings."""
-ONLY_WARN = (
-    Cause.FORBIDDEN_OPERATION,
-    Cause.RANDOMNESS,
-    Cause.NONDETERMINISM,
-    Cause.DEPRECATION,
-    Cause.IGNORED_BREAKPOINT,
-)
+ONLY_WARN = (Cause.RANDOMNESS, Cause.NONDETERMINISM, Cause.IGNORED_BREAKPOINT)
 """The causes that are only warnings, whatever the verdict."""
 INSPECTED = (*ALWAYS_FAIL, *EXPLAIN, *ONLY_WARN)
 
@@ -64,21 +55,10 @@ class Inspector:
             )
         if warning := breakpoints.take_warning():
             causes[Cause.IGNORED_BREAKPOINT] = warning
-        causes.update(self._causes_in_globals())
-        if has_failed and ran_nodes and self._first_class_mistake:
-            causes[Cause.CLASS_MISTAKE] = self._first_class_mistake
-        return causes
-
-    def _causes_in_globals(self) -> dict[Cause, str]:
-        """Return the messages that ``labkit.loading`` left under special keys in the program's modules."""
-        causes = {}
         if CLASH in self._namespace:
             causes[Cause.REDEFINED_CLASS] = self._namespace[CLASH]
-        for module_globals in namespaces_of(self._namespace):
-            if FORBIDDEN in module_globals:
-                causes.setdefault(Cause.FORBIDDEN_OPERATION, module_globals[FORBIDDEN])
-            if DEPRECATED in module_globals:
-                causes.setdefault(Cause.DEPRECATION, module_globals[DEPRECATED])
+        if has_failed and ran_nodes and self._first_class_mistake:
+            causes[Cause.CLASS_MISTAKE] = self._first_class_mistake
         return causes
 
     @cached_property

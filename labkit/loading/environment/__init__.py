@@ -2,6 +2,6 @@
 
 A *substitute* is labkit's version of a module or class, which the program gets in place of the original.
 
-Read ``modules``, then ``substitutes``, with ``debugger_modules`` and ``private_logging``. ``system_calls``
-and ``deprecations`` record operations that may fail in the grader.
+Read ``modules``, then ``substitutes``, with ``debugger_modules`` and ``private_logging``. ``sandbox_rules``
+refuses the operations that would fail in the grader.
 """

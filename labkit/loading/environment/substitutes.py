@@ -9,8 +9,6 @@ modules, with these differences:
 - ``functools.lru_cache`` remembers mutable results, so that a check can tell whether a node modified one.
 - ``pdb.set_trace`` and its relatives are ignored where no debugger can open.
 - ``logging`` and ``warnings`` are private to the program, and write to the run's trace.
-
-Importing a module such as ``socket`` also starts the watch for operations that the grader's sandbox forbids.
 """
 
 from __future__ import annotations
@@ -28,8 +26,7 @@ from typing import Any
 
 from labkit.interpreter import running
 from labkit.interpreter.portable_random import METHODS, portable
-from labkit.loading.analysis.syntax import package_of
-from labkit.loading.environment import debugger_modules, system_calls
+from labkit.loading.environment import debugger_modules
 from labkit.loading.environment.modules import copy_module
 from labkit.loading.environment.private_logging import PRIVATE_MODULES, PrivateLogging
 from labkit.mistakes.blocking import guarded_time
@@ -50,9 +47,6 @@ class Substitutes:
     def __call__(
         self, name: str, globals: Any = None, locals: Any = None, fromlist: Sequence[str] = (), level: int = 0
     ) -> Any:
-        if package_of(name) in system_calls.MODULES:
-            system_calls.watch()
-
         is_absolute = not level
         if is_absolute:
             if build_substitute := SHARED_SUBSTITUTES.get(name):

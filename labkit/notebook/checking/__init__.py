@@ -4,7 +4,7 @@
 - A *suite* is a loaded job: the program with its checks.
 - An *executor* runs a suite: in this process, in worker processes or on Ray.
 
-Read ``check``, ``suite`` and ``runner``, then ``workers`` for parallel checks. ``blame``, ``slips``,
-``answer_calls``, ``reruns``, ``failures`` and ``debugging`` deal with a failure. ``milestones`` is the entry
-point for projects, and ``verify`` for a learner's own tests.
+Read ``check``, ``attempts``, ``suite`` and ``runner``, then ``workers`` for parallel checks. ``blame``,
+``slips``, ``answer_calls``, ``reruns``, ``failures`` and ``debugging`` deal with a failure. ``milestones`` is
+the entry point for projects, and ``verify`` for a learner's own tests.
 """

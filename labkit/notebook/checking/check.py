@@ -1,7 +1,7 @@
 """``check``, ``replay`` and ``debug``: check the learner's program, and report the result.
 
-A learner calls ``check("9.1")`` in a notebook. It collects the bundle from the cells that were run, passes it
-to ``runner.run_job``, saves the learner's progress, and shows the report.
+A learner calls ``check("9.1")`` in a notebook. It collects the notebook's program, passes it to
+``attempts.judge``, saves the learner's progress, and shows the report.
 
 Errors in the learner's code are reported, never raised, and nothing is written to stderr. In strict mode
 (LABKIT_STRICT=1, nbval or nbgrader), a check that does not pass shows its report and raises CheckFailed.
@@ -12,7 +12,7 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 from contextlib import nullcontext
-from dataclasses import replace
+from dataclasses import fields, replace
 from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NoReturn
@@ -21,17 +21,17 @@ from labkit.interpreter import breakpoints
 from labkit.judging.verdicts.watchdog import watched
 from labkit.loading.bundle import Bundle
 from labkit.notebook.checking import failures, workers
+from labkit.notebook.checking.attempts import Attempt, judge, settle
 from labkit.notebook.checking.blame import failing_prerequisites
 from labkit.notebook.checking.explainer import with_broken_rules
-from labkit.notebook.checking.project_module import latest_bundle
+from labkit.notebook.checking.project_module import latest_program
 from labkit.notebook.checking.ray_executor import on_ray
+from labkit.notebook.checking.replay_executor import replaying
 from labkit.notebook.checking.runner import (
     Executor,
-    check_bundle,
     failed_first,
     in_process,
     in_workers,
-    run_job,
 )
 from labkit.notebook.checking.suite import Job
 from labkit.notebook.course.cell_kinds import is_part
@@ -42,9 +42,9 @@ from labkit.notebook.display.report import Report
 from labkit.notebook.display.shell import notebook_shell
 from labkit.notebook.display.ticker import Ticker
 from labkit.notebook.program import answers, check_history, progress_file
-from labkit.notebook.program.current import CurrentProgram, current_program
-from labkit.notebook.program.not_run import mark_not_run
-from labkit.notebook.program.python_versions.portability import portability_warnings
+from labkit.notebook.program.current import current_program
+from labkit.notebook.program.not_run import with_unwritten_advice
+from labkit.notebook.program.notebook_program import NotebookProgram
 from labkit.notebook.study.help import advice_when_stuck, hint
 from labkit.notebook.study.home_page import update_after_check
 
@@ -63,7 +63,9 @@ class CheckFailed(AssertionError):
 def check(
     exercise: str, *, budget: str = "", should: str = "pass", on: str = "here", address: str | None = None
 ) -> Report:
-    """Run the checks of an exercise ("9.1") or a part ("9.E") on the cells that you have run.
+    """Run the checks of an exercise ("9.1") or a part ("9.E") on your notebook, as the grader will.
+
+    That is the saved notebook, with the cells that you have run since you saved it.
 
     The report is shown at once. It is also returned, and is true only if the checks passed.
 
@@ -74,48 +76,62 @@ def check(
     ``on="ray"`` spreads the runs over all cores, or over the Ray cluster at `address`, and gives the
     same verdict.
     """
-    return check_quietly(exercise, budget=budget, should=should, on=on, address=address).shown()
+    report, *settled = check_quietly(exercise, budget=budget, should=should, on=on, address=address)
+    report = report.shown()
+    for earlier in settled:
+        earlier.shown()
+        if earlier.has_failed and is_strict():
+            raise CheckFailed(earlier.summary)
+    return report
 
 
 @watched()  # on KeyboardInterrupt, the traceback shows the learner's code instead of the kit's
 def check_quietly(
     exercise: str, *, budget: str = "", should: str = "pass", on: str = "here", address: str | None = None
-) -> Report:
-    """Like ``check``, but leave it to the caller to show the report."""
+) -> list[Report]:
+    """Like ``check``, but show nothing. Return its report, then those of the passes that it settled."""
     _validate_options(on, should)
 
     # Read these before the learner's code runs, since it could change the directory or the environment.
     lab = lab_of(exercise)
     strict = is_strict()
 
-    program = current_program(lab)
-    unusable_report = program.problem_report(exercise)  # None, unless a project has no usable program
-    if unusable_report is not None and exercise in lab.questions():  # the runner rejects an unknown id
-        return _reject(lab, unusable_report, strict=strict)
-
-    job = Job(lab, program.bundle(), exercise, budget=budget or os.environ.get("LABKIT_BUDGET", "public"))
+    budget = budget or os.environ.get("LABKIT_BUDGET", "public")
+    program = current_program(lab, exercise)
     executor = on_ray(address) if on == "ray" else _local_executor(program, exercise, strict=strict)
-    try:
-        runner_report = _run(job, executor, strict=strict)
-    except KeyboardInterrupt:  # this counts as an attempt, unlike a check that the machine could not run
-        _record_attempt(lab, exercise)
-        raise
-    attempt = _record_attempt(lab, exercise)
 
-    # An exercise may seem unwritten only because its cell has not been run. If so, the verdicts must say so.
-    report = mark_not_run(runner_report, lab, job.bundle)
-    has_unrun_cell = report.verdicts != runner_report.verdicts
+    breakpoint_policy = breakpoints.ignored() if strict else nullcontext()  # nobody could answer one
+    with breakpoint_policy, Ticker(exercise) as ticker:
+        try:
+            judged, bundle = judge(program, exercise, budget, executor, ticker)
+        except KeyboardInterrupt:  # this counts as an attempt, unlike a check that the machine could not run
+            _record_attempt(lab, exercise)
+            raise
+        attempt = _record_attempt(lab, exercise)
+        if program.code and (program.code.problem or program.code.unwritten):
+            return [_reject(lab, judged, strict=strict)]
 
-    as_expected = report.is_as_expected(should_fail=should == "fail")
-    counterexample_path = _save_progress(job, report, as_expected=as_expected)
+        job = Job(lab, bundle, exercise, budget)
+        report = with_unwritten_advice(judged, program, bundle)
+        as_expected = report.is_as_expected(should_fail=should == "fail")
+        counterexample = _save_progress(job, report, as_expected=as_expected)
+        settled = list(settle(program, budget, [exercise], ticker)) if report.is_correct else []
+    update_after_check(lab, exercise)
+
     if strict and not as_expected:
         _fail(report, _failing_exercises_used(program, job, report))
-
     if not as_expected:
-        report = with_broken_rules(report, lab, job.bundle)
+        report = with_broken_rules(report, lab, bundle)
     _define_suggested_functions()
-    is_stuck = attempt >= STUCK_AFTER_ATTEMPTS and not as_expected and not has_unrun_cell
-    return for_learner(report, program, job, counterexample_path, is_stuck=is_stuck)
+    is_stuck = attempt >= STUCK_AFTER_ATTEMPTS and not as_expected and report.verdicts == judged.verdicts
+    report = for_learner(report, job, counterexample, is_stuck=is_stuck)
+    return [report, *(_settled_report(lab, earlier) for earlier in settled)]
+
+
+def _settled_report(lab: Lab, attempt: Attempt) -> Report:
+    report, bundle = attempt
+    path = failures.note_latest(lab, report.exercise, report.verdicts)
+    return with_debugger(report, lab, bundle, path) if path else report
 
 
 def _validate_options(on: str, should: str) -> None:
@@ -126,19 +142,11 @@ def _validate_options(on: str, should: str) -> None:
 
 
 def _reject(lab: Lab, report: Report, *, strict: bool) -> Report:
-    """Finish a check whose program cannot run. It still counts as an attempt."""
-    _record_attempt(lab, report.exercise)
+    """Finish a check whose program cannot run."""
     update_after_check(lab, report.exercise)
     if strict:
         _fail(report)
     return report
-
-
-def _run(job: Job, executor: Executor, *, strict: bool) -> Report:
-    """Run the checks with a progress display. In strict mode, nobody could answer a ``breakpoint()``."""
-    breakpoint_policy = breakpoints.ignored() if strict else nullcontext()
-    with breakpoint_policy, Ticker(job.exercise) as ticker:
-        return run_job(job, executor, ticker)
 
 
 def _record_attempt(lab: Lab, exercise: str) -> int:
@@ -146,9 +154,9 @@ def _record_attempt(lab: Lab, exercise: str) -> int:
     return progress_file.count(lab, "attempts", exercise)
 
 
-def _local_executor(program: CurrentProgram, exercise: str, *, strict: bool) -> Executor:
+def _local_executor(program: NotebookProgram, exercise: str, *, strict: bool) -> Executor:
     """Choose workers for the slow checks of a part or milestone, unless a grader needs every verdict."""
-    is_slow = is_part(exercise) or program.project is not None
+    is_slow = is_part(exercise) or program.code is not None
     if strict or not is_slow:
         return in_process
     is_full_run = workers.are_shared()  # by the milestones of ``check_project``
@@ -156,21 +164,18 @@ def _local_executor(program: CurrentProgram, exercise: str, *, strict: bool) -> 
 
 
 def _save_progress(job: Job, report: Report, *, as_expected: bool) -> Path | None:
-    """Save the result and any passing answers, and update the home page. Return any counterexample's file."""
+    """Save the result and any passing answers. Return any counterexample's file."""
     if as_expected:
         progress_file.remember(job.lab, "passed", job.exercise, job.bundle.digest)
-    if report.passed:
+    if report.is_correct:
         answers.keep_answers(job.lab, job.bundle, job.exercise)
-        check_history.record_pass(job.lab, job.bundle, job.exercise, report.skipped_for)
-    elif report.has_failed:
-        check_history.record_failure(job.lab, job.exercise, report.first)
-    update_after_check(job.lab, job.exercise)
+    check_history.record_result(job.lab, job.bundle, report)
     return failures.note_latest(job.lab, job.exercise, report.verdicts)
 
 
-def _failing_exercises_used(program: CurrentProgram, job: Job, report: Report) -> list[str]:
+def _failing_exercises_used(program: NotebookProgram, job: Job, report: Report) -> list[str]:
     """Return the earlier exercises that the failed checks use, and that fail too. A project has none."""
-    if program.project:
+    if program.code:
         return []
     with breakpoints.ignored():
         return failing_prerequisites(job, report.verdicts)
@@ -205,10 +210,10 @@ def replay(exercise: str, name: str = "", *, file: str | Path | None = None) -> 
     """
     lab = lab_of(exercise)
     path = failures.path_of(lab, exercise, name, file)
-    bundle = latest_bundle(lab)
+    program = latest_program(lab, exercise)
     with Ticker(exercise) as ticker:
-        report = check_bundle(lab, bundle, exercise, file=path, ticker=ticker)
-    report = mark_not_run(report, lab, bundle)
+        report, bundle = judge(program, exercise, "public", replaying(path), ticker)
+    report = with_unwritten_advice(report, program, bundle)
     return with_debugger(replace(report, whole=True), lab, bundle, path).shown()
 
 
@@ -224,30 +229,17 @@ def debug(source: Any = None, name: str = "", *, file: str | Path | None = None)
     return debugging.debug(source, name, file=file)
 
 
-# -- Adding warnings, hints and a debugger to a report ---------------------------------------------
+# -- Adding hints and a debugger to a report -------------------------------------------------------
 
 
-def for_learner(
-    report: Report, program: CurrentProgram, job: Job, counterexample: Path | None, *, is_stuck: bool
-) -> Report:
+def for_learner(report: Report, job: Job, counterexample: Path | None, *, is_stuck: bool) -> Report:
     """Return the report with all help that applies. `counterexample` is the file of its failing run.
 
     A learner `is_stuck` after several attempts at a check that still does not end as expected.
     """
-    report = _with_program_warnings(report, program, job)
     if is_stuck:
         report = _with_hint_advice(report, job)
     return with_debugger(report, job.lab, job.bundle, counterexample) if counterexample else report
-
-
-def _with_program_warnings(report: Report, program: CurrentProgram, job: Job) -> Report:
-    """Add the warnings about the learner's cells and files."""
-    warnings = list(report.warnings)
-    warnings += program.warnings()
-    warnings += portability_warnings(job.bundle, job.lab.root)
-    if program.code and not report.passed:
-        warnings += program.code.omissions  # statements of a project's cells that were left out
-    return replace(report, warnings=tuple(warnings))
 
 
 def _with_hint_advice(report: Report, job: Job) -> Report:
@@ -266,4 +258,5 @@ def with_debugger(report: Report, lab: Lab, bundle: Bundle, path: Path) -> Debug
     from labkit.notebook.checking.debugging import debug_failure
 
     open_debugger = cache(lambda: debug_failure(lab, bundle, report.exercise, path))
-    return DebuggableReport(**vars(report), open_debugger=open_debugger)
+    values = {field.name: getattr(report, field.name) for field in fields(report)}
+    return DebuggableReport(**values, open_debugger=open_debugger)

@@ -39,8 +39,9 @@ from labkit.nodes.node import Client, Node
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.checking import failures, saved_tests
 from labkit.notebook.checking.debuggable_report import DebuggableReport
-from labkit.notebook.checking.project_module import latest_bundle
+from labkit.notebook.checking.project_module import latest_program
 from labkit.notebook.course.errors import CourseError
+from labkit.notebook.course.given_edits import as_graded, given_warnings
 from labkit.notebook.course.lab import lab_of
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.display.shell import notebook_shell
@@ -64,8 +65,10 @@ def debug(source: Any = None, name: str = "", *, file: str | Path | None = None)
         return _debug_test(Path(file))
     if isinstance(source, str):
         lab = lab_of(source)
-        bundle = latest_bundle(lab)
+        bundle = latest_program(lab, source).program_for(source)
         path = failures.path_of(lab, source, name, file)
+        for warning in given_warnings(lab, bundle):
+            print(f"! {warning}")
         return debug_failure(lab, bundle, source, path)
     if name or file:
         raise TypeError('`name` and `file` need an exercise, as in debug("9.1", file="feedback.json")')
@@ -83,7 +86,8 @@ def debug_failure(lab: Lab, bundle: Bundle, exercise: str, path: Path) -> Debugg
         """Load the edited code for the debugger's ``rerun()``. Return the new setup and a status note."""
         if classes:
             raise DebuggerError("a check runs your exercise cells; edit and run them, then call rerun()")
-        rerun, _ = _reproduce_saved(lab, latest_bundle(lab), exercise, path)
+        edited = latest_program(lab, exercise).program_for(exercise)
+        rerun, _ = _reproduce_saved(lab, edited, exercise, path)
         if rerun.run is None or rerun.experiment is None:
             raise DebuggerError("the check no longer runs this scenario on your code; run the check again")
         setup = replace(
@@ -135,7 +139,7 @@ def _reproduce_saved(
     lab: Lab, bundle: Bundle, exercise: str, path: Path
 ) -> tuple[FailingRun, Counterexample]:
     """Repeat the counterexample in `path` on `bundle`. Return the new run and the saved counterexample."""
-    loaded = bundle.load()
+    loaded = as_graded(lab, bundle).load()
     program = LocalProgram(loaded.namespace)
     example = failures.read_counterexample(path, program)
     check = failures.originating_check(failures.checks_of(lab, loaded, exercise), program, example)

@@ -23,6 +23,7 @@ from labkit.judging.verdicts.trials import Trial
 from labkit.loading.bundle import Bundle
 from labkit.nodes.program import LocalProgram, Program
 from labkit.notebook.course.check_modules import Importer
+from labkit.notebook.course.given_edits import as_graded
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.display.report import Report
 
@@ -45,7 +46,7 @@ def with_broken_rules(report: Report, lab: Lab, bundle: Bundle) -> Report:
 
     with breakpoints.ignored(), redirect_stdout(io.StringIO()), redirect_stderr(io.StringIO()):
         with located_in(lab.folder):
-            loaded = bundle.load()
+            loaded = as_graded(lab, bundle).load()
         # A trial has a watchdog, and turns every error into a verdict, which is discarded.
         trial = Trial(Check(report.exercise, "scenarios", explain), explains=False)
         run_trial(trial, LocalProgram(loaded.namespace))

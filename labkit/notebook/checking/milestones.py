@@ -20,7 +20,7 @@ from labkit.notebook.program.projects.project import Project, project_of
 
 
 def load_project() -> types.ModuleType:
-    """Load your project's program, from its file or from the cells that you have run, as a module.
+    """Load your project's program, from its file or from your notebook, as a module.
 
     Use its classes in your own runs: ``simulate(load_project().Raft, 3)``. Each call loads the
     current code. If you have not started, the result is the starter code.
@@ -46,7 +46,7 @@ def check_project(*, budget: str = "") -> None:
     reports = []
     with workers.shared(dict.fromkeys(milestones, ()), stops_at_failure=True):
         for index, milestone in enumerate(milestones):
-            report = check_quietly(milestone, budget=budget)
+            report, *_ = check_quietly(milestone, budget=budget)
             reports.append(report)
             print(report.summary, flush=True)
 

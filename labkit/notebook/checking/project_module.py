@@ -10,8 +10,7 @@ from __future__ import annotations
 
 import sys
 import types
-from collections.abc import Collection, Mapping
-from dataclasses import replace
+from collections.abc import Mapping
 from functools import partial
 from importlib import import_module
 from pathlib import Path
@@ -27,7 +26,8 @@ from labkit.notebook.course.lab import lab_around
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.lab_files import notebooks_of
 from labkit.notebook.course.notebook_file import read_notebook
-from labkit.notebook.program.current import current_bundle
+from labkit.notebook.program.current import current_program
+from labkit.notebook.program.notebook_program import NotebookProgram
 from labkit.notebook.program.projects.project import Project, project_of
 from labkit.notebook.program.projects.project_code import ProjectCode, ProjectError
 from labkit.notebook.program.projects.project_file import saved_code
@@ -44,10 +44,7 @@ def project_module(lab: Lab) -> types.ModuleType:
         raise CourseError(f"{lab.folder} is not the folder of a project lab")
 
     given_module = _merged_given_module(lab)
-    if is_in_notebook():
-        bundle = current_bundle(lab)
-    else:  # saved cells are sorted by their dependencies, which requires the names that the lab defines
-        bundle = saved_bundle(lab, project, given_names=vars(given_module))
+    bundle = latest_program(lab).whole_program()
 
     # Start from an empty program. ``bundle.load()`` would rerun the given code, and duplicate its classes.
     loaded = Bundle().load_given(given=given_module)
@@ -73,19 +70,13 @@ def _module_of(namespace: Mapping[str, Any]) -> types.ModuleType:
     return import_module(namespace["__name__"])
 
 
-def latest_bundle(lab: Lab) -> Bundle:
-    """Bundle the program in this kernel or, in a script or a Python prompt, a project's saved program."""
+def latest_program(lab: Lab, question: str = "") -> NotebookProgram:
+    """Return the program in this kernel or, in a script or a Python prompt, a project's saved program.
+
+    Raise ProjectError if a project's program cannot run.
+    """
     project = None if is_in_notebook() else project_of(lab)
-    if project is None:
-        return current_bundle(lab)
-    return saved_bundle(lab, project, given_names=_given_globals(lab))
-
-
-def _given_globals(lab: Lab) -> Mapping[str, Any]:
-    """Run a private copy of the given code, which is enough to learn the names that it defines."""
-    loaded = Bundle(lab.given_source).load_given()
-    module = loaded.given or types.ModuleType("given")  # empty if the lab provides no code
-    return vars(module)
+    return (_saved_program(lab, project) if project else current_program(lab, question)).runnable()
 
 
 def _merged_given_module(lab: Lab) -> types.ModuleType:
@@ -108,11 +99,8 @@ def _merged_given_module(lab: Lab) -> types.ModuleType:
     return given
 
 
-def saved_bundle(lab: Lab, project: Project, given_names: Collection[str]) -> Bundle:
-    """Bundle the program from its file or from the lab's saved notebook, as ``labkit check`` does.
-
-    `given_names` are the global names that the lab provides.
-    """
+def _saved_program(lab: Lab, project: Project) -> NotebookProgram:
+    """Read the program from its file or from the lab's saved notebook, as ``labkit check`` does."""
     if lab.is_packaged:  # only the installed copy was found, which never has a learner's work
         raise ProjectError(
             f"no folder of lab {lab.id} was found. Start Python in the one that has your work."
@@ -120,8 +108,7 @@ def saved_bundle(lab: Lab, project: Project, given_names: Collection[str]) -> Bu
     code = _saved_code(lab, project)
     if code.unwritten:  # a message that the learner has not started
         print(f"! {project.file}: {code.unwritten}")
-    ordered_cells = code.ordered(given_names)
-    return replace(code, cells=ordered_cells).bundle(lab.given_source)
+    return NotebookProgram(lab, cells=(), code=code)
 
 
 def _saved_code(lab: Lab, project: Project) -> ProjectCode:

@@ -29,6 +29,7 @@ from labkit.judging.verdicts.storm_ordering import safety_first, seeks_cause_of_
 from labkit.loading.analysis.statements import statements_in
 from labkit.loading.analysis.syntax import find_nodes
 from labkit.loading.bundle import Bundle
+from labkit.loading.environment.sandbox_rules import REFUSAL
 from labkit.loading.loaded import Loaded, is_in_file
 from labkit.loading.sections import Section
 from labkit.nodes.plain_data.plain_text import listed
@@ -45,9 +46,8 @@ from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.places import places_of
 from labkit.notebook.display.report import Report
 from labkit.notebook.display.ticker import Ticker
-from labkit.notebook.program.check_history import failed_check
+from labkit.notebook.program.check_history import awaited, failed_check
 from labkit.notebook.program.projects.project import project_of
-from labkit.notebook.program.python_versions.local_files import data_file_warnings
 
 Executor = Callable[[Suite, Ticker], Report]
 """A function that runs a suite's checks, updates a progress display (the ticker), and returns a report."""
@@ -70,19 +70,18 @@ def run_job(job: Job, executor: Executor, ticker: Ticker | None = None) -> Repor
 
     verdicts = with_advice(suite, verdicts)
     report = replace(report, verdicts=verdicts, warnings=tuple(all_warnings(suite, report, verdicts)))
-    if report.passed and report.skipped_for:
-        return replace(report, provisional_note=_provisional_note(job, report.skipped_for))
+    if report.is_correct and (needed := awaited(job.lab, job.exercise, report.skipped_for)):
+        return replace(report, provisional_note=_provisional_note(job, needed))
     return report
 
 
-def _provisional_note(job: Job, skipped_for: Container[str]) -> str:
-    """Name the exercises that the skipped cases need, except those that this notebook cannot run."""
-    if job.exercise in skipped_for or "" in skipped_for:
-        return "Some cases need code that still raises NotImplementedError; run this check again afterwards."
-    notebooks = {question: place.path for question, place in places_of(job.lab).items()}
-    neighbours = [question for question, path in notebooks.items() if path == notebooks.get(job.exercise)]
-    needed = [question for question in neighbours if question in skipped_for]
-    return f"Some cases need {listed(needed)}; run this check again afterwards." if needed else ""
+def _provisional_note(job: Job, needed: Container[str]) -> str:
+    """Name the exercises that the skipped cases need."""
+    if job.exercise in needed or "" in needed:
+        return "Some cases need code that still raises NotImplementedError, and will run once it is written."
+    exercises = [question for question in places_of(job.lab) if question in needed]
+    verb = "passes" if len(exercises) == 1 else "pass"
+    return f"Go on: the remaining cases will run automatically once {listed(exercises)} {verb}."
 
 
 def check_bundle(
@@ -248,17 +247,18 @@ def all_warnings(suite: Suite, report: Report, verdicts: Sequence[Verdict]) -> I
     yield from suite.loaded.omissions  # statements that the loader skipped, although an answer needs them
     is_load_error_reported = any(Cause.NOT_LOADED in verdict.causes for verdict in verdicts)
     if not is_load_error_reported:
-        yield from _load_warnings(suite.loaded)
+        yield from _load_warnings(suite.loaded, has_failed=report.has_failed)
     yield from report.warnings
     yield from _cause_warnings(verdicts)
-    yield from data_file_warnings(job.bundle, job.lab.folder)
-    yield from given_warnings(job.lab)
+    yield from given_warnings(job.lab, job.bundle)
     if not report.passed:
         yield from _changed_requirements(suite)
 
 
-def _load_warnings(loaded: Loaded) -> Iterator[str]:
+def _load_warnings(loaded: Loaded, *, has_failed: bool) -> Iterator[str]:
     for problem in loaded.problems:
+        if REFUSAL in problem and not has_failed:  # an experiment may use files, if no answer needs it
+            continue
         subject = "The file" if is_in_file(problem) else "A cell"
         yield f"{subject} failed to load: {problem}"
     if missing := loaded.missing_names():

@@ -12,6 +12,7 @@ from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.loading.bundle import Bundle
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.checking.failures import checks_of
+from labkit.notebook.course.given_edits import as_graded
 from labkit.notebook.course.lab_contents import Lab
 from labkit.reports.counterexample import Counterexample
 
@@ -53,8 +54,9 @@ class Suite:
 
     def __init__(self, job: Job) -> None:
         self.job = job
+        self._bundle = as_graded(job.lab, job.bundle)
         with located_in(job.lab.folder):  # compiles the folder's files under their real paths
-            self.loaded = job.bundle.load()
+            self.loaded = self._bundle.load()
         self.program = LocalProgram(self.loaded.namespace)
         checks = checks_of(job.lab, self.loaded, job.exercise)
         self.checks = [check for check in checks if job.selects(check)]
@@ -64,7 +66,7 @@ class Suite:
     ) -> Verdict:
         """Run one check in this process. `seed` overrides the job's seed."""
         # A check on real processes gets the source code, which each of those processes loads.
-        subject: Any = self.job.bundle if check.runtime == "cluster" else self.program
+        subject: Any = self._bundle if check.runtime == "cluster" else self.program
         seed = seed or self.job.seed
         return run_check(
             check, subject, seed=seed, budget=self.job.budget, replaying=replaying, minimize=minimize

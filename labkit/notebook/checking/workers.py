@@ -31,8 +31,8 @@ PROCESSES: int | None = None
 """Overrides the default number of workers. With 0, checks run in this process."""
 WORKER_BYTES = 160 << 20
 """The memory to allow for each worker. A correct project needs up to 60 MB, and a message storm 140."""
-_NEED_ONE_PROCESS = (Cause.IGNORED_BREAKPOINT, Cause.SHARED_STATE, Cause.FORBIDDEN_OPERATION)
-"""The signs of a program that wants a debugger, or carries state between checks, in a variable or a file."""
+_NEED_ONE_PROCESS = (Cause.IGNORED_BREAKPOINT, Cause.SHARED_STATE)
+"""The signs of a program that wants a debugger, or carries state between checks."""
 
 SeededCheck = tuple[Check, str]
 """A check, and the base seed to run it with."""

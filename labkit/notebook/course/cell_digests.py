@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import hashlib
+import json
 from collections.abc import Mapping
+from contextlib import suppress
+from pathlib import Path
 from typing import Any
 
 HISTORY_FILE = ".cell_history.json"
@@ -23,6 +26,16 @@ def digest_of(text: str | bytes) -> str:
 def cell_digest(source: str) -> str:
     """The digest of a cell's text."""
     return digest_of(normalised(source))
+
+
+def released_ids(folder: Path) -> dict[str, str]:
+    """Map the digest of each text in a lab's cell history to its cell's id. A damaged history has none."""
+    ids: dict[str, str] = {}
+    with suppress(OSError, ValueError, LookupError, TypeError, AttributeError, RecursionError):
+        for notebook in json.loads((folder / HISTORY_FILE).read_bytes()).values():
+            for cell_id, digests in notebook["digests"].items():
+                ids |= dict.fromkeys(digests.split(), cell_id)
+    return ids
 
 
 def checksum(source: str, cell_type: str, about: Mapping[str, Any]) -> str:

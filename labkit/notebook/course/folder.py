@@ -50,6 +50,15 @@ def released_files(lab: Path) -> dict[str, list[str]]:
         return {}
 
 
+def delivered_digest(path: Path) -> str:
+    """Return the digest of the last version of a lab's file that ``labkit lab`` copied, or "" if unknown."""
+    try:
+        record = json.loads((path.parents[2] / RECORD).read_bytes())
+        return str(record["delivered"][f"labs/{path.parent.name}/{path.name}"])
+    except (OSError, ValueError, LookupError, TypeError):
+        return ""
+
+
 def lab_folders(folder: Path) -> list[Path]:
     """Return the numbered folders in ``labs/``, even if they belong to another course."""
     try:

@@ -1,4 +1,4 @@
-"""Find a learner's edits of the given code. Local checks use them, but the grader has its own copy.
+"""Find a learner's edits of the given code. Checks ignore them, because the grader has its own copy.
 
 Reformatting the code or sorting its imports does not count as an edit, unless the original is known only by
 its hash.
@@ -10,11 +10,16 @@ import ast
 import hashlib
 import subprocess
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 
 from labkit.loading.analysis.statement_kinds import IMPORTS
-from labkit.notebook.course.folder import released_files
+from labkit.loading.bundle import Bundle
+from labkit.notebook.course.errors import CourseError
+from labkit.notebook.course.folder import delivered_digest, released_files
+from labkit.notebook.course.lab import load_lab
 from labkit.notebook.course.lab_contents import Lab
+from labkit.notebook.course.lab_files import CHECKS, files_of
 from labkit.notebook.course.location import installed_course
 
 STRAY_FILE_WARNING = (
@@ -24,15 +29,62 @@ EDITED_FILE_WARNING = (
     "{} differs from the original. It is not handed in, and the grader uses its own copy. "
     "Move any code or imports of yours out of it, then delete it and {}."
 )
+IGNORED_EDIT_WARNING = (
+    "Your edit of {} was ignored: this ran on the original, as the grader does. "
+    "Move any code or imports of yours out of the file, then delete it and {}."
+)
 
 
-def given_warnings(lab: Lab) -> Iterator[str]:
-    """Yield a warning for each file of given code that the grader would see differently."""
+def as_graded(lab: Lab, bundle: Bundle) -> Bundle:
+    """Return the program as the grader runs it: on the original given code, and under the sandbox's rules.
+
+    Raises CourseError if a file of given code was edited, and its original is not on this machine.
+    """
+    return replace(_with_originals(lab, bundle), is_restricted=True)
+
+
+def _with_originals(lab: Lab, bundle: Bundle) -> Bundle:
+    bases = tuple((id, _with_originals(load_lab(id, lab.root), base)) for id, base in bundle.bases)
+    paths = lab.files("given")
+    originals = [_original(lab, path) for path in paths]
+    given = bundle.given
+    if originals != paths:
+        given = given.replace(lab.given_source, lab.joined_given(originals), 1)  # more code may follow it
+    return replace(bundle, given=given, bases=bases)
+
+
+def _original(lab: Lab, path: Path) -> Path:
+    """Return the file to load in place of `path`: the installed original if `path` was edited."""
+    if not _is_edited(lab, path):
+        return path
+    digest = "" if lab.is_standalone else delivered_digest(path)
+    for installed in installed_course().glob(f"labs/{lab.id}_*/{path.name}"):
+        if digest and _has_digest(installed.read_bytes(), (digest,)):
+            return installed
+        if not digest and _has_checks_of(lab, installed.parent):
+            return installed
+    if digest:
+        problem = EDITED_FILE_WARNING.format(path.name, lab.remedy)
+        raise CourseError(f"Lab {lab.id} cannot be checked, because {problem}")
+    return path  # it may be unedited, and from another release or an instructor's edition
+
+
+def _has_checks_of(lab: Lab, installed: Path) -> bool:
+    """Whether a lab has the installed lab's checks, apart from whitespace, and so is the same release."""
+    own_texts = [path.read_bytes().split() for path in lab.files(CHECKS)]
+    return all(path.read_bytes().split() in own_texts for path in files_of(installed, CHECKS))
+
+
+def given_warnings(lab: Lab, bundle: Bundle) -> Iterator[str]:
+    """Yield a warning for each edited or stray file of given code, also in the bases of `bundle`."""
     for path in lab.stray_given_files():
         yield STRAY_FILE_WARNING.format(path.name)
     for path in lab.files("given"):
         if _is_edited(lab, path):
-            yield EDITED_FILE_WARNING.format(path.name, lab.remedy)
+            warning = EDITED_FILE_WARNING if _original(lab, path) == path else IGNORED_EDIT_WARNING
+            yield warning.format(path.name, lab.remedy)
+    for id, base in bundle.bases:
+        yield from (f"Lab {id}: {warning}" for warning in given_warnings(load_lab(id, lab.root), base))
 
 
 def clone_warnings(lab: Lab) -> Iterator[str]:

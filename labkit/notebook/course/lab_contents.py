@@ -18,7 +18,7 @@ from __future__ import annotations
 import json
 import os
 import types
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -62,8 +62,12 @@ class Lab:
 
         This is ``given.py``, followed by the files of later notebooks, such as ``given_b_log.py``.
         """
+        return self.joined_given(self.files("given"))
+
+    def joined_given(self, paths: Iterable[Path]) -> str:
+        """Return ``given_source`` for these files of given code."""
         self.require_matching_kit()
-        texts = {path.name: path.read_text(encoding="utf-8") for path in self.files("given")}
+        texts = {path.name: path.read_text(encoding="utf-8") for path in paths}
         for name, text in texts.items():
             conflict_line = first_marker(text)
             if conflict_line:

@@ -39,6 +39,8 @@ class LabProgress:
     """The questions whose latest check failed, even if an earlier one passed."""
     ungraded: Collection[str] = ()
     """The questions that the instructor has made optional, or worth no points."""
+    provisional: Collection[str] = ()
+    """The passed questions that are only correct so far. They are not open: a later pass settles them."""
 
     @property
     def graded(self) -> list[str]:
@@ -70,6 +72,10 @@ class LabProgress:
         """Whether a question has never passed, or has failed since."""
         return question not in self.passed or question in self.failing
 
+    def is_solved(self, question: str) -> bool:
+        """Whether a question's latest check passed, with all of its cases."""
+        return not self.is_open(question) and question not in self.provisional
+
     def _not_reached(self) -> Sequence[str]:
         """Return the questions after the latest check or, if that is unknown, after the last passed one."""
         reached = [self.latest_question] if self.latest_question else self.passed
@@ -88,9 +94,10 @@ class LabProgress:
         below_last_check = self.notebook_questions[split:]
 
         # After Run All, the last check may be 9.5 although the learner is working on 9.3. So go back to
-        # the last solved question, and continue from there.
+        # the last solved question, and continue from there. An answer that no longer passes comes first.
         in_progress = self._after_last_solved(up_to_last_check)
-        candidates = self._failing_among(in_progress)
+        broken = [question for question in self._failing_among(up_to_last_check) if question in self.passed]
+        candidates = broken + self._failing_among(in_progress)
         candidates += in_progress
         candidates += filter(self.is_open, below_last_check)
         candidates += self._failing_among(self.notebook_questions)

@@ -35,7 +35,7 @@ from labkit.notebook.display.verdict_fields import (
 )
 from labkit.state.text import cut_message
 
-SIGN_CLASSES = {"✓": "lk-pass", "✗": "lk-fail", "?": "lk-warning", "○": "lk-hint"}
+SIGN_CLASSES = {"✓": "lk-pass", "✗": "lk-fail", "?": "lk-warning", "○": "lk-hint", "◐": "lk-so-far"}
 """The CSS class for each sign of a result."""
 HEIGHT_MAX = 450
 """After Shift+Enter in a window of 800 pixels, JupyterLab shows this much of an output."""
@@ -216,7 +216,8 @@ def _list_of_passes(report: Outline) -> str:
             note = _note("This check's own cases passed, but another check found the rule broken.")
             return f"<li>{escape(verdict.check.title)}{note}</li>"
         notes = "".join(map(_note, evidence_of(verdict)))
-        return f"<li>{_mark('✓')} {escape(verdict.check.title)}{notes}</li>"
+        mark = report.mark if report.is_provisional and verdict.skipped_for else MARKS["passed"]
+        return f"<li>{_mark(mark)} {escape(verdict.check.title)}{notes}</li>"
 
     return _list(map(item, report.passes))
 

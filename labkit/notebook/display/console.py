@@ -8,7 +8,7 @@ import os
 import sys
 from collections.abc import Callable
 
-NEAREST = {"→": "->", "…": "...", **dict(zip("✓✗○●×·─┄│┊├┬└▶◀", "+xo*x.--||+++><", strict=True))}
+NEAREST = {"→": "->", "…": "...", **dict(zip("✓✗○◐●×·─┄│┊├┬└▶◀", "+xo~*x.--||+++><", strict=True))}
 """The ASCII text that looks most like each symbol."""
 BROKEN_PIPE_STATUS = 141
 """The exit status that a shell reports for a process that SIGPIPE has killed."""

@@ -49,6 +49,9 @@ MARKS = {
     "unknown": "?",
 }
 """The mark for each status of a verdict. A check with "?" is *inconclusive*, and is listed as a failure."""
+PROVISIONAL_MARK = "◐"
+PROVISIONAL = "correct so far"
+"""The result of checks that found no mistake, but skipped the cases that need an unwritten exercise."""
 NOT_STARTED = ("unwritten", "waits")
 """The statuses of a check that is blocked by an unwritten exercise."""
 COVERAGE = {
@@ -89,7 +92,7 @@ class Outline:
     broken_rules: tuple[BrokenRule, ...] = ()
     """The findings of the lab's explainer. They precede the first failure, which is then shortened."""
     provisional_note: str = ""
-    """The line that tells the learner to repeat a pass that skipped cases."""
+    """The line that names the exercises for which cases were skipped, if the pass is provisional."""
     retried: str = ""
     """The name of the check that ran ahead of its turn, because it failed last time."""
 
@@ -97,12 +100,22 @@ class Outline:
 
     @property
     def passed(self) -> bool:
-        """Whether every check passed."""
+        """Whether every check passed, and not just provisionally."""
+        return self.is_correct and not self.is_provisional
+
+    @property
+    def is_provisional(self) -> bool:
+        """Whether the answer is only *correct so far*, because some cases cannot run yet."""
+        return bool(self.provisional_note)
+
+    @property
+    def is_correct(self) -> bool:
+        """Whether every check passed the cases that it could run."""
         return bool(self.verdicts) and not self.left and all(verdict.passed for verdict in self.verdicts)
 
     @property
     def skipped_for(self) -> set[str]:
-        """The unwritten exercises for which checks skipped cases. With any, a pass is *provisional*."""
+        """The unwritten exercises for which checks skipped cases."""
         return {exercise for verdict in self.verdicts for exercise in verdict.skipped_for}
 
     @property
@@ -111,8 +124,8 @@ class Outline:
         return bool(self.failures)
 
     def is_as_expected(self, *, should_fail: bool) -> bool:
-        """Return whether the checks passed or, for a system that is wrong on purpose, failed."""
-        return self.has_failed if should_fail else self.passed
+        """Return whether the answer is correct or, for a system that is wrong on purpose, failed."""
+        return self.has_failed if should_fail else self.is_correct
 
     @property
     def never_returned(self) -> bool:
@@ -147,6 +160,8 @@ class Outline:
         """The mark of the overall result."""
         if self.failures:
             return MARKS[self.failures[0].status]
+        if self.is_provisional:
+            return PROVISIONAL_MARK
         return MARKS["passed" if self.passed else "waits"]
 
     @property
@@ -162,6 +177,8 @@ class Outline:
         # into one verdict. It has a ``main_cause``, and its title names the problem.
         if self.first and main_cause(self.first):
             return self.first.check.title
+        if self.is_provisional:
+            return PROVISIONAL
         if self.passed and EvidenceOutcome.NO_LONGER_FAILS in self.verdicts[0].outcomes:
             return "the replayed run passed; run the check again for its other runs"
         if self.passed:

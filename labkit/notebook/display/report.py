@@ -9,7 +9,7 @@ from typing import Any, Self
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.explanation import broken_rule
 from labkit.notebook.display.layout import as_text
-from labkit.notebook.display.outline import Outline
+from labkit.notebook.display.outline import PROVISIONAL, Outline
 from labkit.notebook.display.shell import notebook_shell
 
 
@@ -44,6 +44,8 @@ class Report(Outline):
         """A one-line summary. It describes the first failure or, without one, the first blocked check."""
         if self.failures:
             return f"{self.mark} {self.exercise}: {broken_rule(self.failures[0])}"
+        if self.is_provisional:
+            return f"{self.mark} {self.exercise}: {PROVISIONAL}"
         blocked = next((verdict for verdict in self.verdicts if not verdict.passed), None)
         return f"○ {self.exercise}: {blocked.what}" if blocked else f"✓ {self.exercise}"
 

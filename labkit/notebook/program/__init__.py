@@ -1,7 +1,7 @@
-"""Collect the learner's program from cells or files, save its answers, and warn about grading problems.
+"""Collect the learner's program from cells or files, and save its answers.
 
-Read ``decorator``, ``exercise``, ``cell_recorder`` and ``current``, which lead from an executed cell to a
-bundle. ``progress_file``, ``answers`` and ``earlier`` save and reuse answers. ``warnings``, ``run_order`` and
-``python_versions`` cover the differences between the kernel and the grader. ``projects`` finds a project's
-program. ``live_program`` and ``live_source`` build the program that ``start_cluster`` runs.
+Read ``decorator``, ``exercise``, ``cell_recorder``, ``current`` and ``notebook_program``, which lead from an
+executed cell to a bundle. ``progress_file``, ``answers`` and ``earlier`` save and reuse answers.
+``run_order`` and ``drafts`` cover the order of cells. ``projects`` finds a project's program.
+``live_program`` and ``live_source`` build the program that ``start_cluster`` runs.
 """

@@ -7,15 +7,17 @@ When exercise 9.1 passes, ``keep_answers`` saves its cell in the lab's progress 
 from __future__ import annotations
 
 import re
+from itertools import takewhile
 from pathlib import Path
 from typing import NamedTuple
 
 from labkit.loading.bundle import Bundle
-from labkit.notebook.course.cell_answers import answered_in
+from labkit.notebook.course.cell_answers import answered_in, written_in
 from labkit.notebook.course.cell_kinds import Cell, is_part
 from labkit.notebook.course.cells import program_cells
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.course.lab_contents import Lab
+from labkit.notebook.course.places import places_of
 from labkit.notebook.program.progress_file import kept as kept
 from labkit.notebook.program.progress_file import remember_all
 from labkit.notebook.program.reference_solutions import course_answer
@@ -39,7 +41,7 @@ class FoundAnswer(NamedTuple):
 def keep_answers(lab: Lab, bundle: Bundle, exercise: str) -> None:
     """Save the answer to `exercise`, which has passed its checks, for use in later notebooks.
 
-    If `exercise` is a part, all answers are saved.
+    If `exercise` is a part, all answers above its check are saved.
 
     The cells that the learner added are saved with each answer, because an answer may call helpers in those
     cells.
@@ -47,16 +49,16 @@ def keep_answers(lab: Lab, bundle: Bundle, exercise: str) -> None:
     helper_cells = []
     answer_cells: dict[str, str] = {}
     for section in bundle.sections:
-        if answered := answered_in(section.source):
-            answer_cells |= dict.fromkeys(answered, section.source)
+        if answered_in(section.source):
+            answer_cells |= dict.fromkeys(sorted(written_in(Cell("", section.source))), section.source)
         elif section.name != "setup":
             helper_cells.append(section.source)
 
-    covers_all = is_part(exercise)
+    covered = set(takewhile(exercise.__ne__, places_of(lab))) if is_part(exercise) else {exercise}
     passed = {
         answered_id: {"source": source, "own": helper_cells}
         for answered_id, source in answer_cells.items()
-        if covers_all or answered_id == exercise
+        if answered_id in covered
     }
 
     remember_all(lab, "answers", passed)

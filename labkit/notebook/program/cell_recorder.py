@@ -12,7 +12,6 @@ A cell has two ids, which are usually equal:
 from __future__ import annotations
 
 import time
-from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
@@ -20,12 +19,10 @@ from labkit.loading.renamed import with_current_imports
 from labkit.loading.sections import Section
 from labkit.notebook.course.cell_answers import answered_in
 from labkit.notebook.course.cell_kinds import OWN, Cell, kind_of
-from labkit.notebook.course.cells import is_in_program, program_cells
+from labkit.notebook.course.cells import program_cells
 from labkit.notebook.course.notebook_file import read_notebook
 from labkit.notebook.display.shell import notebook_file, notebook_shell
-from labkit.notebook.program.answer_copies import last_definitions
-from labkit.notebook.program.executed_cells import ExecutedCell, SavedCells
-from labkit.notebook.program.warnings import program_warnings
+from labkit.notebook.program.executed_cells import ExecutedCell
 
 
 class Recorder:
@@ -51,18 +48,6 @@ class Recorder:
         self._cells[key] = ExecutedCell(Cell(cell_id, source), ran_at, id or "", _file_time())
         return cell_id
 
-    def forget_removed_copies(self) -> None:
-        """Forget each cell that the saved notebook no longer has, if another cell has one of its definitions.
-
-        That is a deleted draft, or a part of a merged cell. Any other removed cell stays, and gets a warning.
-        """
-        saved = SavedCells.read(_notebook_file())
-        removed = [key for key, ran in self._cells.items() if saved.was_removed(ran)]
-        remaining = [ran.cell for key, ran in self._cells.items() if key not in removed]
-        for key in removed:
-            if _defined_in([self._cells[key].cell]) & _defined_in(remaining):
-                del self._cells[key]
-
     def sections(self) -> tuple[Section, ...]:
         """Return the executed cells of the learner's program, as sections of code for the loader."""
         return tuple(program_cells(self.cells()))
@@ -75,13 +60,6 @@ class Recorder:
     def executed(self) -> list[ExecutedCell]:
         """Return all executed cells, ordered by their most recent execution."""
         return list(self._cells.values())
-
-    def program_warnings(self, classes: Iterable[str] = ()) -> tuple[str, ...]:
-        """Return a warning for each difference between the saved notebook and the executed cells.
-
-        `classes` names the classes that a project lab requires the learner to write.
-        """
-        return tuple(program_warnings(self._cells.values(), _notebook_file(), classes))
 
     def _identify(self, source: str, editor_id: str) -> str:
         """Return a cell's original id. If it has none, return `editor_id`, which is "" if none was sent."""
@@ -98,25 +76,13 @@ class Recorder:
         return self._released.get(_comparable(source))
 
 
-def _notebook_file() -> Path | None:
-    shell = notebook_shell()
-    return notebook_file(shell) if shell else None
-
-
 def _file_time() -> float:
     """Return the notebook's modification time, or 0 if it is unknown."""
+    shell = notebook_shell()
     with suppress(OSError):
-        if file := _notebook_file():
+        if shell and (file := notebook_file(shell)):
             return file.stat().st_mtime
     return 0
-
-
-def _defined_in(cells: Iterable[Cell]) -> set[str]:
-    """Return the exercises that the program's cells answer, and the names that they define."""
-    defined: set[str] = set()
-    for cell in filter(is_in_program, cells):
-        defined.update(answered_in(cell.source), last_definitions(cell))
-    return defined
 
 
 def _exercise_cell_id(source: str) -> str:

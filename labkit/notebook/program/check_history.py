@@ -4,19 +4,24 @@ A pass is saved with a *fingerprint*: a hash of the syntax of the learner's answ
 uses. After ``record_pass``, ``standing`` returns PASSED even if the learner edits a comment or an unrelated
 cell, but CHANGED once the learner edits the code of the answer or of a helper.
 
-A pass is *provisional* if its checks skipped cases that need unwritten exercises. It is still PASSED.
+A pass is *provisional* if its checks skipped cases that need unwritten exercises. Learners see it as "correct
+so far". Its standing is still PASSED.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
+from contextlib import suppress
 from enum import Enum
 from typing import Any
 
 from labkit.judging.verdicts.causes import main_cause
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.loading.bundle import Bundle
+from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab_contents import Lab
+from labkit.notebook.course.settings import read_course_settings
+from labkit.notebook.display.report import Report
 from labkit.notebook.program import progress_file
 from labkit.notebook.program.fingerprint import (
     answer_fingerprint,
@@ -38,6 +43,14 @@ class Standing(Enum):
     FAILED = "failed"
     CHANGED = "changed"
     NEVER_PASSED = "never passed"
+
+
+def record_result(lab: Lab, bundle: Bundle, report: Report) -> None:
+    """Remember a pass or a failure of the program in `bundle`. An unwritten exercise is neither."""
+    if report.is_correct:
+        record_pass(lab, bundle, report.exercise, report.skipped_for)
+    elif report.has_failed:
+        record_failure(lab, report.exercise, report.first)
 
 
 def record_pass(lab: Lab, bundle: Bundle, exercise: str, skipped_for: Iterable[str] = ()) -> None:
@@ -63,6 +76,35 @@ def _has_complete_pass(record: dict[str, Any], exercise: str, code: str) -> bool
 def awaited_by_pass(lab: Lab, exercise: str) -> set[str]:
     """Return the exercises for which the recorded pass skipped cases."""
     return set(progress_file.kept(lab).get(SKIPPED_FOR, {}).get(exercise, ()))
+
+
+def awaited(lab: Lab, exercise: str, skipped_for: Iterable[str]) -> set[str]:
+    """Return those of `skipped_for` that make a pass provisional. Required work awaits no optional work."""
+    exercises = set(skipped_for)
+    with suppress(CourseError):  # the home page and ``hand_in()`` report damaged settings
+        optional = read_course_settings(lab.root).optional_questions if exercises else frozenset()
+        if exercise not in optional:
+            exercises -= optional
+    return exercises
+
+
+def provisional_passes(lab: Lab, record: dict[str, Any]) -> dict[str, set[str]]:
+    """Map each exercise whose latest result in a progress file is provisional to those that it awaits."""
+    passes = {}
+    for exercise, skipped_for in record.get(SKIPPED_FOR, {}).items():
+        if not record.get(LATEST_FAILED, {}).get(exercise) and (
+            needed := awaited(lab, exercise, skipped_for)
+        ):
+            passes[exercise] = needed
+    return passes
+
+
+def ready_to_settle(lab: Lab) -> set[str]:
+    """Return the provisional passes whose awaited exercises have all passed."""
+    record = progress_file.kept(lab)
+    failing = {exercise for exercise, has_failed in record.get(LATEST_FAILED, {}).items() if has_failed}
+    passed = {"", *record.get(PASSED_CODE, {})} - failing  # "" stands for a stub that names no exercise
+    return {exercise for exercise, needed in provisional_passes(lab, record).items() if needed <= passed}
 
 
 def record_failure(lab: Lab, exercise: str, failure: Verdict | None = None) -> None:

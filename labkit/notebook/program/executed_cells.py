@@ -1,9 +1,7 @@
 """Compare the cells that the kernel has executed with the saved notebook, which is all that the grader gets.
 
-If an executed cell is missing from the file, the order of events tells why:
-
-- It ran after the last save, so it is ``unsaved``.
-- It ran before the last save, so it was deleted or edited: ``changed_since_run``.
+A cell that ran after the last save is newer than the file. For any other cell, the file is right: the cell
+may have been edited or deleted since it ran.
 """
 
 from __future__ import annotations
@@ -16,11 +14,13 @@ from typing import NamedTuple
 from labkit.loading.analysis.cell_text import lines_of
 from labkit.loading.analysis.mutations import Mutations
 from labkit.loading.analysis.selection import select
-from labkit.loading.analysis.statements import parsed, statements_in
+from labkit.loading.analysis.statements import names_defined_by, parsed, statements_in
 from labkit.notebook.course.cell_answers import answered_in
 from labkit.notebook.course.cell_kinds import Cell, kind_of
 from labkit.notebook.course.cells import is_in_program
 from labkit.notebook.course.notebook_file import read_notebook
+from labkit.notebook.program.projects.project_source import in_dependency_order
+from labkit.notebook.program.run_order import last_counted_cell
 
 
 class ExecutedCell(NamedTuple):
@@ -39,6 +39,10 @@ class ExecutedCell(NamedTuple):
     def has_id(self) -> bool:
         return self.when is not None
 
+    @property
+    def is_from_another_notebook(self) -> bool:
+        return bool(self.editor_id) and self.when is None
+
 
 class SavedCells(NamedTuple):
     """The cells in the notebook's file, and its modification time. Both are empty if it cannot be read."""
@@ -53,31 +57,52 @@ class SavedCells(NamedTuple):
         except (OSError, ValueError):  # the file is being saved, or is too large
             return cls()
 
-    def changed_since_run(self, ran: ExecutedCell) -> bool:
-        """Whether the cell was deleted or edited after it ran."""
-        ran_before_save = ran.has_id and ran.file_time < self.file_time
-        return ran_before_save and all(_source_lines(cell) != _source_lines(ran.cell) for cell in self.cells)
+    def with_edits(self, executed: Sequence[ExecutedCell], question: str) -> list[Cell]:
+        """Return the cells as they would be saved now, as far as the executions since the save show.
 
-    def was_removed(self, ran: ExecutedCell) -> bool:
-        """Whether the cell was deleted, merged or turned into text after it ran."""
-        code = self._replace(cells=[cell for cell in self.cells if cell.cell_type == "code"])
-        return code.changed_since_run(ran) and all(cell.id != ran.editor_id for cell in code.cells)
+        New cells go above the check of `question`, in the order in which they ran.
+        """
+        cells = list(self.cells)
+        positions = {cell.id: index for index, cell in enumerate(cells)}
+        # Some editors make up their own ids. Then only a cell's original id can find it in the file.
+        has_saved_ids = any(ran.has_id and ran.editor_id in positions for ran in executed)
 
-    def with_edits(self, executed: Iterable[ExecutedCell]) -> list[Cell]:
-        """Return the cells as they would be saved now, as far as the executions since the save show."""
-        recent = [ran for ran in executed if ran.has_id and ran.file_time >= self.file_time]
-        edits = {ran.editor_id: replace(ran.cell, id=ran.editor_id) for ran in recent}
-        cells = [edits.get(cell.id, cell) for cell in self.cells]
+        added = []
+        for ran in executed:
+            if ran.file_time != self.file_time or ran.is_from_another_notebook:
+                continue
+            is_identified = has_saved_ids and ran.has_id
+            if not is_identified and _has_code(self.cells, ran.cell):
+                continue
+            cell = replace(ran.cell, id=ran.editor_id) if is_identified else ran.cell
+            if cell.id and cell.id in positions:
+                cells[positions[cell.id]] = cell
+            else:
+                added.append(cell)
 
-        # A new cell may have replaced a saved one, as a merge does. It is a copy if that one has run since.
-        saved_ids = {cell.id for cell in self.cells}
-        run_later = set()
-        for ran in reversed(recent):
-            if ran.editor_id in saved_ids:
-                run_later.add(ran.cell.id)
-            elif ran.cell.id in run_later:
-                cells.append(ran.cell)
+        index = last_counted_cell(cells, question)
+        if index < len(cells) and kind_of(cells[index].id) != "check":
+            index += 1  # an answer that was rewritten below its check
+        for cell in reversed(in_dependency_order(added)):
+            position = _first_use(cells[:index], cell)
+            cells.insert(position, cell)
+            index += position < index
         return cells
+
+
+def _has_code(cells: Iterable[Cell], wanted: Cell) -> bool:
+    return any(cell.cell_type == "code" and _source_lines(cell) == _source_lines(wanted) for cell in cells)
+
+
+def _first_use(cells: Sequence[Cell], added: Cell) -> int:
+    """Return the index of the first cell that cannot load without the `added` one, or else ``len(cells)``."""
+    provided = names_defined_by(parsed(added.source).statements)
+    for index, cell in enumerate(cells):
+        for statement in parsed(cell.source).statements if is_in_program(cell) else ():
+            if provided & statement.read_immediately:
+                return index
+            provided -= statement.defined_names
+    return len(cells)
 
 
 def unsaved(executed: Sequence[ExecutedCell], files: Sequence[Path]) -> str:
@@ -87,9 +112,11 @@ def unsaved(executed: Sequence[ExecutedCell], files: Sequence[Path]) -> str:
     if an answer needs it.
     """
     saved_at = max(file.stat().st_mtime for file in files)
-    saved_sources = [_source_lines(cell) for file in files for cell in read_notebook(file)]
+    saved = [cell for file in files for cell in read_notebook(file)]
+    saved_sources = [_source_lines(cell) for cell in saved]
     program = [ran for ran in executed if is_in_program(ran.cell) and kind_of(ran.cell.id) != "setup"]
-    sources = tuple(ran.cell.source for ran in program)
+    # A check also judges the saved answers that have not run.
+    sources = tuple(cell.source for cell in (*filter(is_in_program, saved), *(ran.cell for ran in program)))
     needed = select(sources).needed - {"*"}  # "*" stands for wildcard imports, and is no variable
     mutations = Mutations(statements_in(sources))
 

@@ -25,10 +25,9 @@ from labkit.notebook.course.lab import current_lab_id, lab_of, load_lab
 from labkit.notebook.display.shell import GivenFinder, cell_id, notebook_file, notebook_shell
 from labkit.notebook.program.cell_recorder import recorder
 from labkit.notebook.program.current import current_bundle as current_bundle
-from labkit.notebook.program.current import current_code
 from labkit.notebook.program.edited_experiment import show_if_edited
 from labkit.notebook.program.editor_help import explain_self
-from labkit.notebook.program.not_run import NOT_RUN_ADVICE, advice_on_undefined, not_run
+from labkit.notebook.program.not_run import advice_on_undefined, not_run
 from labkit.notebook.program.pending import Pending, replace_output
 
 
@@ -67,10 +66,7 @@ def _require_matching_kit() -> None:
 def _is_not_run(exercise_id: str) -> bool:
     """Whether the learner has written an answer, but has not run its cell in this kernel."""
     try:
-        lab = lab_of(exercise_id)
-        if project_code := current_code(lab):
-            return project_code.unwritten == NOT_RUN_ADVICE
-        return exercise_id in not_run(lab, recorder.sections())
+        return exercise_id in not_run(lab_of(exercise_id), recorder.sections())
     except CourseError:  # the exercise does not belong to any lab of this course
         return False
 

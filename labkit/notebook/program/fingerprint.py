@@ -42,7 +42,7 @@ def fingerprint(lab: Lab, bundle: Bundle, exercise: str) -> str:
 def answer_fingerprint(sources: Sequence[str], exercise: str) -> str:
     """Hash the imports, definitions and assignments of an answer's cell, and the helpers that they use."""
     statements = parsed(answer_cell(sources, exercise)).always_loaded
-    names = {name for use in statements for name in _mentioned(use)}
+    names = {name for use in statements for name in mentioned(use)}
     return _digest([*statements, *_definitions(names, sources)])
 
 
@@ -59,7 +59,7 @@ def _definitions(names: Iterable[str], sources: Sequence[str]) -> list[TopLevelS
     while waiting:
         for use in by_name.pop(waiting.pop(), ()):
             definitions.append(use)
-            waiting += _mentioned(use)
+            waiting += mentioned(use)
     return definitions
 
 
@@ -74,7 +74,7 @@ def _statements_by_name(sources: Sequence[str]) -> dict[str, list[TopLevelStatem
     by_name: dict[str, list[TopLevelStatement]] = {}
     class_attributes: dict[AssignedAttribute, TopLevelStatement] = {}
     for use in statements:
-        attribute = _assigned_attribute(use.statement)
+        attribute = assigned_attribute(use.statement)
         if attribute and attribute.owner not in variables:
             class_attributes[attribute] = use
         elif not isinstance(use.statement, ast.Import | ast.ImportFrom):
@@ -100,7 +100,8 @@ class AssignedAttribute(NamedTuple):
     name: str
 
 
-def _assigned_attribute(statement: ast.stmt) -> AssignedAttribute | None:
+def assigned_attribute(statement: ast.stmt) -> AssignedAttribute | None:
+    """Return the attribute that a statement assigns, directly or with ``setattr``, if any."""
     match statement:
         case ast.Assign(targets=[ast.Attribute(ast.Name(owner), name)]):
             return AssignedAttribute(owner, name)
@@ -109,7 +110,7 @@ def _assigned_attribute(statement: ast.stmt) -> AssignedAttribute | None:
     return None
 
 
-def _mentioned(use: TopLevelStatement) -> set[str]:
+def mentioned(use: TopLevelStatement) -> set[str]:
     """Return the globals and attributes that a statement uses: {"log", ".append"} for ``log.append(1)``."""
     attributes = {f".{node.attr}" for node in ast.walk(use.statement) if isinstance(node, ast.Attribute)}
     return attributes | use.read

@@ -1,7 +1,7 @@
 """Distinguish an unwritten exercise from one whose cell has not been run, as after a kernel restart.
 
-The kernel only knows the cells that it has executed. Other answers are found in the notebook's file. If the
-front end does not report that file's path, the saved answers from passed checks are used instead.
+An experiment uses only the cells that the kernel has executed, and so does a check if the front end does not
+report the notebook's file. Other answers are found in that file, or else among those that have passed.
 """
 
 from __future__ import annotations
@@ -12,7 +12,6 @@ from contextlib import suppress
 from dataclasses import replace
 
 from labkit.judging.verdicts.check_types import Verdict
-from labkit.judging.verdicts.evidence import Cause
 from labkit.loading.analysis.statements import names_defined_by, parsed
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
@@ -23,69 +22,41 @@ from labkit.notebook.display.report import Report
 from labkit.notebook.display.shell import notebook_file, notebook_shell
 from labkit.notebook.program import progress_file
 from labkit.notebook.program.cell_recorder import recorder
-from labkit.notebook.program.projects.project import project_of
+from labkit.notebook.program.notebook_program import NotebookProgram
 
-NOT_RUN = "not run yet"
-NOT_RUN_ADVICE = f"{NOT_RUN}. Run the cell with your answer, then run this cell again."
 RUN_ABOVE = "Select this cell, choose Run > Run All Above Selected Cell, then run this cell again."
 STUB_ADVICE = "replace the raise line with your code, and run that cell."
 STUB = re.compile(r"""^\s*raise NotImplementedError\(\s*["']Exercise (\d+\.\d+)\b""", re.MULTILINE)
 """Matches the placeholder in an unwritten exercise: ``raise NotImplementedError("Exercise 1.3")``."""
 
 
-def not_run(lab: Lab, executed: Iterable[Section]) -> list[str]:
+def not_run(lab: Lab, executed: Iterable[Section]) -> set[str]:
     """The exercises of `lab` that the learner has written, but whose answers this kernel has not run."""
-    shell = notebook_shell()
-    if shell is None:
-        return []
     sources = [section.source for section in executed]
-    executed_answers = _written(sources)
-    if file := notebook_file(shell):
+    if file := notebook_file(notebook_shell()):
         with suppress(OSError, ValueError):  # the file is being saved, or is too large
             saved = _written(cell.source for cell in read_notebook(file) if cell.cell_type == "code")
-            return [exercise for exercise in saved if exercise not in executed_answers]
-    executed_answers_and_stubs = {exercise for source in sources for exercise in answered_in(source)}
-    return [
-        exercise
-        for exercise in progress_file.kept(lab)["answers"]
-        if exercise not in executed_answers_and_stubs
-    ]
+            return saved - _written(sources)
+    return set(progress_file.kept(lab)["answers"]).difference(*map(answered_in, sources))
 
 
-def mark_not_run(report: Report, lab: Lab, bundle: Bundle) -> Report:
-    """If an answer is written but has not been run, make the affected verdicts say "not run yet"."""
-    pending = [] if report.passed else not_run(lab, bundle.sections)
-    if report.exercise in pending:
-        advice = f"{NOT_RUN}. {advice_to_run(pending)}"
-        verdicts = tuple(Verdict(verdict.check, "unwritten", advice) for verdict in report.verdicts)
-        return replace(report, verdicts=verdicts)
-
-    if _is_untouched_cell(report, lab, bundle):
-        return replace(
-            report, verdicts=tuple(replace(verdict, blame=STUB_ADVICE) for verdict in report.verdicts)
-        )
-
-    verdicts = tuple(_with_advice_to_run(verdict, pending) for verdict in report.verdicts)
-    warnings = report.warnings
-    # An undefined name may come from one of the cells that have not been run.
-    if pending and any(map(_lacks_definition, verdicts)):
-        warnings += (advice_to_run(pending),)
-    return replace(report, verdicts=verdicts, warnings=warnings)
-
-
-def _is_untouched_cell(report: Report, lab: Lab, bundle: Bundle) -> bool:
-    """Whether a notebook's exercise has no code besides its stub, as far as this kernel knows."""
-    if not all(verdict.status == "unwritten" and not verdict.blame for verdict in report.verdicts):
-        return False
+def with_unwritten_advice(report: Report, program: NotebookProgram, bundle: Bundle) -> Report:
+    """Tell a learner in a notebook what to do about each check that stopped at an unwritten exercise."""
+    is_blocked = any(verdict.status in ("unwritten", "waits") for verdict in report.verdicts)
+    if not is_blocked or notebook_shell() is None or program.code:
+        return report
+    pending = not_run(program.lab, bundle.sections) if program.is_execution_order else set()
     is_written = report.exercise in _written(section.source for section in bundle.sections)
-    return notebook_shell() is not None and not is_written and not project_of(lab)
 
+    def advised(verdict: Verdict) -> Verdict:
+        if report.exercise in pending:
+            return Verdict(verdict.check, "unwritten", f"not run yet. {RUN_ABOVE}")
+        if verdict.awaits in pending:
+            return replace(verdict, what=f"{verdict.what} (not run yet). {RUN_ABOVE}", blame="")
+        is_untouched = verdict.status == "unwritten" and not verdict.blame and not is_written
+        return replace(verdict, blame=STUB_ADVICE) if is_untouched else verdict
 
-def advice_to_run(pending: list[str]) -> str:
-    """Name all the exercises whose cells have not run, and say how to run them."""
-    *others, last = dict.fromkeys(pending)
-    answers = f"answers to {', '.join(others)} and {last}" if others else f"answer to {last}"
-    return f"This kernel has not run your {answers}. {RUN_ABOVE}"
+    return replace(report, verdicts=tuple(map(advised, report.verdicts)))
 
 
 def advice_on_undefined(name: str, source: str) -> str:
@@ -100,21 +71,8 @@ def advice_on_undefined(name: str, source: str) -> str:
     return ""
 
 
-def _with_advice_to_run(verdict: Verdict, pending: list[str]) -> Verdict:
-    """Extend the message of a check that stopped at one of the `pending` exercises."""
-    if verdict.awaits in pending:
-        return replace(verdict, what=f"{verdict.what} ({NOT_RUN}). {advice_to_run(pending)}", blame="")
-    return verdict
-
-
-def _lacks_definition(verdict: Verdict) -> bool:
-    return Cause.MISSING_FUNCTION in verdict.causes or "NameError: " in verdict.what  # Python's format
-
-
-def _written(sources: Iterable[str]) -> list[str]:
+def _written(sources: Iterable[str]) -> set[str]:
     """Return the ids of the exercises that `sources` answer with more than a stub."""
-    written = []
-    for source in sources:
-        stubs = STUB.findall(source)
-        written += [exercise for exercise in answered_in(source) if exercise not in stubs]
-    return written
+    return {
+        exercise for source in sources for exercise in set(answered_in(source)) - set(STUB.findall(source))
+    }

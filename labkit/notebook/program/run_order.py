@@ -23,14 +23,14 @@ from typing import NamedTuple
 
 from labkit.loading.analysis.def_use import TopLevelStatement
 from labkit.loading.analysis.effects import ANSWER
-from labkit.loading.analysis.exercise_markers import answers_within
+from labkit.loading.analysis.exercise_markers import answers_within, marked_exercise
 from labkit.loading.analysis.mutations import Mutations
 from labkit.loading.analysis.needed_names import is_method
 from labkit.loading.analysis.selection import select
 from labkit.loading.analysis.statement_kinds import DEFINITIONS, IMPORTS, first_line
 from labkit.loading.analysis.statements import names_defined_by, parsed, rewritten, statements_in
 from labkit.loading.cell_loading import quote_line
-from labkit.notebook.course.cell_answers import answered_in, written_in
+from labkit.notebook.course.cell_answers import answered_in, is_stub, written_in
 from labkit.notebook.course.cell_kinds import Cell, exercise_of, is_part, kind_of
 from labkit.notebook.course.cells import is_in_program
 from labkit.notebook.program.scratch_code import QUOTES_MAX
@@ -64,10 +64,18 @@ class RunOrder:
 
     `given` contains the names that the lab's provided code defines. `milestones` lists the questions of a
     project lab. All milestones grade the same program, so they share the position of the last milestone's
-    check cell.
+    check cell. Without `has_positions`, the cells are in their order of execution, so none is below a check.
     """
 
-    def __init__(self, cells: Sequence[Cell], given: Collection[str], milestones: Sequence[str] = ()) -> None:
+    def __init__(
+        self,
+        cells: Sequence[Cell],
+        given: Collection[str],
+        milestones: Sequence[str] = (),
+        *,
+        has_positions: bool = True,
+    ) -> None:
+        self._has_positions = has_positions
         self.cells = cells
         self._given_names = given
         self._milestones = milestones
@@ -111,22 +119,54 @@ class RunOrder:
             "when the notebook is run from top to bottom. Move that code above the answer."
         )
 
+    def replaced_answers(self, question: str) -> Iterator[str]:
+        """Describe each answer that has a different copy in a lower cell."""
+        latest: dict[tuple[str, str], tuple[int, ast.stmt]] = {}
+        for cell_index, top_level, _ in self._counted_statements(question):
+            for answer in answers_within(top_level):
+                if is_stub(answer):
+                    continue
+                exercise = marked_exercise(answer)
+                upper_index, upper = latest.get((exercise, answer.name), (cell_index, answer))
+                if upper_index != cell_index and ast.dump(upper) != ast.dump(answer):
+                    location = self._locate(cell_index, answer)
+                    yield f"exercise {exercise} has two copies, and only the last one counts ({location})."
+                latest[exercise, answer.name] = cell_index, answer
+
     def replaced_helpers(self, question: str) -> Iterator[str]:
-        """Yield a warning for each helper that is redefined between an answer that uses it and the check."""
-        cutoff = self._cutoff(question)
-        helpers: dict[str, ast.stmt] = {}
-        used_by_answers: set[str] = set()
-        for cell_index, top_level, _ in self._statements:
-            if cell_index > cutoff:
-                break
-            if answers_within(top_level):
-                used_by_answers |= self._definitions_used_by(top_level) & helpers.keys()
-            elif isinstance(top_level.statement, DEFINITIONS):
-                name = top_level.statement.name
-                if name in used_by_answers and ast.dump(top_level.statement) != ast.dump(helpers[name]):
-                    location = self._quote(NameChange(cell_index, top_level, name))
-                    yield f"{name} is defined twice, and only the last one counts ({location}). Rename one."
-                helpers[name] = top_level.statement
+        """Describe each needed name, or answer, that code without ``@exercise`` replaces."""
+        latest: dict[str, _CellStatement] = {}
+        for current in self._counted_statements(question):
+            cell_index, top_level, _ = current
+            statement = top_level.statement
+            if isinstance(statement, IMPORTS) or is_method(statement):
+                continue
+            if any(map(is_stub, answers_within(top_level))):
+                continue
+            for name in sorted(top_level.defined_names - top_level.read_immediately):  # not ``n += 1``
+                upper = latest.get(name, current)
+                latest[name] = current
+                is_separate = upper.cell_index != cell_index or isinstance(statement, DEFINITIONS)
+                if not is_separate or ast.dump(upper.top_level.statement) == ast.dump(statement):
+                    continue
+                if (upper.applies_exercise or name in self._needed) and not current.applies_exercise:
+                    location = self._locate(cell_index, statement)
+                    yield f"{name} is defined twice, and only the last one counts ({location})."
+
+    def _counted_statements(self, question: str) -> list[_CellStatement]:
+        dropped = {change.top_level.statement for change in self.later_changes(question)}
+        return [one for one in self._statements if one.top_level.statement not in dropped]
+
+    def _locate(self, cell_index: int, statement: ast.stmt) -> str:
+        """Quote a statement. Jupyter does not show a cell's position, so also name the nearest exercise."""
+        cell = self.cells[cell_index]
+        name = cell.id if cell.id.endswith(".py") else self._cell_name(cell_index)
+        if kind_of(cell.id) == "ex" and self._has_positions:
+            name = f"the cell of exercise {exercise_of(cell.id)}"
+        elif self._has_positions:
+            above = [exercise_of(one.id) for one in self.cells[:cell_index] if kind_of(one.id) == "ex"]
+            name += f" below exercise {above[-1]}" if above else ""
+        return quote_line(name, cell.source, statement.lineno)
 
     def ungraded_definition_warnings(self) -> Iterator[str]:
         """Yield a warning if an answer needs a name defined only by an IPython magic or an ungraded cell."""
@@ -154,13 +194,10 @@ class RunOrder:
         """The global names that the answers depend on."""
         return select(tuple(cell.source for cell in self._program_cells.values())).needed
 
-    def _definitions_used_by(self, answer: TopLevelStatement) -> set[str]:
-        """Return the names of the functions and classes that an answer uses, directly or through others."""
-        symbol_table = self._mutations.symbols
-        return names_defined_by(symbol_table.reachable_definitions(answer.read))
-
     def _cutoff(self, question: str) -> int:
         """Return the index of the last cell that counts toward a question's check."""
+        if not self._has_positions:
+            return len(self.cells)
         if question in self._milestones:
             question = self._milestones[-1]
         return last_counted_cell(self.cells, question)

@@ -45,10 +45,19 @@ class LabOverview:
         return self.progress.is_started and all(self.results) and not self.progress.unsolved_graded
 
     @property
+    def counted(self) -> Sequence[str]:
+        """The graded questions. A lab without any counts its optional questions."""
+        return self.progress.graded or self.progress.questions
+
+    @property
     def results(self) -> list[bool]:
-        """Whether each graded question has passed. A lab without any counts its optional questions."""
-        questions = self.progress.graded or self.progress.questions
-        return [question in self.progress.passed for question in questions]
+        """Whether each counted question passes."""
+        return [self.progress.is_solved(question) for question in self.counted]
+
+    @property
+    def provisional(self) -> list[str]:
+        """The counted questions that are only correct so far."""
+        return [question for question in self.counted if question in self.progress.provisional]
 
     @property
     def next_notebook(self) -> Path:
@@ -152,5 +161,6 @@ def _read_lab(lab: Lab, listing: Listing, ungraded: Collection[str]) -> LabOverv
         notebook_questions=notebook_questions,
         failing=record.failing,
         ungraded=ungraded,
+        provisional=record.provisional,
     )
     return LabOverview(lab, progress, places)

@@ -17,7 +17,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import quote
 
+from labkit.nodes.plain_data.plain_text import listed
 from labkit.notebook.course.cell_kinds import is_part
+from labkit.notebook.display.outline import PROVISIONAL, PROVISIONAL_MARK
 from labkit.notebook.display.shell import in_vs_code
 from labkit.notebook.study.overview import LabOverview, Overview
 
@@ -127,9 +129,9 @@ class OverviewPage:
         for path in lab.notebooks:
             questions = lab.questions_in(path)
             label = escape_text(lab.topic_of(path))
-            is_solved = questions and not any(map(lab.progress.is_open, questions))
-            if is_solved:
-                label = f"✓ {label}"
+            if questions and not any(map(lab.progress.is_open, questions)):
+                mark = "✓" if all(map(lab.progress.is_solved, questions)) else PROVISIONAL_MARK
+                label = f"{mark} {label}"
             if path.name in self.overview.settings.optional:
                 label += " (optional)"
             links.append(self.link(path, label))
@@ -211,6 +213,9 @@ def _status(lab: LabOverview) -> str:
         name += f" ({lab.topic_of(lab.next_notebook)})"
     if question in lab.progress.failing:
         return f"You stopped at {name}, which does not pass yet."
+    if lab.provisional:
+        verb = "is" if len(lab.provisional) == 1 else "are"
+        return f"Next is {name}. {PROVISIONAL_MARK} {listed(lab.provisional)} {verb} {PROVISIONAL}."
     return f"Next is {name}."
 
 
@@ -307,6 +312,8 @@ def _tile(page: OverviewPage, lab: LabOverview) -> str:
 
     link = page.link(lab.next_notebook, _number_badge(lab, colour) + body, style=f"{ROW_STYLE};padding:3px 0")
     tooltip = escape_text(f"{listing.title}. {listing.summary}")
+    if lab.provisional:
+        tooltip += f" {PROVISIONAL_MARK}: {PROVISIONAL}."
     return f'<div title="{tooltip}">{link}</div>'
 
 
@@ -320,6 +327,8 @@ def _passed_count(lab: LabOverview) -> str:
     count = f"{sum(lab.results)}/{len(lab.results)}"
     if lab.is_finished:
         return f"✓ {count}"
+    if lab.provisional:
+        count += f" {PROVISIONAL_MARK} {len(lab.provisional)}"
     return count if lab.progress.graded else f"optional, {count}"
 
 

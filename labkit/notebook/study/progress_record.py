@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.places import running_notebook
 from labkit.notebook.program import progress_file
-from labkit.notebook.program.check_history import LATEST_FAILED, PASSED_CODE
+from labkit.notebook.program.check_history import LATEST_FAILED, PASSED_CODE, provisional_passes
 
 LATEST_CHECK_SECTION = "position"
 """The section of the progress file that has the latest check. The files of older releases lack it."""
@@ -45,6 +45,7 @@ class ProgressRecord(NamedTuple):
     attempted: set[str]
     completed: set[str]
     failing: set[str]
+    provisional: set[str]
     latest: LatestCheck
 
     def latest_among(self, questions: Sequence[str]) -> str:
@@ -70,6 +71,7 @@ def read_progress_record(lab: Lab) -> ProgressRecord:
         attempted={*completed, *failed, *section("attempts")},
         completed=completed,
         failing=failed - meant_to_fail,
+        provisional=set(provisional_passes(lab, saved)),
         latest=_latest_check(lab, section(LATEST_CHECK_SECTION).get("latest")),
     )
 

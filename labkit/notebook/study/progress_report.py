@@ -12,7 +12,8 @@ from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.location import course_root
 from labkit.notebook.course.places import running_notebook
 from labkit.notebook.course.strict import is_strict
-from labkit.notebook.study.overview import Overview, labs_in, read_overview
+from labkit.notebook.display.outline import PROVISIONAL, PROVISIONAL_MARK
+from labkit.notebook.study.overview import LabOverview, Overview, labs_in, read_overview
 from labkit.notebook.study.overview_html import render_overview
 from labkit.notebook.study.prediction_views import VerbatimText
 
@@ -53,8 +54,9 @@ def _as_text(overview: Overview) -> str:
     if overview.settings.title:
         lines.append(overview.settings.title)
     for row in overview.labs:
-        bar = "".join("●" if has_passed else "○" for has_passed in row.results)
-        lines.append(f"{row.lab.folder.name:<32} {bar} {sum(row.results)} of {len(bar)}")
+        bar = "".join(_mark(row, question) for question in row.counted)
+        so_far = f", and {len(row.provisional)} {PROVISIONAL}" if row.provisional else ""
+        lines.append(f"{row.lab.folder.name:<32} {bar} {sum(row.results)} of {len(bar)}{so_far}")
     lines += overview.grading_notes
 
     if others := overview.suggested[1:]:
@@ -62,6 +64,12 @@ def _as_text(overview: Overview) -> str:
         lines += [f"  {row.lab.id} {row.progress.listing.title}" for row in others]
     lines.append("\nTo submit a lab, save its notebooks and run: from labkit import hand_in; hand_in()")
     return "\n".join(lines)
+
+
+def _mark(lab: LabOverview, question: str) -> str:
+    if question in lab.provisional:
+        return PROVISIONAL_MARK
+    return "●" if lab.progress.is_solved(question) else "○"
 
 
 def _labs_here() -> list[Lab]:

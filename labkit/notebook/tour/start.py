@@ -20,6 +20,7 @@ from labkit.nodes.plain_data.plain_text import listed
 from labkit.notebook.course.cell_answers import written_in
 from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.errors import CourseError
+from labkit.notebook.course.given_edits import as_graded, given_warnings
 from labkit.notebook.course.lab import current_lab_id, lab_of, load_lab
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.strict import is_strict, is_under_nbgrader
@@ -27,7 +28,7 @@ from labkit.notebook.display.shell import notebook_shell
 from labkit.notebook.program import reference_solutions
 from labkit.notebook.program.cell_recorder import recorder
 from labkit.notebook.program.check_history import Standing, standing
-from labkit.notebook.program.current import current_bundle, current_program
+from labkit.notebook.program.current import checked_bundle, current_program
 from labkit.notebook.program.earlier_cells import used_answers
 from labkit.notebook.program.fingerprint import answer_cell, fingerprint
 from labkit.notebook.start_cluster import has_processes
@@ -96,10 +97,12 @@ class Tour(Script):
 
         from labkit.notebook.tour.live import LiveTour
 
+        for warning in given_warnings(lab, _bundle(lab, self.check_ids)):
+            print(f"! {warning}")
         warn = partial(caveat, lab, exercises=self.check_ids)
         was_edited = partial(is_outdated, lab, exercises=self.check_ids)
         with interruptible(), self._introduction_shown():
-            tour = LiveTour(self, lambda: current_program(lab).bundle(), caveat=warn, is_outdated=was_edited)
+            tour = LiveTour(self, partial(_bundle, lab, self.check_ids), caveat=warn, is_outdated=was_edited)
 
         is_recording = os.environ.get("LABKIT_RECORD") == "1"
         is_project = current_program(lab).code is not None
@@ -136,8 +139,8 @@ class Tour(Script):
         program = current_program(lab)
         is_unstarted_project = program.code and program.code.unwritten
         if is_unstarted_project:
-            return "Once you have written and run your program, run this cell again to watch it instead."
-        answered = set(_answered_exercises(program.bundle()))
+            return "Once you have written your program, run this cell again to watch it instead."
+        answered = set(_answered_exercises(_bundle(lab, self.check_ids)))
         missing = [exercise for exercise in self.needs if exercise not in answered]
         if not missing:
             return ""
@@ -149,6 +152,11 @@ class Tour(Script):
         else:
             names = f"the {len(missing)} exercises that this needs, from {missing[0]} to {missing[-1]}"
         return f"Once you have solved {names}, run this cell again to watch your own code."
+
+
+def _bundle(lab: Lab, exercises: Sequence[str]) -> Bundle:
+    """Return the program that the check of the last of a tour's exercises or milestones judges."""
+    return as_graded(lab, checked_bundle(lab, exercises[-1] if exercises else ""))
 
 
 def _answered_exercises(bundle: Bundle) -> Iterator[str]:
@@ -187,7 +195,7 @@ def caveat(lab: Lab, bundle: Bundle, exercises: Sequence[str]) -> str:
 def is_outdated(lab: Lab, bundle: Bundle, exercises: Sequence[str]) -> bool:
     """Whether the learner has edited one of these answers since `bundle` was made."""
     try:
-        current = current_bundle(lab)
+        current = _bundle(lab, exercises)
     except CourseError:  # a project's program no longer loads
         return True
     if current.bases != bundle.bases:

@@ -210,11 +210,3 @@ def test_a_load_error_in_a_cell_that_defines_a_needed_class_comes_first(lab: Cou
     report = check_bundle(lab.lab, Bundle(lab.lab.given_source, cells), "92.1")
     assert report.summary == "✗ 92.1: a cell did not load: cell 1: ZeroDivisionError: division by zero"
     assert len(report.verdicts) == 1
-
-
-def test_a_data_file_gets_a_warning(lab: CourseLab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.chdir(tmp_path)
-    Path("limit.txt").write_text("3")
-    report = checked(lab, case("LIMIT", "from pathlib import Path\nLIMIT = Path('limit.txt').read_text()"))
-    assert report.passed
-    assert "reads limit.txt, but data files are not handed in" in report.warnings[0]

@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 
 from grading.classroom.records.tables import read_table
-from labkit.notebook.program.python_versions.libraries import PACKAGES
+from labkit.loading.environment.sandbox_rules import PACKAGES
 from tests.grading.lms.export_runs import CANVAS, export, saved
 from tests.testkit.instructor import FORGETFUL, LAB, SOLVED, instructor, lines, write_files, write_zip  # noqa: F401
 from tests.testkit.tiny import ADD, DOUBLE

@@ -11,8 +11,7 @@ import pytest
 
 from labkit import debug, replay
 from labkit.__main__ import main
-from labkit.command.saved_work import saved
-from labkit.notebook.checking import workers
+from labkit.notebook.checking import attempts, workers
 from tests.testkit.course_files import ROOT
 
 CHECKS = """
@@ -159,8 +158,8 @@ def test_replay_of_an_own_tests_run_points_to_the_debugger(terminal):
 
 
 def test_a_failing_milestone_runs_once(terminal, monkeypatch):
-    jobs, run_job = [], saved.run_job
-    monkeypatch.setattr(saved, "run_job", lambda job, executor: jobs.append(job) or run_job(job, executor))
+    jobs, run_job = [], attempts.run_job
+    monkeypatch.setattr(attempts, "run_job", lambda job, *rest: jobs.append(job) or run_job(job, *rest))
     terminal.write(count=-1)
     assert terminal.run("labkit check counter.py 93.2") == 1
     assert len(jobs) == 1

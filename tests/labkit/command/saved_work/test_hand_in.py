@@ -97,7 +97,7 @@ def test_a_helper_file_fails_as_it_will_in_the_grader(folder, write, run, monkey
     write(NOTEBOOK, "from my_helpers import twice", ex1=ADD, ex2=CALLS)
     output = run()[1]
     assert "✓ 90.1\n  ✗ 90.2" in output
-    assert "! my_helpers is a local module, but only the notebook is graded" in output
+    assert "this code imports my_helpers, which the grader does not allow" in output
 
 
 @pytest.mark.parametrize(

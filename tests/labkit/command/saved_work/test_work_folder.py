@@ -268,7 +268,7 @@ def test_an_edit_of_the_given_code_is_named_but_reformatting_is_not(copy, home, 
     for text, is_named in (texts | {customized: name == "team"}).items():
         given.write_text(text)
         output = run(given.parent, "hand-in")[1]
-        assert ("! given.py differs from the original" in output, "the 1 warning" in output) == (
+        assert ("! Your edit of given.py was ignored" in output, "the 1 warning" in output) == (
             is_named,
         ) * 2
 
@@ -278,11 +278,6 @@ def test_a_refused_hand_in_names_the_earlier_file(copy, run):
     run(folder, "hand-in")
     (folder / FILE).write_text("#" * 300_000)
     assert f"{ARCHIVE} is from an earlier hand-in" in run(folder, "hand-in")[1]
-
-
-def test_hand_in_on_a_newer_python_says_that_the_grader_may_differ(copy, run, monkeypatch):
-    monkeypatch.setattr("labkit.command.saved_work.hand_in.PYTHON_MINOR", 14)
-    assert "Ask your instructor which version" in run(copy("team"), "hand-in")[1]
 
 
 def merge(folder, name, ours, theirs, style):

@@ -12,9 +12,10 @@ from labkit.loading.sections import Section
 from labkit.notebook.checking import blame
 from labkit.notebook.checking.ray_executor import _ray_task
 from labkit.notebook.checking.runner import in_process, in_workers
+from labkit.notebook.course.settings import CourseSettings
 from labkit.notebook.display.card import as_html
 from labkit.notebook.display.report import Report
-from labkit.notebook.program import answers, progress_file
+from labkit.notebook.program import answers, check_history, progress_file
 from labkit.notebook.program.check_history import Standing, awaited_by_pass, standing
 from tests.labkit.notebook.checking.seeded_slips import edited
 from tests.testkit.cards import first_screen_of, text_of
@@ -47,7 +48,7 @@ def student_at(last, wrong=None):
         student.write(exercise, *(wrong or {}).get(exercise, ()))
         if exercise == last:
             return student
-        assert student.check(exercise).passed
+        assert student.check(exercise).is_correct
     raise KeyError(last)
 
 
@@ -69,17 +70,22 @@ def in_shares(suite, _ticker):
     [in_process, in_workers, in_shares, SeedSweep(["1", "2"])],
     ids=["here", "workers", "shares", "seeds"],
 )
-def test_the_card_is_green_and_names_the_exercises_that_cases_need(executor):
+def test_the_card_says_correct_so_far_and_names_the_exercises_that_cases_need(executor):
     report = student_at("9.2").check("9.2", executor)
 
-    line = "Some cases need 9.3 and 9.4; run this check again afterwards."
-    assert str(report) == f"✓ Exercise 9.2: all 5 checks passed\n  {line}"
+    line = "Go on: the remaining cases will run automatically once 9.3 and 9.4 pass."
+    assert str(report) == f"◐ Exercise 9.2: correct so far\n  {line}"
+    assert not report
     assert f'<div class="lk-hint">{line}</div>' in as_html(report)
 
 
-def test_an_exercise_of_another_notebook_is_recorded_but_not_shown():
+def test_an_exercise_of_another_notebook_is_awaited_unless_it_is_optional(monkeypatch):
     student = student_at("10.1")
-    assert "Some cases" not in str(student.check("10.1"))
+    assert "once 10.10 passes" in str(student.check("10.1"))
+
+    settings = CourseSettings(optional={"10c.ipynb": ["10.10"]})
+    monkeypatch.setattr(check_history, "read_course_settings", lambda _root: settings)
+    assert student.check("10.1").passed
     assert awaited_by_pass(student.lab, "10.1") == {"10.10"}
 
 
@@ -96,7 +102,7 @@ def test_a_provisional_pass_counts_until_a_complete_one_replaces_it():
     assert standing(student.lab, student.job("4.3").bundle, "4.3") is Standing.PASSED
     assert answers.find(student.lab, "4.3").origin == answers.OWN
 
-    assert "Some cases" not in str(student.check("4.3"))
+    assert student.check("4.3").passed
     assert awaited_by_pass(student.lab, "4.3") == set()
 
 

@@ -2,23 +2,16 @@
 
 from __future__ import annotations
 
-import json
-import os
 import re
 import shutil
-import sys
-import time
-from pathlib import Path
 
 import pytest
 
 from grading.authoring.stored import ProgramAnswer, answers_in
-from grading.content.course import all_labs, open_lab
-from labkit.notebook.course.cell_kinds import Cell, exercise_of
+from grading.content.course import open_lab
+from labkit.notebook.course.cell_kinds import exercise_of
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.notebook_file import read_notebook
-from labkit.notebook.program.executed_cells import ExecutedCell
-from labkit.notebook.program.warnings import program_warnings
 from tests.labkit.notebook.first_lab import LAB, ROOT, SETUP, course, solutions  # noqa: F401
 from tests.labkit.notebook.shells import shell  # noqa: F401
 from tests.testkit.repeats import last_of_each_lab, sampled
@@ -125,74 +118,19 @@ def test_the_command_that_finds_given_py_works_for_any_folder_name(shell, tmp_pa
     assert folder.samefile(".")
 
 
-# -- comparison with the saved notebook ----------------------------------------------------------
+# -- without the notebook's file -----------------------------------------------------------------
 
 HELPER = "def told(request):\n    return request.text"
 ANSWER = solutions()["1.1"].replace("request.text", "told(request)")
 
 
-@pytest.fixture
-def saved(shell, course, monkeypatch):
-    """``saved(*sources)`` saves the notebook as JupyterLab would, a minute after the cells ran."""
-    path = course / "labs" / LAB / f"{LAB}.ipynb"
-    monkeypatch.setenv("JPY_SESSION_NAME", str(path))
-    shell.run(SETUP, "setup-01-93c39f3e")
-
-    def save(*sources):
-        cells = [{"cell_type": "code", "source": source, "metadata": {}} for source in (SETUP, *sources)]
-        path.write_text(json.dumps({"nbformat": 4, "cells": cells}))
-        os.utime(path, (time.time() + 60,) * 2)
-
-    return save
-
-
 @pytest.mark.slow
-def test_a_check_warns_about_a_helper_deleted_from_the_notebook(shell, saved):
-    shell.run(HELPER, "4b1f0a77")
-    shell.run(ANSWER, "ex-01-1")
-    saved(HELPER, ANSWER)
-    assert "!" not in shell.run('check("1.1")')
-    saved(ANSWER)
-    assert "! the cell that defines told was deleted" in shell.run('check("1.1")')
-
-
-@pytest.mark.slow
-def test_a_check_warns_about_an_answer_edited_after_it_ran(shell, saved):
-    shell.run(solutions()["1.1"], "ex-01-1")
-    saved(solutions()["1.1"] + "    1 / 0")
-    assert "! exercise 1.1 has changed since it ran" in shell.run('check("1.1")')
-
-
-@pytest.mark.slow
-def test_a_check_does_not_warn_about_unsaved_or_unused_cells(shell, saved):
-    saved()
-    os.utime(os.environ["JPY_SESSION_NAME"], (time.time() - 60,) * 2)
-    shell.run(solutions()["1.1"], "ex-01-1")
-    assert "!" not in shell.run('check("1.1")')
-    shell.run("def scratch():\n    return 1", "4b1f0a77")
-    saved(solutions()["1.1"])
-    assert "!" not in shell.run('check("1.1")')
-
-
-@pytest.mark.slow
-def test_a_check_warns_about_a_name_defined_in_two_cells(shell):
+def test_without_a_file_a_failure_names_the_helper_that_ran_last(shell):
     shell.run(SETUP, "setup-01-93c39f3e")
     shell.run(HELPER + "\n" + ANSWER, "ex-01-1")
     assert "!" not in shell.run('check("1.1")')
     shell.run(HELPER.replace("text", "text.upper()"), "4b1f0a77")
-    assert "! told is defined in two cells" in shell.run('check("1.1")')
-
-
-@pytest.mark.slow
-def test_a_check_warns_that_a_local_module_will_not_be_graded(shell, monkeypatch):
-    Path("my_tools.py").write_text(HELPER)
-    monkeypatch.delitem(sys.modules, "my_tools", raising=False)
-    shell.run(SETUP, "setup-01-93c39f3e")
-    shell.run("import math\nfrom my_tools import told", "4b1f0a77")
-    shell.run(solutions()["1.1"], "ex-01-1")
-    assert "!" not in shell.run('check("1.1")'), "no answer uses it yet"
-    shell.run(ANSWER, "ex-01-1")
-    assert "! my_tools is a local module, but only the notebook is graded" in shell.run('check("1.1")')
+    assert "! told is defined twice" in shell.run('check("1.1")')
 
 
 @pytest.mark.slow
@@ -202,10 +140,3 @@ def test_a_front_end_without_cell_ids_causes_no_false_warning(shell):
     shell.run(HELPER.replace("text", "text + ''"))
     shell.run(ANSWER)
     assert "!" not in shell.run('check("1.1")')
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("id", all_labs())
-def test_the_reference_solutions_define_no_name_twice(id):
-    cells = [ExecutedCell(Cell(f"ex-{id}-1", cell.solved), 0) for cell in open_lab(id).exercises.values()]
-    assert list(program_warnings(cells, None)) == []

@@ -11,10 +11,8 @@ from types import ModuleType
 import pytest
 
 from labkit.loading.bundle import Bundle
-from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.check_modules import _cached_code, load_modules
 from labkit.notebook.course.lab_contents import Lab
-from labkit.notebook.program.python_versions.local_files import local_imports
 
 
 def check_named(name, exercise="90.1"):
@@ -162,10 +160,3 @@ def test_flat_files_load_in_any_order_if_there_is_no_package(tmp_path):
     files = {"checks.py": "import checks_z\n" + check_named("first"), "checks_z.py": check_named("last")}
     lab = write_lab(tmp_path, files | {"checks/__init__.py": None, "checks/__pycache__/a.pyc": ""})
     assert names(lab) == ["first", "last"]
-
-
-def test_an_answer_that_imports_the_checks_is_noticed(tmp_path):
-    """Such an answer works in a kernel, but not in the grader's sandbox."""
-    write_lab(tmp_path, {"checks/driver.py": ""})
-    answer = 'from checks.driver import STEPS\n@exercise("90.1")\ndef steps():\n    return STEPS'
-    assert list(local_imports([Cell("ex-90-1", answer)], tmp_path)) == ["checks"]

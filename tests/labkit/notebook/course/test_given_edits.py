@@ -1,15 +1,20 @@
-"""Imports that change the given code get a warning, and reordered imports get none."""
+"""Checks ignore an edit of the given code, and say so. Reordered imports are no edit."""
 
 from __future__ import annotations
 
+import json
 import subprocess
 
 import pytest
 
 from labkit.__main__ import main
+from labkit.loading.bundle import Bundle
 from labkit.notebook.course import given_edits
-from labkit.notebook.course.folder import HANDOUT
+from labkit.notebook.course.cell_digests import digest_of
+from labkit.notebook.course.errors import CourseError
+from labkit.notebook.course.folder import HANDOUT, RECORD
 from labkit.notebook.course.lab import load_lab
+from labkit.notebook.course.lab_contents import Lab
 from tests.testkit.instructor import LAB, SOLVED, instructor, write_files  # noqa: F401
 
 TOP = "import os\nfrom labkit import Node, message\n"
@@ -38,8 +43,62 @@ def test_imports_in_a_clone_of_the_course(tmp_path, monkeypatch, name, text, is_
     write_files(tmp_path / "installed/labs/90_tiny", files)
     write_files(tmp_path / "clone/labs/90_tiny", files | {name: text})
     monkeypatch.setattr(given_edits, "installed_course", lambda: tmp_path / "installed")
-    warnings = given_edits.given_warnings(load_lab("90", tmp_path / "clone"))
-    assert [warning.split()[0] for warning in warnings] == ([name] if is_edited else [])
+    warnings = given_edits.given_warnings(load_lab("90", tmp_path / "clone"), Bundle())
+    assert [f"Your edit of {name} was ignored" in warning for warning in warnings] == [True] * is_edited
+
+
+EDITED = ORIGINAL + "LIMIT = 1\n"
+ADAPTED = ORIGINAL + "SET_BY_THE_INSTRUCTOR = 1\n"
+
+
+@pytest.fixture
+def copied_lab(tmp_path, monkeypatch):
+    """Return a function that writes lab 90 to a folder that has received the `delivered` versions."""
+    write_files(tmp_path / "installed/labs/90_tiny", {"given.py": ORIGINAL, "checks.py": "A = 1"})
+    monkeypatch.setattr(given_edits, "installed_course", lambda: tmp_path / "installed")
+
+    def write(given, *delivered, checks="A = 1"):
+        if not delivered:
+            return Lab("90", write_files(tmp_path / "team", {"given.py": given, "checks.py": checks}))
+        name, digests = "labs/90_tiny/given.py", [digest_of(text) for text in delivered]
+        record = {"known": {name: {"": digests}}, "delivered": {name: digests[-1]}}
+        write_files(tmp_path / "mine", {name: given, RECORD: json.dumps(record)})
+        return load_lab("90", tmp_path / "mine")
+
+    return write
+
+
+def checked_code(lab):
+    bundle = Bundle(lab.given_source)
+    return given_edits.as_graded(lab, bundle).given, " ".join(given_edits.given_warnings(lab, bundle))
+
+
+@pytest.mark.parametrize("delivered", [(), (ORIGINAL,), (ADAPTED, ORIGINAL)])
+def test_the_installed_original_replaces_an_edited_file(copied_lab, delivered):
+    given, warning = checked_code(copied_lab(EDITED, *delivered))
+    assert (given, "Your edit of given.py was ignored" in warning) == (ORIGINAL, True)
+
+
+def test_an_instructors_edition_is_no_edit(copied_lab):
+    assert checked_code(copied_lab(ADAPTED, ORIGINAL, ADAPTED)) == (ADAPTED, "")
+
+
+def test_an_edited_file_whose_original_is_not_installed_cannot_be_checked(copied_lab):
+    with pytest.raises(CourseError, match=r"given\.py differs from the original.*delete it and run labkit"):
+        checked_code(copied_lab(EDITED, ORIGINAL, ADAPTED))
+
+
+def test_a_standalone_lab_of_another_release_keeps_its_given_code(copied_lab):
+    given, warning = checked_code(copied_lab(ADAPTED, checks="A = 2"))
+    assert (given, "given.py differs from the original" in warning) == (ADAPTED, True)
+
+
+def test_an_edit_in_an_earlier_lab_is_ignored_too(copied_lab):
+    earlier = copied_lab(EDITED, ORIGINAL)
+    lab = Lab("91", write_files(earlier.folder.with_name("91_later"), {"given.py": ""}))
+    bundle = Bundle(bases=(("90", Bundle(earlier.given_source)),))
+    assert given_edits.as_graded(lab, bundle).bases == (("90", Bundle(ORIGINAL)),)
+    assert "Lab 90: Your edit of given.py" in next(given_edits.given_warnings(lab, bundle))
 
 
 def test_a_file_from_a_handout_is_restored_from_the_handout(tmp_path, monkeypatch):

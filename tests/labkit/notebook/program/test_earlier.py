@@ -26,7 +26,7 @@ def test_a_later_notebook_uses_the_students_passing_answers(notebook, capsys):
     assert check("1.1").passed
     recorder.__init__()
     use_answers("1.1", "1.2")
-    assert capsys.readouterr().out == "1.1: your answer; 1.2: reference solution\n"
+    assert capsys.readouterr().out.splitlines()[-1] == "1.1: your answer; 1.2: reference solution"
     own, first, second = recorder.sections()
     assert own.source.startswith("def twice")
     assert first.source == solutions()["1.1"]
@@ -42,7 +42,7 @@ def test_a_failing_answer_is_not_saved(notebook, capsys):
     check("1.1")
     recorder.__init__()
     use_answers("1.1")
-    assert capsys.readouterr().out == "1.1: reference solution\n"
+    assert capsys.readouterr().out.splitlines()[-1] == "1.1: reference solution"
 
 
 @pytest.mark.slow

@@ -1,4 +1,4 @@
-"""A check judges the code on the screen, and warns if the grader would take another copy of it."""
+"""A check judges the notebook that the grader will get, and names the cell that makes it fail."""
 
 import json
 import os
@@ -7,13 +7,15 @@ import pytest
 
 from grading.content.course import all_labs, open_lab
 from labkit.notebook.course.cell_kinds import Cell
+from labkit.notebook.course.lab import load_lab
 from labkit.notebook.course.notebook_file import cells_in
-from labkit.notebook.program.answer_copies import copy_warnings
-from labkit.notebook.program.cell_recorder import recorder
-from labkit.notebook.program.executed_cells import ExecutedCell
-from labkit.notebook.program.warnings import program_warnings
+from labkit.notebook.program import progress_file
+from labkit.notebook.program.current import checked_bundle, current_program
+from labkit.notebook.program.drafts import replaced_code
+from labkit.notebook.program.notebook_program import NotebookProgram
+from labkit.notebook.program.run_order import RunOrder
 from tests.labkit.command.hand_in_folder import NOTEBOOK, folder, run, write  # noqa: F401
-from tests.labkit.notebook.first_lab import SETUP, course  # noqa: F401
+from tests.labkit.notebook.first_lab import SETUP, course, solutions  # noqa: F401
 from tests.labkit.notebook.shells import shell  # noqa: F401
 from tests.labkit.notebook.tiny_kernel import kernel, tiny  # noqa: F401
 from tests.testkit.tiny import ADD, DOUBLE
@@ -28,7 +30,9 @@ WRONG_HELPER = "def told(text):\n    return ''\n"
 FUNCTION = '@exercise("1.1")\n' + HELPER
 CHECK = 'check("1.1")'
 EXERCISE, COPY = "ex-01-1", "4b1f0a77"
-TWO_COPIES = "exercise 1.1 has different copies in two cells"
+TWO_COPIES = "exercise 1.1 has two copies"
+TOLD_TWICE = "told is defined twice"
+TOLD_LOST = "told is no longer in your saved notebooks"
 RAFT = "class Raft(Node):\n    def on_start(self):\n        self.term = 0\n"
 RAFT_STUB = "class Raft(Node):\n    def on_start(self):\n        raise NotImplementedError\n"
 
@@ -82,46 +86,80 @@ def test_a_check_in_a_helpers_cell_judges_that_helper_unless_it_is_an_experiment
 
 
 @pytest.mark.slow
-def test_a_saved_draft_that_never_ran_gets_a_warning_once_the_original_differs(shell, save):
-    shell.run(WRONG, EXERCISE)
+def test_a_saved_draft_that_never_ran_is_judged_and_named(shell, save):
     save({EXERCISE: WRONG, COPY: WRONG})
     assert checked(shell) == ("✗", [])
     shell.run(RIGHT, EXERCISE)  # not saved yet
-    assert checked(shell) == ("✓", [TWO_COPIES])
+    assert checked(shell) == ("✗", [TWO_COPIES])
+    report = shell.run(CHECK, "check-01-1")
+    assert "(cell 3 below exercise 1.1, line 2: `def on_echo(self, source, request):`)" in report
+    assert "Delete one, and save the notebook: a deleted cell counts until you save." in report
     shell.run(RIGHT, COPY)
     assert checked(shell) == ("✓", [])
 
 
 @pytest.mark.slow
-def test_an_unsaved_draft_that_has_run_gets_a_warning(shell, save):
+def test_an_unsaved_draft_counts_until_the_notebook_is_saved_without_it(shell, save):
     shell.run(WRONG, COPY)
     shell.run(RIGHT, EXERCISE)
-    assert checked(shell) == ("✓", [TWO_COPIES])
+    assert checked(shell) == ("✗", [TWO_COPIES])
+    save({EXERCISE: RIGHT})
+    assert checked(shell) == ("✓", [])
 
 
 @pytest.mark.slow
-def test_a_draft_of_a_helper_gets_a_warning(shell, save):
+def test_a_draft_of_a_helper_is_judged_and_named(shell, save):
     save({"own": HELPER, COPY: WRONG_HELPER, EXERCISE: WITH_HELPER})
     shell.run(HELPER, "own")
     shell.run(WITH_HELPER, EXERCISE)
-    assert checked(shell) == ("✓", ["told is defined in two cells"])
+    assert checked(shell) == ("✗", [TOLD_TWICE])
     shell.run(WRONG_HELPER, COPY)
     save({"own": HELPER, EXERCISE: WITH_HELPER})
     assert checked(shell) == ("✓", [])
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("original", "draft", "mark"), [(RIGHT, WRONG, "✓"), (WRONG, RIGHT, "✗")])
+@pytest.mark.parametrize(("original", "draft", "marks"), [(RIGHT, WRONG, "✗✓"), (WRONG, RIGHT, "✓✗")])
 @pytest.mark.parametrize("order", [(EXERCISE, COPY), (COPY, EXERCISE)])
 @pytest.mark.parametrize("remedy", ["delete", "turn into text"])
-def test_a_removed_draft_is_neither_judged_nor_mentioned(shell, save, original, draft, mark, order, remedy):
+def test_a_removed_draft_is_neither_judged_nor_mentioned(shell, save, original, draft, marks, order, remedy):
     cells = {EXERCISE: original, COPY: draft}
     save(cells)
     for id in order:
         shell.run(cells[id], id)
-    assert checked(shell)[1] == [TWO_COPIES]
+    assert checked(shell) == (marks[0], [TWO_COPIES] if draft == WRONG else [])
     save({EXERCISE: original} if remedy == "delete" else cells, as_text=[COPY])
-    assert checked(shell) == (mark, [])
+    assert checked(shell) == (marks[1], [])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("helper", "answer"),
+    [
+        (HELPER, WITH_HELPER),
+        ("from builtins import str as told", WITH_HELPER),
+        ("EchoServer.told = staticmethod(str)", WITH_HELPER.replace("told", "self.told")),
+    ],
+)
+def test_a_deleted_helper_is_named(shell, save, helper, answer):
+    shell.run(helper, COPY)
+    shell.run("def unused(): ...", "scratch")
+    shell.run(answer, EXERCISE)
+    assert checked(shell) == ("✓", [])
+    save({EXERCISE: answer})
+    mark, warnings = checked(shell)
+    assert (mark, [warning for warning in warnings if "no longer" in warning]) == ("✗", [TOLD_LOST])
+
+
+@pytest.mark.slow
+def test_an_answer_is_judged_as_saved_whether_or_not_it_has_run(shell, save):
+    save({EXERCISE: RIGHT})
+    assert checked(shell) == ("✓", [])
+    shell.run(RIGHT, EXERCISE)
+    save({EXERCISE: WRONG})
+    assert checked(shell) == ("✗", [])
+    shell.run(STUB, EXERCISE)
+    assert "not written yet: replace the raise line" in shell.run(CHECK, "check-01-1")
 
 
 @pytest.mark.slow
@@ -129,8 +167,6 @@ def test_merged_copies_are_judged_as_the_grader_reads_them(shell, save):
     shell.run(WRONG, COPY)
     shell.run(RIGHT, EXERCISE)
     save({"merged": RIGHT + WRONG})
-    assert checked(shell)[1] == ["exercise 1.1 has changed since it ran"]
-    shell.run(RIGHT + WRONG, "merged")
     assert checked(shell) == ("✗", [])
 
 
@@ -145,74 +181,119 @@ def test_an_answer_that_moved_to_a_new_cell_is_no_copy(shell, save):
 
 
 @pytest.mark.slow
-def test_an_editor_with_its_own_cell_ids_gets_no_false_warning(shell, save):
-    save({EXERCISE: WRONG})
-    shell.run(RIGHT, "vscode-notebook-cell:/01.ipynb#W1")
+def test_a_leftover_stub_does_not_replace_the_answer(shell, save):
+    save({COPY: RIGHT, EXERCISE: STUB})
     assert checked(shell) == ("✓", [])
+
+
+@pytest.mark.slow
+def test_new_cells_load_before_the_cells_that_need_them(shell, save):
+    save({EXERCISE: STUB, "check-01-1": CHECK})
+    shell.run("convert = repr", "first")
+    shell.run("chosen = convert", "second")
+    shell.run("told = chosen\n" + WITH_HELPER, EXERCISE)
+    assert checked(shell)[0] == "✗"
+    shell.run("convert = str", "first")
+    assert checked(shell) == ("✓", [])
+
+
+@pytest.mark.slow
+def test_an_experiment_below_the_check_does_not_break_it(shell, save):
+    save({EXERCISE: HELPER + WITH_HELPER, "check-01-1": CHECK, COPY: WRONG_HELPER})
+    shell.run(WRONG_HELPER, COPY)
+    assert checked(shell) == ("✓", [])
+
+
+@pytest.mark.slow
+def test_an_editor_with_its_own_cell_ids_judges_the_edited_answer(shell, save, monkeypatch):
+    monkeypatch.setattr("labkit.notebook.program.exercise.recorder._cells", {})
+    save({EXERCISE: WRONG, "check-01-1": CHECK})
+    for answer, mark in (RIGHT, "✓"), (WRONG + "    pass", "✗"), (WRONG, "✗"):
+        shell.run(answer, "vscode-notebook-cell:/01.ipynb#W1")
+        report = shell.run(CHECK, "vscode-notebook-cell:/01.ipynb#W2")
+        assert (report[0], TWO_COPIES in report) == (mark, False)
 
 
 @pytest.mark.slow
 def test_an_answer_that_became_text_says_how_to_turn_it_back(shell, save):
     shell.run(RIGHT, EXERCISE)
     save({EXERCISE: RIGHT}, as_text=[EXERCISE])
-    assert checked(shell) == ("✓", ["exercise 1.1 is in a text cell"])
+    assert checked(shell) == ("○", ["exercise 1.1 is in a text cell"])
+
+
+@pytest.mark.slow
+def test_replay_and_debug_run_the_program_that_the_check_judged(shell, save):
+    save({EXERCISE: RIGHT, COPY: WRONG + "    print('draft')"})
+    shell.run(RIGHT, EXERCISE)
+    assert checked(shell) == ("✗", [TWO_COPIES])
+    assert TWO_COPIES in shell.run('replay("1.1")', "own")
+    assert "draft" in shell.run('debug("1.1").prints', "own")
+    save({EXERCISE: RIGHT})
+    assert shell.run('replay("1.1")', "own")[0] == "✓"
+
+
+@pytest.mark.slow
+def test_a_part_stores_only_the_answers_above_its_check(shell, save):
+    save({f"ex-01-{id[2:]}": source for id, source in solutions().items()})
+    assert shell.run('check("1.R")', "check-01-R")[0] == "✓"
+    stored = progress_file.kept(load_lab("01"))["answers"]
+    assert ("1.6" in stored, "1.9" in stored) == (True, False)
+
+
+def causes(cells, question="1.1"):
+    program = NotebookProgram(load_lab("01"), [Cell(id, source) for id, source in cells.items()])
+    return [warning.partition(", ")[0] for warning in program.possible_causes(question)]
 
 
 @pytest.mark.parametrize(
-    ("upper", "lower", "title"),
+    ("upper", "lower", "cause"),
     [
-        (RIGHT, WRONG, "exercise 1.1"),
-        (HELPER + WITH_HELPER, WRONG_HELPER + WITH_HELPER, "exercise 1.1"),
-        (RAFT, RAFT.replace("0", "1"), "class Raft"),
+        (RIGHT, WRONG, TWO_COPIES),
+        (HELPER + WITH_HELPER, WRONG_HELPER + WITH_HELPER, TOLD_TWICE),
         (RIGHT, RIGHT + "# a comment", None),
         (RIGHT, STUB, None),
         (STUB, RIGHT, None),
         (WRONG + RIGHT, RIGHT, None),
         (RIGHT, WRONG.replace("1.1", "1.2"), None),
         (RIGHT, WRONG.replace("on_echo", "on_other"), None),
-        (RAFT_STUB, RAFT, None),
-        (RAFT, RAFT.replace("(Node)", "(Raft)"), None),
     ],
 )
-def test_only_copies_that_the_grader_chooses_between_get_a_warning(upper, lower, title):
-    warnings = copy_warnings([Cell(EXERCISE, upper), Cell(COPY, lower)], ["Raft"])
-    assert [warning.partition(" has different")[0] for warning in warnings] == ([title] if title else [])
+def test_only_copies_that_the_grader_chooses_between_are_named(course, upper, lower, cause):
+    assert causes({EXERCISE: upper, COPY: lower}) == ([cause] if cause else [])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
-    ("cells", "name"),
+    ("cells", "is_named"),
     [
-        ({EXERCISE: FUNCTION, COPY: WRONG_HELPER}, "told"),
-        ({EXERCISE: HELPER + WITH_HELPER, COPY: WRONG_HELPER}, "told"),
-        ({COPY: WRONG_HELPER, EXERCISE: FUNCTION}, None),
-        ({EXERCISE: HELPER + WITH_HELPER, COPY: HELPER}, None),
-        ({EXERCISE: HELPER + RIGHT, COPY: WRONG_HELPER}, None),
-        ({EXERCISE: FUNCTION, "run-01-0a1b2c3d": WRONG_HELPER}, None),
-        ({EXERCISE: FUNCTION, COPY: FUNCTION.replace("return text", "raise NotImplementedError")}, None),
-        ({EXERCISE: FUNCTION.replace("return text", "raise NotImplementedError"), COPY: HELPER}, None),
-        ({EXERCISE: RIGHT, COPY: WRONG.partition("\n")[2]}, None),
+        ({EXERCISE: FUNCTION, COPY: WRONG_HELPER}, True),
+        ({EXERCISE: HELPER + WITH_HELPER, COPY: WRONG_HELPER}, True),
+        ({"own": "told = str", EXERCISE: WITH_HELPER, COPY: "told = repr"}, True),
+        ({COPY: WRONG_HELPER, EXERCISE: FUNCTION}, False),
+        ({EXERCISE: HELPER + WITH_HELPER, COPY: HELPER}, False),
+        ({EXERCISE: HELPER + WITH_HELPER, COPY: "told = staticmethod(told)"}, False),
+        ({EXERCISE: HELPER + RIGHT, COPY: WRONG_HELPER}, False),
+        ({EXERCISE: FUNCTION, "run-01-0a1b2c3d": WRONG_HELPER}, False),
+        ({EXERCISE: FUNCTION, "check-01-1": CHECK, COPY: WRONG_HELPER}, False),
+        ({EXERCISE: FUNCTION, COPY: FUNCTION.replace("return text", "raise NotImplementedError")}, False),
+        ({EXERCISE: FUNCTION.replace("return text", "raise NotImplementedError"), COPY: HELPER}, False),
+        ({EXERCISE: RIGHT, COPY: WRONG.partition("\n")[2]}, False),
     ],
 )
-def test_a_draft_without_a_decorator_gets_a_warning_if_it_replaces_the_answer(save, cells, name):
-    save(cells)
-    recorder.note(cells[EXERCISE], EXERCISE)
-    warnings = [warning.partition(" is defined in two cells")[0] for warning in recorder.program_warnings()]
-    assert warnings == ([name] if name else [])
+def test_a_draft_without_a_decorator_is_named_if_it_replaces_needed_code(course, cells, is_named):
+    assert causes(cells) == ([TOLD_TWICE] if is_named else [])
 
 
 @pytest.mark.slow
-def test_a_projects_draft_gets_one_warning_until_it_is_deleted(shell, save):
-    cells = {"ex-25-1": RAFT, COPY: RAFT.replace("0", "1")}
-    save(cells)
-    for id, source in cells.items():
-        recorder.note(source, id)
-        (warning,) = recorder.program_warnings(["Raft"])
-        assert warning.startswith("class Raft has different copies")
-    save({"ex-25-1": RAFT})
-    recorder.forget_removed_copies()
-    assert recorder.program_warnings(["Raft"]) == ()
-    assert [cell.id for cell in recorder.cells()] == ["setup-01-1", "ex-25-1"]
+def test_a_projects_draft_is_judged_and_named_until_it_is_deleted(shell, save, course, monkeypatch):
+    monkeypatch.chdir(course / "labs" / "25_raft_project")
+    lab = load_lab("25")
+    save({"ex-25-1": RAFT, COPY: RAFT.replace("0", "1")})
+    shell.run(RAFT, "ex-25-1")
+    assert "self.term = 1" in checked_bundle(lab, "25.1").sections[-2].source
+    assert current_program(lab).possible_causes("25.1")[0].startswith("Raft is defined twice")
+    save({"ex-25-1": RAFT, COPY: RAFT_STUB})
+    assert not any("self.term = 1" in section.source for section in checked_bundle(lab, "25.1").sections)
+    assert current_program(lab).possible_causes("25.1") == []
 
 
 @pytest.mark.slow
@@ -235,21 +316,40 @@ def test_a_cell_that_loads_the_program_does_not_load_itself_forever(shell, save)
     assert "this line runs your program" in shell.run(cell, COPY)
 
 
-def test_hand_in_warns_of_a_draft(write, run):
+@pytest.mark.parametrize(
+    ("draft", "cause"),
+    [
+        (DOUBLE.replace("2 *", "3 *"), "exercise 90.2 has two copies"),
+        ("def double(number):\n    return None", "double is defined twice"),
+    ],
+)
+def test_hand_in_names_a_draft(write, run, draft, cause):
     path = write(NOTEBOOK, ex1=ADD, ex2=DOUBLE)
     notebook = json.loads(path.read_text())
-    draft = {"id": COPY, "cell_type": "code", "metadata": {}, "source": DOUBLE.replace("2 *", "3 *")}
-    path.write_text(json.dumps(notebook | {"cells": [*notebook["cells"], draft]}))
-    assert "! exercise 90.2 has different copies in two cells" in run()[1]
+    index = [cell["id"] for cell in notebook["cells"]].index("check-90-2")
+    notebook["cells"].insert(index, {"id": COPY, "cell_type": "code", "metadata": {}, "source": draft})
+    path.write_text(json.dumps(notebook))
+    _, output = run()
+    assert "✗ 90.2" in output
+    assert f"! {cause}, and only the last one counts (cell " in output
+    assert "a deleted cell counts until you save" in output
+
+
+def test_hand_in_names_a_helper_that_was_deleted_after_its_answer_passed(write, run, kernel, monkeypatch):
+    answer = DOUBLE.replace("2 * number", "twice(number)")
+    kernel.run("def twice(number):\n    return 2 * number", COPY)
+    kernel.run(answer, "ex-90-2")
+    kernel.run('check("90.2")', "check-90-2")
+    monkeypatch.setattr("labkit.notebook.program.exercise.recorder._cells", {})  # a terminal has no kernel
+    write(NOTEBOOK, ex1=ADD, ex2=answer)
+    assert "! twice is no longer in your saved notebooks" in run()[1]
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("id", all_labs())
-def test_no_solved_notebook_has_copies(id, tmp_path):
+def test_no_solved_notebook_has_a_draft(id, tmp_path):
     lab = open_lab(id)
     for name, text in lab.notebooks(solved=True).items():
-        (tmp_path / name).write_text(text, encoding="utf-8")
-        cells = [cell for cell in cells_in(text.encode(), tmp_path / name) if cell.cell_type == "code"]
-        executed = [ExecutedCell(cell, 0, cell.id) for cell in cells]
-        classes = lab.project.classes if lab.project else ()
-        assert list(program_warnings(executed, tmp_path / name, classes)) == []
+        cells = cells_in(text.encode(), tmp_path / name)
+        order = RunOrder(cells, vars(lab.given))
+        assert list(replaced_code(order, question="")) == []

@@ -89,7 +89,7 @@ def test_after_a_restart_a_written_exercise_is_not_run_yet(lab: Lab, monkeypatch
     ).nb.cells
     first, waiting, simulated, _, stale, _, untouched, _, solved = ("".join(texts(c)) for c in cells[1:])
     assert first == stale
-    assert first.startswith("○ Exercise 5.1: not run yet. This kernel has not run your answer to 5.1.")
+    assert first.startswith("○ Exercise 5.1: not run yet. ")
     assert all("Run > Run All Above Selected Cell" in text for text in (first, waiting, simulated))
     assert waiting.startswith("○ Part 5.C: waits for 5.1 (not run yet).")
     assert "exercise 5.1, which you have written but not run" in simulated

@@ -19,7 +19,7 @@ from labkit.notebook.course.lab import lab_of
 from labkit.notebook.course.places import places_of
 from labkit.notebook.course.settings import SETTINGS_FILE
 from labkit.notebook.program import progress_file
-from labkit.notebook.program.check_history import LATEST_FAILED, PASSED_CODE
+from labkit.notebook.program.check_history import LATEST_FAILED, PASSED_CODE, SKIPPED_FOR
 from labkit.notebook.study.home_page import update_after_check, write_home_page
 from tests.labkit.notebook.file_modes import file_modes_enforced
 from tests.testkit.course_files import ROOT
@@ -77,6 +77,7 @@ def configure(**settings):
         ("+9.1 -9.2 -9.3 ?9.E", "09a_election.ipynb#cell-id=ex-09-2"),
         ("-9.1 +9.2", "09a_election.ipynb#cell-id=check-09-2"),
         ("+09a -9.1 +9.E", "09a_election.ipynb#cell-id=ex-09-1"),
+        ("+9.1 +9.2 -9.1 +9.2", "09a_election.ipynb#cell-id=ex-09-1"),
         ("+05 -5.2", "05a_nrw.ipynb#cell-id=ex-05-2"),
         ("+05a", "05b_abd.ipynb"),
         ("?09b", "09b_log.ipynb"),
@@ -99,6 +100,25 @@ def test_a_finished_course_has_no_next_step(root):
     assert "Continue" not in page()
     assert "You have finished" in page()
     assert repr(progress()).startswith("You have finished")
+
+
+def test_an_exercise_whose_latest_check_failed_is_not_counted(root):
+    work("+5.1 +5.2")
+    assert (">2/" in page(), " ●●○" in repr(progress())) == (True, True)
+    work("-5.1 +5.2")
+    assert (">1/" in page(), " ○●○" in repr(progress())) == (True, True)
+    assert repr(progress()).startswith("Next: 5.1,")
+
+
+def test_a_provisional_pass_has_its_own_mark_and_continue_moves_on(root):
+    progress_file.remember(load_lab("05"), SKIPPED_FOR, "5.2", ["5.3"])
+    work("+5.1 +5.2")
+    assert destination() == "05a_nrw.ipynb#cell-id=check-05-2"
+    assert "◐ 5.2 is correct so far." in page()
+    assert re.search(r">1/\d+ ◐ 1<", page())
+    assert re.search(r" ●◐○+ 1 of \d+, and 1 correct so far", repr(progress()))
+    work("-5.2")
+    assert "◐" not in page()
 
 
 def test_an_older_release_recorded_only_attempts(root):

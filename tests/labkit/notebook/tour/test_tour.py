@@ -564,8 +564,12 @@ def test_a_batch_run_of_a_project_displays_no_private_messages(
         return "It is stored."
 
     code = SimpleNamespace(unwritten=False) if is_project else None
-    program = SimpleNamespace(code=code, bundle=lambda: SOLVED)
-    results = {"current_lab_id": "00", "current_program": program, "is_strict": True, "is_outdated": False}
+    results = {
+        "current_lab_id": "00",
+        "current_program": SimpleNamespace(code=code),
+        "checked_bundle": SOLVED,
+    }
+    results |= {"is_strict": True, "is_outdated": False}
     for name, result in results.items():
         monkeypatch.setattr(f"labkit.notebook.tour.start.{name}", Mock(return_value=result))
     live = asyncio.run(script(draw_all, monitor=lambda _cluster: {}).start())

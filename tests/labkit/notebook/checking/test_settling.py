@@ -1,0 +1,144 @@
+"""A provisional pass is "correct so far" everywhere, and is settled once the missing exercise passes."""
+
+import json
+import shutil
+
+import pytest
+
+from grading.content.course import open_lab
+from labkit import CheckFailed, hand_in, progress
+from labkit.__main__ import main
+from labkit.notebook.course.lab import load_lab
+from labkit.notebook.program import answers
+from labkit.notebook.study.progress_record import read_progress_record
+from tests.labkit.notebook.first_lab import course  # noqa: F401
+from tests.labkit.notebook.shells import shell  # noqa: F401
+from tests.testkit.course_files import ROOT
+
+pytestmark = pytest.mark.slow
+SKIPPED_CASE_FAILS = ("== TRIES_MAX:", "== TRIES_MAX or self.request.key == 'table 7':")
+"""An edit of 1.5 that only a case with a reply, which needs 1.6, can find."""
+
+
+class Notebook:
+    """A handed-out notebook in the shell's course, on which the student is working."""
+
+    def __init__(self, shell, course, monkeypatch, name):
+        self._shell = shell
+        self._lab = open_lab(name[:2], ROOT)
+        self.path = course / "labs" / self._lab.name / name
+        for other in self._lab.notebooks():
+            if not self.path.with_name(other).exists():
+                shutil.copy(self._lab.lab.folder / other, self.path.parent)
+        monkeypatch.chdir(self.path.parent)
+        monkeypatch.setenv("JPY_SESSION_NAME", str(self.path))
+        monkeypatch.setattr("labkit.notebook.program.exercise.recorder._cells", {})
+        shell.run("from labkit import check, exercise\nfrom given import *", "own")
+
+    def write(self, *exercises, edit=("", "")):
+        notebook = json.loads(self.path.read_bytes())
+        for exercise in exercises:
+            source = self._lab.exercises[exercise]
+            assert edit[0] in source.solved
+            (cell,) = (cell for cell in notebook["cells"] if cell["id"] == self._lab.ids[source])
+            cell["source"] = source.solved.replace(*edit)
+        self.path.write_text(json.dumps(notebook))
+
+    def run_answers(self):
+        for cell in json.loads(self.path.read_bytes())["cells"]:
+            if cell["id"].startswith("ex-"):
+                self._shell.run("".join(cell["source"]), cell["id"])
+
+
+@pytest.fixture
+def opened(shell, course, monkeypatch):
+    return lambda name: Notebook(shell, course, monkeypatch, name)
+
+
+@pytest.fixture
+def results(shell, monkeypatch):
+    """``results("1.5")`` runs that check, and returns the mark and the exercise of each report shown."""
+    shown = []
+    monkeypatch.setattr("IPython.display.display", lambda data, **_: shown.append(data["text/plain"]))
+
+    def results(exercise):
+        shown.clear()
+        shell.run(f'check("{exercise}")', f"check-0{exercise.replace('.', '-')}")
+        return [text.partition(":")[0].replace("Exercise ", "") for text in shown]
+
+    return results
+
+
+@pytest.fixture
+def first_lab(opened):
+    notebook = opened("01_messages_and_failures.ipynb")
+    notebook.write("1.1", "1.2", "1.3", "1.4", "1.5")
+    return notebook
+
+
+def provisional(lab="01"):
+    return read_progress_record(load_lab(lab)).provisional
+
+
+def test_each_pass_settles_those_that_waited_for_it_once(first_lab, results):
+    assert results("1.5") == ["◐ 1.5"]
+    assert results("1.1") == ["✓ 1.1"]
+    assert (provisional(), answers.find(load_lab("01"), "1.5").origin) == ({"1.5"}, answers.OWN)
+    first_lab.write("1.6")
+    assert results("1.1") == ["✓ 1.1"]  # 1.6 is written, but has not passed
+    assert results("1.6") == ["✓ 1.6", "✓ 1.5"]
+    assert results("1.6") == ["✓ 1.6"]
+    assert provisional() == set()
+
+
+def test_a_mistake_that_only_a_skipped_case_finds_is_reported(first_lab, results):
+    first_lab.write("1.5", edit=SKIPPED_CASE_FAILS)
+    assert results("1.5") == ["◐ 1.5"]
+    first_lab.write("1.6")
+    assert results("1.6") == ["✓ 1.6", "✗ 1.5"]
+    assert repr(progress()).startswith("Next: 1.5,")
+
+
+def test_in_strict_mode_only_a_failed_repeat_raises(first_lab, results, monkeypatch):
+    monkeypatch.setenv("LABKIT_STRICT", "1")
+    first_lab.write("1.5", edit=SKIPPED_CASE_FAILS)
+    first_lab.run_answers()
+    assert results("1.5") == ["◐ 1.5"]
+    first_lab.write("1.6")
+    first_lab.run_answers()
+    with pytest.raises(CheckFailed, match="✗ 1.5"):
+        results("1.6")
+
+
+def test_the_terminal_shows_and_settles_a_provisional_pass(first_lab, capsys):
+    assert main(["check", "1.5", "--budget", "small"]) == 1
+    output = capsys.readouterr().out
+    assert "◐ Exercise 1.5: correct so far" in output
+    assert "0 of 1 passed (1 correct so far)" in output
+    first_lab.write("1.6")
+    assert main(["check", "1.6", "--budget", "small"]) == 0
+    assert "✓ Exercise 1.5" in capsys.readouterr().out
+    assert provisional() == set()
+
+
+def test_hand_in_shows_a_provisional_pass(first_lab, capsys):
+    hand_in(budget="small")
+    output = capsys.readouterr().out
+    assert "  ✓ 1.3\n  ◐ 1.4: correct so far\n  ◐ 1.5: correct so far\n" in output
+    assert "pass the public checks (2 more correct so far). The grader may run further checks." in output
+
+
+def test_hand_in_does_not_call_waiting_checks_failures(opened, capsys):
+    opened("01_messages_and_failures.ipynb").write("1.4", "1.5", "1.6")
+    hand_in(budget="small")
+    assert "○ 1.R: waits for 1.3" in capsys.readouterr().out
+
+
+def test_a_later_notebook_settles_a_pass_and_completes_its_cases(opened, results):
+    election = opened("09a_election.ipynb")
+    election.write("9.1", "9.2", "9.3", "9.4")
+    assert [results(f"9.{number}")[0] for number in range(1, 5)] == ["✓ 9.1", "◐ 9.2", "✓ 9.3", "✓ 9.4"]
+    opened("09b_log.ipynb").write("9.5", "9.6", "9.7", "9.8", "9.9")
+    assert results("9.5") == ["✓ 9.5", "✓ 9.2"]
+    opened("09a_election.ipynb")
+    assert results("9.2") == ["✓ 9.2"]
