@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from labkit.nodes.plain_data.message_class import Message, restore_unchecked
+from labkit.nodes.plain_data.message_class import Message, replace_attributes
 
 
 def copied(value: Any) -> Any:
@@ -26,14 +26,30 @@ def copied(value: Any) -> Any:
     if kind is str or kind is bytes:
         return value[:1] + value[1:]
     if kind is tuple:
-        return tuple(map(copied, value))
+        return tuple(map(copied, value)) if value else value
     if issubclass(kind, Message):
-        return restore_unchecked(kind, [copied(getattr(value, name)) for name in kind.__message_fields__])
+        return _copied_message(value, kind)
     if kind is frozenset:
         return frozenset(map(copied, value))
     if kind is float:
         return value * 1.0
     return value
+
+
+def _copied_message(message: Any, cls: Any) -> Any:
+    has_custom_constructor = cls.__message_restore__ is not cls or cls.__new__ is not object.__new__
+    if has_custom_constructor:
+        return cls.__message_restore__(*(copied(getattr(message, name)) for name in cls.__message_fields__))
+
+    # This runs for every delivery, so it skips the constructor's checks, and the call for an int.
+    originals = message.__dict__
+    fields = {}
+    for name in cls.__message_fields__:
+        field = originals[name]
+        fields[name] = field + 0 if type(field) is int else copied(field)
+    copy = object.__new__(cls)
+    replace_attributes(copy, fields)
+    return copy
 
 
 def unchanged(value: Any) -> Any:

@@ -21,7 +21,7 @@ from __future__ import annotations
 import copyreg
 import inspect
 import typing
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import MISSING, Field, dataclass, fields
 from enum import Enum
@@ -184,7 +184,7 @@ def make_restore(cls: Any) -> Callable[..., Any]:
     return staticmethod(restore)
 
 
-def restore_unchecked(cls: Any, values: Iterable[Any]) -> Any:
+def restore_unchecked(cls: Any, values: tuple[Any, ...]) -> Any:
     """Like ``__message_restore__``, but faster, for the fields of a message that is known to be valid."""
     may_run_custom_code = cls.__message_restore__ is not cls or cls.__new__ is not object.__new__
     if may_run_custom_code:
