@@ -127,7 +127,7 @@ def test_the_editor_helps_and_a_check_judges_the_screen(notebook):
 
     run(draft)
     press(draft, "Escape", "d", "d")
-    expect(draft).not_to_contain_text("def on_echo")
+    expect(draft.locator(".cm-content").first).not_to_contain_text("def on_echo")
     save(notebook)
     report = run(cell_with(notebook, 'check("1.1")'))
     expect(report).to_contain_text("checks passed")

@@ -83,6 +83,10 @@ def test_each_lab_that_starts_processes_does_so_in_the_browser() -> None:
         assert chosen in starting or not starting
 
 
+NEED_A_LATER_NOTEBOOK = ("check-09-2", "check-09-9", "check-10-1")
+"""These checks are only correct so far while the lab's other notebooks are blank."""
+
+
 @pytest.mark.parametrize("name", list(map(live, NOTEBOOKS)))
 def test_a_notebook_runs_with_the_reference_solutions(browser: Browser, lab: Lab, name: str) -> None:
     """When run from top to bottom, the notebook passes every check and causes no errors."""
@@ -96,7 +100,8 @@ def test_a_notebook_runs_with_the_reference_solutions(browser: Browser, lab: Lab
     assert ran, "not all cells ran"
     said = check_outputs(notebook.cells())
     assert said or name.startswith(("00", "01b", "07c"))  # these have no check that should pass
-    assert {id: text for id, text in said.items() if not text.startswith("✓")} == {}
+    not_passed = {id: text for id, text in said.items() if not text.startswith("✓")}
+    assert all(id in NEED_A_LATER_NOTEBOOK and text[0] == "◐" for id, text in not_passed.items()), not_passed
     assert notebook.foreign_requests == []
     assert notebook.console_errors == []
     notebook.close()

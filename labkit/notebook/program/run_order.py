@@ -27,7 +27,7 @@ from labkit.loading.analysis.exercise_markers import answers_within, marked_exer
 from labkit.loading.analysis.mutations import Mutations
 from labkit.loading.analysis.needed_names import is_method
 from labkit.loading.analysis.selection import select
-from labkit.loading.analysis.statement_kinds import DEFINITIONS, IMPORTS, first_line
+from labkit.loading.analysis.statement_kinds import ASSIGNMENTS, DEFINITIONS, IMPORTS, first_line
 from labkit.loading.analysis.statements import names_defined_by, parsed, rewritten, statements_in
 from labkit.loading.cell_loading import quote_line
 from labkit.notebook.course.cell_answers import answered_in, is_stub, written_in
@@ -139,7 +139,7 @@ class RunOrder:
         for current in self._counted_statements(question):
             cell_index, top_level, _ = current
             statement = top_level.statement
-            if isinstance(statement, IMPORTS) or is_method(statement):
+            if not isinstance(statement, (*ASSIGNMENTS, *DEFINITIONS)) or is_method(statement):
                 continue
             if any(map(is_stub, answers_within(top_level))):
                 continue

@@ -34,7 +34,7 @@ threading.Thread.start = subprocess.Popen.__init__ = socket.socket.__init__ = re
 sys.path.insert(0, ".")
 from pathlib import Path
 from labkit.loading.bundle import Bundle, Section
-from labkit.notebook.checking.check import check_bundle
+from labkit.notebook.checking.runner import check_bundle
 from labkit.notebook.course.lab import load_lab
 from labkit import simulate, spacetime
 

@@ -18,6 +18,7 @@ from labkit.notebook.course.lab import load_lab
 from labkit.notebook.program import answers
 from labkit.notebook.program.check_history import awaited_by_pass, failed_check
 from labkit.notebook.study.guesses import read_guess
+from labkit.notebook.study.progress_record import read_progress_record
 from tests.project.released.folders import (
     ELECTIVE_EXERCISES,
     FILES,
@@ -36,13 +37,13 @@ from tests.testkit.updates import ROOT, cells, editing, own_cell, run_update, so
 
 
 def passed_in(folder, lab, capsys):
-    """Run ``labkit check`` on a lab's notebooks with exercises, and return the ids whose checks all pass."""
+    """Run ``labkit check`` on a lab's notebooks with exercises, and return the ids that are ✓ or ◐."""
     capsys.readouterr()
     for path in notebooks(folder, lab):
         if any(id.startswith("ex-") for id in texts(path)):
             assert labkit(["check", "--budget", "small", str(path)]) in (0, 1)
-    marks = re.findall(rf"(?m)^([✓✗○?]) \w+ ({int(lab)}\.\w+)", capsys.readouterr().out)
-    return {id for _, id in marks} - {id for mark, id in marks if mark != "✓"}
+    marks = re.findall(rf"(?m)^([✓◐✗○?]) \w+ ({int(lab)}\.\w+)", capsys.readouterr().out)
+    return {id for _, id in marks} - {id for mark, id in marks if mark not in "✓◐"}
 
 
 def own_work(folder, lab, student):
@@ -225,4 +226,5 @@ def test_provisional_passes_and_the_failed_check_are_read(updated_folder):
     assert set(answers.kept(raft)["passed"]) == {"9.1", "9.2"}
     assert awaited_by_pass(raft, "9.1") == {"9.2", "9.4"}
     assert awaited_by_pass(raft, "9.2") == {"9.3", "9.4"}
+    assert read_progress_record(raft).provisional == {"9.1", "9.2"}
     assert failed_check(load_lab("24", folder), "24.1") == "serves_requests"

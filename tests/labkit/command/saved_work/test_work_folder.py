@@ -133,10 +133,13 @@ def test_a_test_in_a_copied_folder_loads_the_students_program(built, copy, monke
     assert hasattr(load_project(), "added")
 
 
-def test_a_notebook_in_a_copied_folder_saves_its_progress_there_and_out_of_git(copy, run, monkeypatch):
+def test_a_notebook_in_a_copied_folder_saves_its_progress_there_and_out_of_git(
+    copy, run, monkeypatch, capsys
+):
     monkeypatch.chdir(folder := copy("team"))
     recorder.note("from given import *", "setup-91-1")
     assert check("91.1").passed
+    capsys.readouterr()
     assert (folder / ".labkit" / ".gitignore").read_text() == "*\n"
     assert run(folder, "progress")[1].splitlines()[2].split()[:2] == ["team", "●○"]
 
@@ -268,9 +271,7 @@ def test_an_edit_of_the_given_code_is_named_but_reformatting_is_not(copy, home, 
     for text, is_named in (texts | {customized: name == "team"}).items():
         given.write_text(text)
         output = run(given.parent, "hand-in")[1]
-        assert ("! Your edit of given.py was ignored" in output, "the 1 warning" in output) == (
-            is_named,
-        ) * 2
+        assert ("! Your edit of given.py was ignored" in output, "the 1 warning" in output) == (is_named,) * 2
 
 
 def test_a_refused_hand_in_names_the_earlier_file(copy, run):

@@ -67,6 +67,10 @@ def shared_course(course, monkeypatch):
         yield place / "course"
 
 
+PASSED = "✓ Exercise 1.1: all 2 checks passed\n"
+"""The output of ``pass_first``."""
+
+
 def pass_first(notebook, id="ex-01-1"):
     notebook(id, solutions()["1.1"])
     assert check("1.1").passed
@@ -98,7 +102,7 @@ def test_answers_are_saved_without_file_locking_support(notebook, monkeypatch, c
     monkeypatch.setattr(progress_file.fcntl, "flock", refuse)
     pass_first(notebook)
     assert "1.1" in kept(load_lab("01"))["answers"]
-    assert capsys.readouterr().out == ""
+    assert capsys.readouterr().out == PASSED
 
 
 @pytest.mark.slow
@@ -112,7 +116,7 @@ def test_a_full_disk_is_reported_once_and_leaves_no_temporary_file(notebook, cou
     pass_first(notebook)
     folder = course / ".labkit" / "answers"
     said = f"Your answers cannot be saved in {folder} (No space left on device).\n"
-    assert capsys.readouterr().out == said
+    assert capsys.readouterr().out == said + PASSED
     assert [path.name for path in folder.iterdir()] == ["lock"]
 
 
@@ -122,7 +126,7 @@ def test_a_read_only_course_saves_answers_in_the_home_directory(notebook, shared
         pass_first(notebook)
         assert find(load_lab("01"), "1.1")[0] == OWN
         assert "●○○" in repr(progress())
-    assert capsys.readouterr().out == ""
+    assert capsys.readouterr().out == PASSED
     assert len(list((shared_course.parent / "home").rglob("01.json"))) == 1
     assert not (shared_course / ".labkit").exists()
 
