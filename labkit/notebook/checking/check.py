@@ -77,11 +77,12 @@ def check(
     same verdict.
     """
     report, *settled = check_quietly(exercise, budget=budget, should=should, on=on, address=address)
+    failed = [earlier for earlier in settled if earlier.has_failed]
+    if failed and is_strict():  # nbval takes a cell's first line as its error
+        _fail(failed[0])
     report = report.shown()
     for earlier in settled:
         earlier.shown()
-        if earlier.has_failed and is_strict():
-            raise CheckFailed(earlier.summary)
     return report
 
 
