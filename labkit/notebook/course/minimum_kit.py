@@ -26,13 +26,13 @@ from labkit.notebook.course.folder import HANDOUT, has_record, lab_folders
 from labkit.notebook.course.lab_files import CHECKS, files_of
 from labkit.notebook.course.location import installed_course
 
-INTERFACE_VERSION = "2027.01.04.2300"
+INTERFACE_VERSION = "2027.01.05.0400"
 """The version of the interface that this kit offers to labs. docs/releasing.md says when to raise it.
 
 The package's version cannot replace it. That version is stale in a clone after ``git pull``, and too high in
 a fork with later commits or in a copy without Git history.
 """
-OLDEST_INTERFACE = "2027.01.04.2300"
+OLDEST_INTERFACE = "2027.01.05.0400"
 """The first interface version. Earlier labs import names that the kit no longer has."""
 DECLARATION = Path("labs", ".minimum_kit.toml")
 VERSION = re.compile(r"[0-9]{4}\.[0-9]{2}\.[0-9]{2}\.[0-9]{4}")
