@@ -73,11 +73,11 @@ def _retried(
 ) -> Attempt:
     """Try the other versions of a program whose first `attempt` has not passed."""
     warnings = program.possible_causes(question)
-    if program.order.later_changes(question):
+    if later_change := program.later_change_warning(question):
         with_later_changes = run(program.whole_program())
         if with_later_changes.points > attempt.points:
             attempt = with_later_changes
-            warnings = [program.order.later_change_warning(question)]
+            warnings = [later_change]
 
     project_hangs = program.code is not None and attempt.report.never_returned  # do not wait a second time
     if attempt.report.is_correct or project_hangs:

@@ -51,7 +51,7 @@ def keep_answers(lab: Lab, bundle: Bundle, exercise: str) -> None:
     for section in bundle.sections:
         if answered_in(section.source):
             answer_cells |= dict.fromkeys(sorted(written_in(Cell("", section.source))), section.source)
-        elif section.name != "setup":
+        elif not section.name.startswith("setup"):
             helper_cells.append(section.source)
 
     covered = set(takewhile(exercise.__ne__, places_of(lab))) if is_part(exercise) else {exercise}
@@ -79,6 +79,13 @@ def find(lab: Lab, exercise: str) -> FoundAnswer:
     if reference := course_answer(lab, exercise):
         return FoundAnswer(COURSE, [Cell(cell_id, reference)])
     return FoundAnswer(NOBODY, [])
+
+
+def is_supplied(lab: Lab, exercise: str) -> bool:
+    """Whether ``find`` returns the instructor's or the reference solution, which a part may have stored."""
+    cells = find(lab, exercise).cells
+    solutions = lab.released_answers().get(exercise), course_answer(lab, exercise)
+    return bool(cells) and cells[-1].source in solutions
 
 
 def program(lab: Lab) -> Bundle:

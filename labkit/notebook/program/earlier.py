@@ -23,6 +23,8 @@ def use_answers(*exercises: str) -> None:
 
     Your own answer is used if it has passed its check. Otherwise this falls back on the solution that
     your instructor released, and then on the reference solution if that is installed.
+
+    Checks read your answers and helpers from the saved earlier notebooks, as the grader does.
     """
     by_origin: dict[str, list[str]] = {}
     for exercise in exercises:

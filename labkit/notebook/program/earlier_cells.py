@@ -1,33 +1,35 @@
 """Complete a notebook's cells with the code that it uses from the lab's other notebooks, without running it.
 
-Notebook 09b calls ``use_answers("9.1")`` for an exercise of notebook 09a. ``with_earlier`` inserts the stored
-answer after that call. If none was stored, it is taken from the cells of 09a.
+Notebook 09b calls ``use_answers("9.1")`` for an exercise of notebook 09a. The grader gets only the saved
+notebooks, so the student's answer and all helpers are taken from the saved 09a, even if they were edited
+after they passed. ``answers.find`` supplies an answer that 09a lacks, or a solution if none has passed.
 
-An answer is stored with its helpers, but the grader gets only the notebooks. Suppose that the student deletes
-the helper ``majority`` from 09a, and calls it in 09b. The stored copy is then left out, so that the check
-fails as it does in the grader.
+A stored answer comes with its helpers. Suppose that the student deletes the helper ``majority`` from 09a, and
+calls it in 09b. The stored copy is then left out, so that the check fails as it does in the grader.
 """
 
 from __future__ import annotations
 
 import ast
-from collections.abc import Container, Iterable, Iterator, Sequence
+from collections.abc import Collection, Container, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import cached_property
 from pathlib import Path
 
+from labkit.loading.analysis.exercise_markers import answers_within, marked_exercise
 from labkit.loading.analysis.selection import select
 from labkit.loading.analysis.statements import names_defined_by, parsed, rewritten, statements_in
 from labkit.loading.analysis.syntax import find_nodes
 from labkit.notebook.course.cell_answers import answered_in, written_in
-from labkit.notebook.course.cell_kinds import Cell, lab_in
+from labkit.notebook.course.cell_kinds import Cell, kind_of, lab_in
 from labkit.notebook.course.cells import is_in_program
 from labkit.notebook.course.lab import lab_of
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.lab_files import notebooks_of
 from labkit.notebook.course.notebook_file import read_notebook
 from labkit.notebook.program import answers
+from labkit.notebook.program.run_order import RunOrder
 
 
 def notebooks_in(lab: Lab, *folders: Path) -> Iterator[list[Cell]]:
@@ -43,34 +45,61 @@ def notebooks_in(lab: Lab, *folders: Path) -> Iterator[list[Cell]]:
 class OtherNotebooks:
     """The code in a lab's `notebooks` before and after the one with these `cells`, read on demand."""
 
-    def __init__(self, lab: Lab, cells: Sequence[Cell], notebooks: Iterable[Sequence[Cell]]) -> None:
+    def __init__(
+        self, lab: Lab, cells: Sequence[Cell], notebooks: Iterable[Sequence[Cell]], given: Collection[str]
+    ) -> None:
         self._lab = lab
         self._cells = cells
         self._notebooks = notebooks
+        self._given_names = given
+        self.used = _used_by(cells)
+        """The exercises that the notebook passes to ``use_answers``."""
 
-    def with_earlier_answers(self, cells: Sequence[Cell]) -> Sequence[Cell]:
-        """Add to a version of the notebook's cells the answers and helpers that ``use_answers`` loads."""
-        if not _used_by(cells):
+    @cached_property
+    def earlier(self) -> list[RunOrder]:
+        """The earlier notebooks that the student has started, and whose exercises this notebook uses."""
+        notebooks = self._programs(later=False) if self.used else []
+        return [
+            RunOrder(cells, self._given_names)
+            for cells in notebooks
+            if _written_in(cells) and self.used & _exercises_in(cells)
+        ]
+
+    def with_earlier_answers(self, cells: Sequence[Cell], *, whole: bool = False) -> Sequence[Cell]:
+        """Add to a version of the notebook's cells the answers and helpers that ``use_answers`` loads.
+
+        Unless `whole`, the changes below each earlier notebook's last check are left out.
+        """
+        calling = [index for index, cell in enumerate(cells) if _used_by([cell])]
+        if not calling:
             return cells
-        own = [cell.source for cell in cells if is_in_program(cell)]
-        earlier = [cell for other in self._programs(later=False) for cell in other]
-        defined = names_defined_by(statements_in([*own, *(cell.source for cell in earlier)]))
-        deleted = select(tuple(own)).needed - defined
+        saved = [
+            cell
+            for order in self.earlier
+            for cell in (order.cells if whole else order.as_checked(order.last_question()))
+            if is_in_program(cell)
+        ]
+        own = {name for name in self.used & _written_in(saved) if not answers.is_supplied(self._lab, name)}
+        others = [name for index in calling for name in used_answers(cells[index].source) if name not in own]
+        found = [cell for name in others for cell in answers.find(lab_of(name, self._lab.root), name).cells]
 
-        completed = []
-        for cell in with_earlier(cells, self._lab.root):
-            is_stored_helper = cell not in cells and not answered_in(cell.source)
-            completed.append(_without_definitions(cell, deleted) if is_stored_helper else cell)
-        # An answer is stored when its check passes in a notebook, which may be on a partner's machine.
-        missing = _used_by(cells) - _written_in(completed)
-        return [*earlier, *completed] if missing & _written_in(earlier) else completed
+        sources = [cell.source for cell in cells if is_in_program(cell)]
+        earlier = (cell for other in self._programs(later=False) for cell in other)
+        everywhere = [*sources, *(cell.source for cell in earlier if is_in_program(cell))]
+        deleted = select(tuple(sources)).needed - names_defined_by(statements_in(everywhere))
+        loaded = [
+            *(cell for cell in saved if kind_of(cell.id) == "setup"),  # its ``import *`` must replace nothing
+            *(_without_definitions(cell, deleted) for cell in found if not answered_in(cell.source)),
+            *_with_answers(saved, own, [cell for cell in found if answered_in(cell.source)]),
+        ]
+        return [*cells[: calling[0] + 1], *loaded, *cells[calling[0] + 1 :]]
 
     def later(self, exercises: Container[str]) -> list[Cell]:
         """Return the code of the later notebooks, up to the last that has an answer to one of `exercises`."""
         notebooks = self._programs(later=True)
         while notebooks and not any(exercise in exercises for exercise in _written_in(notebooks[-1])):
             notebooks.pop()
-        return [cell for cells in notebooks for cell in cells]
+        return [cell for cells in notebooks for cell in cells if is_in_program(cell)]
 
     def _programs(self, *, later: bool) -> list[list[Cell]]:
         own = _exercise_numbers(self._cells)
@@ -82,8 +111,8 @@ class OtherNotebooks:
 
     @cached_property
     def _by_first_exercise(self) -> dict[int, list[Cell]]:
-        """The program cells of each notebook. Among copies, the one with the most answers counts."""
-        programs = [list(filter(is_in_program, cells)) for cells in self._notebooks]
+        """The cells of each notebook. Among copies, the one with the most answers counts."""
+        programs = [list(cells) for cells in self._notebooks]
         chosen: dict[int, list[Cell]] = {}
         for cells in sorted(programs, key=lambda cells: -len(_written_in(cells))):
             if numbers := _exercise_numbers(cells):
@@ -93,8 +122,11 @@ class OtherNotebooks:
 
 def _exercise_numbers(cells: Sequence[Cell]) -> set[int]:
     """Return 5 for "9.5", and so on, for the exercises that a notebook has and does not load from another."""
-    exercises = {exercise for cell in filter(is_in_program, cells) for exercise in answered_in(cell.source)}
-    return {int(exercise.partition(".")[2]) for exercise in exercises - _used_by(cells)}
+    return {int(exercise.partition(".")[2]) for exercise in _exercises_in(cells) - _used_by(cells)}
+
+
+def _exercises_in(cells: Iterable[Cell]) -> set[str]:
+    return {exercise for cell in filter(is_in_program, cells) for exercise in answered_in(cell.source)}
 
 
 def _written_in(cells: Iterable[Cell]) -> set[str]:
@@ -112,15 +144,18 @@ def _without_definitions(cell: Cell, names: frozenset[str]) -> Cell:
     return replace(cell, source=rewritten(cell.source, dict.fromkeys(definitions, "pass")))
 
 
-def with_earlier(cells: Iterable[Cell], root: Path | None = None) -> list[Cell]:
-    """Return a saved notebook's cells, with the answers inserted after each ``use_answers`` call."""
-    expanded = []
-    for cell in cells:
-        expanded.append(cell)
-        if cell.cell_type == "code" and "use_answers(" in cell.source:
-            for exercise in used_answers(cell.source):
-                expanded += answers.find(lab_of(exercise, root), exercise).cells
-    return expanded
+def _with_answers(saved: Sequence[Cell], own: set[str], others: Sequence[Cell]) -> Iterator[Cell]:
+    """Yield the `saved` cells with only the answers to `own`. Each of `others` takes its exercise's place."""
+    waiting = {cell.id: cell for cell in others}
+    for cell in saved:
+        if written_in(cell) or (kind_of(cell.id) != "setup" and not answered_in(cell.source)):
+            found = (answer for item in parsed(cell.source).statements for answer in answers_within(item))
+            dropped = [answer for answer in found if marked_exercise(answer) not in own]
+            id = f"before {cell.id}" if dropped and not written_in(cell) & own else cell.id
+            yield Cell(id, rewritten(cell.source, dict.fromkeys(dropped, "pass")))
+        if cell.id in waiting:
+            yield waiting.pop(cell.id)
+    yield from waiting.values()
 
 
 def used_answers(source: str) -> list[str]:

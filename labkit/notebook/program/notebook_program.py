@@ -17,7 +17,7 @@ from labkit.loading.bundle import Bundle
 from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.cells import program_cells
 from labkit.notebook.course.lab_contents import Lab
-from labkit.notebook.program import answers, progress_file
+from labkit.notebook.program import answers, check_history, progress_file
 from labkit.notebook.program.cell_recorder import recorder
 from labkit.notebook.program.drafts import lost_definitions, replaced_code, without_leftover_stubs
 from labkit.notebook.program.earlier_cells import OtherNotebooks
@@ -51,11 +51,11 @@ class NotebookProgram:
         self.cells = cells
         self.code = code
         self.is_execution_order = is_execution_order
-        self._others = OtherNotebooks(lab, cells, notebooks)
         self._given = Bundle(lab.given_source, (), answers.bases(lab.given_source, lab.root))
         """The given code, with the programs of the earlier labs that it builds on."""
 
         given_names = _names_in(self._given)
+        self._others = OtherNotebooks(lab, cells, notebooks, given_names)
         project = project_of(lab)
         self.order = RunOrder(
             code.ordered(given_names) if code else cells,
@@ -70,7 +70,13 @@ class NotebookProgram:
 
     def whole_program(self) -> Bundle:
         """Return the program with the changes that cells below the checks make."""
-        return self._bundle(self.order.cells)
+        return self._bundle(self.order.cells, whole=True)
+
+    def later_change_warning(self, question: str) -> str:
+        """Describe the first change that only ``whole_program`` has, or return "" if there is none."""
+        earlier = () if self.is_execution_order else self._others.earlier
+        checks = [(self.order, question), *((order, order.last_question()) for order in earlier)]
+        return next((order.later_change_warning(id) for order, id in checks if order.later_changes(id)), "")
 
     def with_later_notebooks(self, question: str, exercises: Container[str]) -> Bundle | None:
         """Extend ``program_for`` to the later notebooks that answer `exercises`. Return None if none does."""
@@ -97,9 +103,21 @@ class NotebookProgram:
             warnings += lost_definitions(
                 sources, self._former_sources(), {*_names_in(self._given), *vars(builtins)}
             )
+            warnings += self._edited_earlier_answers(question)
         if self.code:
             warnings += self.code.omissions
         return warnings
+
+    def _edited_earlier_answers(self, question: str) -> list[str]:
+        """Warn of each answer from an earlier notebook whose saved code is not the code that passed."""
+        bundle = self.program_for(question)
+        stored = progress_file.kept(self.lab)["answers"]
+        return [
+            f"exercise {id}, or a helper of it, differs in your saved notebook from the code that passed. "
+            "Run its check again, and save that notebook."
+            for id in sorted(self._others.used & stored.keys())
+            if check_history.standing(self.lab, bundle, id) is not check_history.Standing.PASSED
+        ]
 
     def _former_sources(self) -> list[str]:
         """Return the code that was saved with passing answers, and the program that this kernel has run."""
@@ -107,9 +125,9 @@ class NotebookProgram:
         sources = [source for answer in stored for source in (*answer.get("own", ()), answer["source"])]
         return [*dict.fromkeys(sources), *(section.source for section in recorder.sections())]
 
-    def _bundle(self, cells: Sequence[Cell], later: Sequence[Cell] = ()) -> Bundle:
+    def _bundle(self, cells: Sequence[Cell], later: Sequence[Cell] = (), *, whole: bool = False) -> Bundle:
         if not self.is_execution_order:
-            cells = self._others.with_earlier_answers(cells)
+            cells = self._others.with_earlier_answers(cells, whole=whole)
         sections = program_cells(without_leftover_stubs([*cells, *later]))
         modules = self.code.modules if self.code else ()
         return Bundle(self._given.given, tuple(sections), self._given.bases, modules)

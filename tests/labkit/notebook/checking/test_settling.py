@@ -1,58 +1,19 @@
 """A provisional pass is "correct so far" everywhere, and is settled once the missing exercise passes."""
 
-import json
-import shutil
-
 import pytest
 
-from grading.content.course import open_lab
 from labkit import CheckFailed, hand_in, progress
 from labkit.__main__ import main
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.program import answers
 from labkit.notebook.study.progress_record import read_progress_record
 from tests.labkit.notebook.first_lab import course  # noqa: F401
+from tests.labkit.notebook.open_notebooks import opened  # noqa: F401
 from tests.labkit.notebook.shells import shell  # noqa: F401
-from tests.testkit.course_files import ROOT
 
 pytestmark = pytest.mark.slow
 SKIPPED_CASE_FAILS = ("== TRIES_MAX:", "== TRIES_MAX or self.request.key == 'table 7':")
 """An edit of 1.5 that only a case with a reply, which needs 1.6, can find."""
-
-
-class Notebook:
-    """A handed-out notebook in the shell's course, on which the student is working."""
-
-    def __init__(self, shell, course, monkeypatch, name):
-        self._shell = shell
-        self._lab = open_lab(name[:2], ROOT)
-        self.path = course / "labs" / self._lab.name / name
-        for other in self._lab.notebooks():
-            if not self.path.with_name(other).exists():
-                shutil.copy(self._lab.lab.folder / other, self.path.parent)
-        monkeypatch.chdir(self.path.parent)
-        monkeypatch.setenv("JPY_SESSION_NAME", str(self.path))
-        monkeypatch.setattr("labkit.notebook.program.exercise.recorder._cells", {})
-        shell.run("from labkit import check, exercise\nfrom given import *", "own")
-
-    def write(self, *exercises, edit=("", "")):
-        notebook = json.loads(self.path.read_bytes())
-        for exercise in exercises:
-            source = self._lab.exercises[exercise]
-            assert edit[0] in source.solved
-            (cell,) = (cell for cell in notebook["cells"] if cell["id"] == self._lab.ids[source])
-            cell["source"] = source.solved.replace(*edit)
-        self.path.write_text(json.dumps(notebook))
-
-    def run_answers(self):
-        for cell in json.loads(self.path.read_bytes())["cells"]:
-            if cell["id"].startswith("ex-"):
-                self._shell.run("".join(cell["source"]), cell["id"])
-
-
-@pytest.fixture
-def opened(shell, course, monkeypatch):
-    return lambda name: Notebook(shell, course, monkeypatch, name)
 
 
 @pytest.fixture

@@ -12,10 +12,11 @@ from labkit.loading.bundle import Bundle
 from labkit.nodes.program import LocalProgram, Unwritten
 from labkit.notebook.checking.check import check
 from labkit.notebook.course.cell_kinds import Cell
+from labkit.notebook.course.lab import load_lab
 from labkit.notebook.program import answers
 from labkit.notebook.program.cell_recorder import recorder
 from labkit.notebook.program.earlier import earlier_lab, use_answers
-from labkit.notebook.program.earlier_cells import with_earlier
+from labkit.notebook.program.earlier_cells import OtherNotebooks
 from tests.labkit.notebook.first_lab import SETUP, course, notebook, solutions, wrong  # noqa: F401
 
 
@@ -48,7 +49,8 @@ def test_a_failing_answer_is_not_saved(notebook, capsys):
 @pytest.mark.slow
 def test_a_saved_notebook_includes_the_answers_named_in_its_setup_cell(notebook):
     setup = Cell("setup-01-1", SETUP + 'use_answers("1.1", "1.2")')
-    named = [cell.id for cell in with_earlier([setup, Cell("ex-01-3", "x = 1")])]
+    cells = [setup, Cell("ex-01-3", "x = 1")]
+    named = [cell.id for cell in OtherNotebooks(load_lab("01"), cells, (), ()).with_earlier_answers(cells)]
     assert named == ["setup-01-1", "ex-01-1", "ex-01-2", "ex-01-3"]
 
 
