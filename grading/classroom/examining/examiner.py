@@ -155,7 +155,8 @@ class Examiner:
         if not _all_pass(self._runner.run(judge, lab, failed, program)):
             return None
         retried = self._runner.run(judge, lab, checks, program)
-        has_skipped_cases = any(verdict.skipped_for & own for verdict in retried)
+        # "" stands for a NotImplementedError that names no exercise, as in an unfinished branch.
+        has_skipped_cases = any(verdict.skipped_for & {*own, ""} for verdict in retried)
         return retried if _all_pass(retried) and not has_skipped_cases else None
 
     @cached_property

@@ -69,12 +69,19 @@ def test_an_answer_may_rely_on_one_that_needed_a_retry_itself(tmp_path):
     assert [points(record)[id] for id in ("1.4", "1.5", "1.6", "1.R")] == [4, 4, 6, 4]
 
 
+UNFINISHED = "(self.request.number, self.request.key) == (2, 'table 6') and unfinished()"
 WRONG = {
     "the attribute is used wrongly": COUNTING_DOWN | {"1.5": edited("1.5", *USE_LEFT, ("give_up", "fail"))},
     "no answer sets the attribute": COUNTING_DOWN | {"1.4": edited("1.4")},
     "another wrong answer masks the mistake": {
         "1.4": edited("1.4", ("self.tries = 1", "self.tries = 0")),
         "1.5": edited("1.5", ("== TRIES_MAX", "== TRIES_MAX - 1")),
+    },
+    "an unfinished branch of another answer skips the failing case": {
+        "1.4": edited("1.4"),
+        "1.5": edited("1.5", ("== TRIES_MAX:", "== TRIES_MAX or self.request.key == 'table 7':")),
+        "1.6": edited("1.6", ('self.cancel_timer("retry")', f'{UNFINISHED}; self.cancel_timer("retry")'))
+        + "\ndef unfinished():\n    raise NotImplementedError\n",
     },
     "the answers are independent": {"1.4": edited("1.4"), "1.5": edited("1.5", NO_TIMER)},
 }
