@@ -30,7 +30,9 @@ def copied(value: Any) -> Any:
     if issubclass(kind, Message):
         return _copied_message(value, kind)
     if kind is frozenset:
-        return frozenset(map(copied, value))
+        copy = frozenset(map(copied, value))
+        # Rebuilding a set can change its order of iteration, which would change a seeded run.
+        return copy if list(copy) == list(value) else value
     if kind is float:
         return value * 1.0
     return value

@@ -11,6 +11,7 @@ from grading.content.course import open_lab
 from grading.untrusted.judge import judging
 from labkit import Client, message
 from labkit.nodes.history import Operation
+from labkit.nodes.plain_data.copying import copied
 from labkit.nodes.program import HostedProgram, LocalProgram
 from labkit.notebook.course.cell_kinds import Cell
 
@@ -110,3 +111,8 @@ def test_comparing_strings_with_is_fails_here_and_in_the_grader(host, operator):
     with judging(lab, host) as judge:
         verdicts = judge.verdicts(program, names, lambda _: "public", "small")
     assert all(verdict.passed for verdict in verdicts) == (operator == "==")
+
+
+@pytest.mark.parametrize("members", [frozenset([7, 15]), frozenset(range(40)) - frozenset(range(3, 33))])
+def test_a_copied_set_keeps_its_order_of_iteration(members):
+    assert list(copied(members)) == list(members)
