@@ -30,7 +30,7 @@ _MESSAGES = {
     "Use self.random, or a timer range.",
 }
 _OUTPUT_CALLS = frozenset(
-    {"print", "pprint", "write", "warn", "debug", "info", "warning", "error", "critical"}
+    {"print", "pprint", "log", "warn", "debug", "info", "warning", "error", "exception", "critical"}
 )
 
 observed: dict[str, str] = {}
@@ -64,20 +64,24 @@ def note(call: str, kind: str) -> None:
 
 @lru_cache(maxsize=64)
 def _output_lines(code: CodeType) -> frozenset[int]:
-    """Return the numbers of the lines of a function's statements that print or log."""
+    """Return the numbers of the lines of a function's calls that print or log."""
     tree, first_line = syntax_tree(code)
     offset = first_line - 1
     lines: set[int] = set()
     for node in ast.walk(tree):
-        if isinstance(node, ast.Expr) and _is_output_call(node.value):
-            call = node.value
+        if call := _output_call(node):
             last_line = call.end_lineno or call.lineno
             lines.update(range(offset + call.lineno, offset + last_line + 1))
     return frozenset(lines)
 
 
-def _is_output_call(expression: ast.expr) -> bool:
-    if not isinstance(expression, ast.Call):
-        return False
-    _, _, function_name = ast.unparse(expression.func).rpartition(".")
-    return function_name in _OUTPUT_CALLS
+def _output_call(node: ast.AST) -> ast.Call | None:
+    """Return the call that prints or logs. ``x = math.log(t)`` and ``self.write(key, t)`` do neither."""
+    match node:
+        case ast.Call(ast.Name("print")):
+            return node
+        case ast.Expr(ast.Call(function) as call):
+            name = ast.unparse(function)
+            if name.rpartition(".")[2] in _OUTPUT_CALLS or name.endswith(("stdout.write", "stderr.write")):
+                return call
+    return None

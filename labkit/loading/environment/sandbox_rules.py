@@ -9,17 +9,19 @@ catches mistakes, and is not a security boundary.
 
 from __future__ import annotations
 
+import importlib
 import os
 import sys
 import threading
 from collections.abc import Callable, Sequence
-from functools import cache, wraps
+from functools import cache, partial, wraps
 from pathlib import Path
-from types import FrameType
+from types import FrameType, ModuleType
 from typing import Any
 
 from labkit.interpreter.namespaces import is_learners
 from labkit.loading.analysis.syntax import package_of
+from labkit.loading.environment.modules import copy_module
 from labkit.nodes.tracebacks import is_given
 
 PACKAGES = {
@@ -83,19 +85,37 @@ def restricted_import(other_import: Callable[..., Any]) -> Callable[..., Any]:
     def import_(
         name: str, globals: Any = None, locals: Any = None, fromlist: Sequence[str] = (), level: int = 0
     ) -> Any:
-        package = package_of(name)
         is_import_from_c = fromlist == []  # a library's compiled code uses its caller's ``__import__``
-        if not (package in _IMPORTABLE or is_given(package) or level or is_import_from_c):
-            raise ModuleNotFoundError(
-                f"this code imports {package}, {REFUSAL}. "
-                "Use the standard library, or copy the code that you need into your program.",
-                name=package,
-            )
-        if package in _SYSTEM_MODULES:
-            _start_auditing()
-        return other_import(name, globals, locals, fromlist, level)
+        if not (is_given(package_of(name)) or level or is_import_from_c):
+            _require_importable(package_of(name))
+        module = other_import(name, globals, locals, fromlist, level)
+        return _restricted_importlib() if module is importlib else module
 
     return import_
+
+
+def _require_importable(package: str) -> None:
+    """Raise ModuleNotFoundError if a grader may lack the package. Start auditing if it needs that."""
+    if package not in _IMPORTABLE:
+        raise ModuleNotFoundError(
+            f"this code imports {package}, {REFUSAL}. "
+            "Use the standard library, or copy the code that you need into your program.",
+            name=package,
+        )
+    if package in _SYSTEM_MODULES:
+        _start_auditing()
+
+
+@cache
+def _restricted_importlib() -> ModuleType:
+    """Return a copy of ``importlib``, whose ``import_module`` would bypass the program's ``__import__``."""
+
+    def import_module(name: str, package: str | None = None) -> ModuleType:
+        _require_importable(package_of(name) or package_of(package or ""))
+        return importlib.import_module(name, package)
+
+    # ``__getattr__`` finds the submodules that are imported later.
+    return copy_module(importlib, import_module=import_module, __getattr__=partial(getattr, importlib))
 
 
 @wraps(open)

@@ -41,6 +41,13 @@ ALLOWED = {
     "an optional package": case("tool", "try:\n import mine as tool\nexcept ImportError:\n tool = None"),
     "a lock": case("with threading.Lock(): pass", "import threading"),
     "a late import": case("import os, difflib"),
+    "an import by name": case("importlib.import_module('.path', 'os'), importlib.simple.SimpleReader",
+        "import importlib\nimport importlib.simple"),
+    "the clock outside a handler": case("STARTED", "import time\nSTARTED = time.time()"),
+    "the clock in a log": case("logging.log(10, time.time()); logging.exception(time.time())",
+        "import logging, time"),
+    "the clock in a conditional print": case("request and print(time.time())", "import time"),
+    "the clock in a print helper": case("say(1)", "import time\nsay = lambda x: print(time.time(), x)"),
     "the user's name": case("USER", "import getpass\nUSER = getpass.getuser()"),
     "dispatch on a quoted type": case("assert f(1)", "import functools\nfrom numbers import Integral\n"
         "@functools.singledispatch\ndef f(x): pass\n@f.register\ndef _(x: 'Integral'): return True"),
@@ -59,6 +66,8 @@ FORBIDDEN = [
     ("limit.txt", case("numpy.loadtxt('limit.txt')", "import numpy")),
     ("imports mine", case("mine.LIMIT", "import mine")),
     ("imports mine", case("from mine import LIMIT")),
+    ("imports mine", case("importlib.import_module('mine')", "import importlib.util")),
+    ("imports mine", case("import_module('mine')", "from importlib import import_module")),
     ("imports checks", case("import checks")),
     ("starts a process", case("subprocess.run(['true'])", "import subprocess")),
     ("writes a file", case("Path('debug.txt').write_text('')", "from pathlib import Path")),
@@ -101,6 +110,11 @@ def test_a_forbidden_operation_fails_at_its_line(lab: CourseLab, refusal: str, s
     assert report.has_failed
     assert re.search(rf"(?s){refusal}, {REFUSAL}.*program\.py, line (4|5|11|12),", report.first.what)
     assert {path.name for path in Path().iterdir()} <= {"limit.txt", "mine.py", "__pycache__"}
+
+
+def test_a_method_called_write_may_not_take_the_wall_clock(lab: CourseLab) -> None:
+    source = case("self.write(time.time())", "import time", "def write(self, stamp): self.stamp = stamp")
+    assert "reads the wall clock" in checked(lab, source).first.what
 
 
 @pytest.mark.parametrize("package", ["hypothesis", "jupyterlab", "ray"])
