@@ -226,7 +226,7 @@ assert "n1 and n2 both claim to be the leader" in output and "1 step" in output 
 # ## 6. How the labs work
 # 1. **Predict** the result of an experiment, then run it. Predictions are never graded.
 # 2. **Write** the function that an exercise asks for. Its docstring lists the requirements.
-# 3. **Check** your answer. ○ means not written yet, ✓ means passed, and ✗ comes with an explanation of what went wrong.
+# 3. **Check** your answer. ○ means not written yet, ✓ means passed, and ✗ comes with an explanation of what went wrong. ◐ means correct so far: some cases need a later exercise, and run automatically once that one passes.
 # 4. Ask for a **hint** if you are stuck. Each exercise has three, which you open one at a time, and the last one is close to the solution. Your instructor may withhold some or all of them.
 #
 # `progress()` shows how many checks you have passed in each lab, and where to continue. Run it again whenever you want an update.

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
 from grading.authoring.edits import apply_edits
@@ -9,6 +11,8 @@ from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.loading.sections import Section
 from labkit.nodes.program import LocalProgram
+from labkit.notebook.course.notebook_file import read_notebook
+from labkit.notebook.display.outline import MARKS, PROVISIONAL_MARK
 from tests.labs.loaded_labs import lab_of
 
 pytestmark = pytest.mark.slow
@@ -46,3 +50,10 @@ def test_an_unknown_outcome_is_not_called_info() -> None:
     found = failures("7.6", "isinstance(self.request, Look)", "self.request == Look")
     assert found
     assert all("ended as 'unknown', expected 'failed'" in verdict.what for verdict in found.values())
+
+
+@pytest.mark.lab("00")
+def test_the_first_lab_explains_the_marks_of_correct_and_wrong_answers() -> None:
+    cells = read_notebook(Path(__file__).parents[2] / "labs/00_start_here/00_start_here.ipynb")
+    (text,) = (cell.source for cell in cells if "How the labs work" in cell.source)
+    assert {MARKS["unwritten"], MARKS["passed"], MARKS["failed"], PROVISIONAL_MARK} <= set(text)
