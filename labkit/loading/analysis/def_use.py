@@ -21,6 +21,7 @@ import ast
 import dis
 import inspect
 import types
+import warnings
 from collections.abc import Iterator
 from typing import NamedTuple
 
@@ -51,7 +52,7 @@ def analyse(statement: ast.stmt) -> TopLevelStatement | None:
     module = ast.Module([statement], type_ignores=[])
     flags = 0 if is_always_loaded(statement) else ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
     try:
-        code = compile(module, "a cell", "exec", flags, dont_inherit=True)
+        code = _compile_quietly(module, flags)
     except SyntaxError:  # a stray ``return``, for example, must not prevent the cell from loading
         if isinstance(statement, LOADED_BY_DEFAULT):
             raise
@@ -65,9 +66,15 @@ def analyse(statement: ast.stmt) -> TopLevelStatement | None:
     # The loader runs ``x: T = 1`` even if T is undefined, so recompile it without evaluating T.
     if isinstance(statement, ast.AnnAssign):
         flags |= __future__.annotations.compiler_flag
-        code = compile(module, "a cell", "exec", flags, dont_inherit=True)
+        code = _compile_quietly(module, flags)
     read_immediately = frozenset(global_names(code, include_functions=False))
     return TopLevelStatement(statement, frozenset(defined), read - ignored, read_immediately - ignored)
+
+
+def _compile_quietly(module: ast.Module, flags: int) -> types.CodeType:
+    with warnings.catch_warnings(action="ignore"):  # the loader gives the same warning, with the cell's name
+        code: types.CodeType = compile(module, "a cell", "exec", flags, dont_inherit=True)
+    return code
 
 
 def global_names(code: types.CodeType, *, include_functions: bool = True) -> Iterator[str]:

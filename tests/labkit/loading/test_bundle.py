@@ -90,6 +90,12 @@ def test_a_cell_that_raises_is_reported_and_loading_continues():
     ]
 
 
+def test_a_syntax_warning_is_given_once_with_the_name_of_its_cell():
+    with pytest.warns(SyntaxWarning) as caught:
+        load("def is_get(f):\n    return f is 'get'", ANSWER)
+    assert [warning.filename for warning in caught] == ["cell 1"]
+
+
 def test_a_cell_that_is_not_python_is_reported_with_its_line():
     loaded = load("x = 1\ndef broken(:\n    pass", ANSWER)
     assert answer_of(loaded) == 2
