@@ -17,7 +17,7 @@ from labkit.interpreter.namespaces import file_of, namespaces_of
 from labkit.loading.analysis.selection import Choice, select
 from labkit.loading.analysis.statements import parsed
 from labkit.loading.analysis.unrunnable_assignments import without_unrunnable_assignments
-from labkit.loading.cell_loading import SkippedStatement, optional_imports, run_statements
+from labkit.loading.cell_loading import QUOTE_CHARS_MAX, SkippedStatement, optional_imports, run_statements
 from labkit.loading.own_modules import OwnModules, import_libraries
 from labkit.loading.sections import (
     Section,
@@ -261,6 +261,8 @@ def load_section(
                 outcome.skipped.append(skipped)
     except SyntaxError as error:
         outcome.error = f"{name}, line {error.lineno}: {error.msg}"
+        if text := str(error.text or "").strip():  # Jupyter does not show a cell's position
+            outcome.error += f", in `{text[:QUOTE_CHARS_MAX]}`"
     except KeyboardInterrupt:
         raise
     except BaseException as error:  # report anything that a learner's cell raises, even SystemExit

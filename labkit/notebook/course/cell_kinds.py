@@ -31,6 +31,8 @@ class Cell:
     cell_type: str = "code"
     attachments: tuple[tuple[str, str], ...] = field(default=(), repr=False)
     """The name and Base64 data of each pasted file. The data is "" unless it is declared as PNG or JPEG."""
+    is_new: bool = field(default=False, repr=False, compare=False)
+    """Whether the cell has run but is not in the saved file yet, so that its position is unknown."""
 
 
 def kind_of(cell_id: str) -> str:

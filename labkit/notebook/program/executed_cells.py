@@ -78,7 +78,7 @@ class SavedCells(NamedTuple):
             if cell.id and cell.id in positions:
                 cells[positions[cell.id]] = cell
             else:
-                added.append(cell)
+                added.append(replace(cell, is_new=True))
 
         index = last_counted_cell(cells, question)
         if index < len(cells) and kind_of(cells[index].id) != "check":

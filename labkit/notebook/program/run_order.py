@@ -158,15 +158,7 @@ class RunOrder:
         return [one for one in self._statements if one.top_level.statement not in dropped]
 
     def _locate(self, cell_index: int, statement: ast.stmt) -> str:
-        """Quote a statement. Jupyter does not show a cell's position, so also name the nearest exercise."""
-        cell = self.cells[cell_index]
-        name = cell.id if cell.id.endswith(".py") else self._cell_name(cell_index)
-        if kind_of(cell.id) == "ex" and self._has_positions:
-            name = f"the cell of exercise {exercise_of(cell.id)}"
-        elif self._has_positions:
-            above = [exercise_of(one.id) for one in self.cells[:cell_index] if kind_of(one.id) == "ex"]
-            name += f" below exercise {above[-1]}" if above else ""
-        return quote_line(name, cell.source, statement.lineno)
+        return quote_line(self._cell_name(cell_index), self.cells[cell_index].source, statement.lineno)
 
     def ungraded_definition_warnings(self) -> Iterator[str]:
         """Yield a warning if an answer needs a name defined only by an IPython magic or an ungraded cell."""
@@ -225,8 +217,18 @@ class RunOrder:
         return quote_line(self._cell_name(change.cell_index), self.cells[change.cell_index].source, line)
 
     def _cell_name(self, cell_index: int) -> str:
-        number = sum(cell.cell_type == "code" for cell in self.cells[: cell_index + 1])
-        return f"cell {number}"
+        """Name a cell by the nearest exercise, because the number that Jupyter shows is not its position."""
+        cell = self.cells[cell_index]
+        if cell.id.endswith(".py"):
+            return cell.id
+        if kind_of(cell.id) == "ex":
+            return f"the cell of exercise {exercise_of(cell.id)}"
+        if not self._has_positions:
+            return "a cell that you ran"
+        if cell.is_new:
+            return "a cell that you added since the last save"
+        above = [exercise_of(one.id) for one in self.cells[:cell_index] if kind_of(one.id) == "ex"]
+        return f"a cell below exercise {above[-1]}" if above else "a cell above the first exercise"
 
 
 def _overridden_names(

@@ -92,7 +92,7 @@ def test_a_saved_draft_that_never_ran_is_judged_and_named(shell, save):
     shell.run(RIGHT, EXERCISE)  # not saved yet
     assert checked(shell) == ("✗", [TWO_COPIES])
     report = shell.run(CHECK, "check-01-1")
-    assert "(cell 3 below exercise 1.1, line 2: `def on_echo(self, source, request):`)" in report
+    assert "(a cell below exercise 1.1, line 2: `def on_echo(self, source, request):`)" in report
     assert "Delete one, and save the notebook: a deleted cell counts until you save." in report
     shell.run(RIGHT, COPY)
     assert checked(shell) == ("✓", [])
@@ -105,6 +105,23 @@ def test_an_unsaved_draft_counts_until_the_notebook_is_saved_without_it(shell, s
     assert checked(shell) == ("✗", [TWO_COPIES])
     save({EXERCISE: RIGHT})
     assert checked(shell) == ("✓", [])
+
+
+@pytest.mark.slow
+def test_a_draft_is_given_a_position_only_once_it_is_saved(shell, save):
+    save({"own": HELPER, EXERCISE: WITH_HELPER})
+    shell.run(WRONG_HELPER, COPY)
+    assert "(a cell that you added since the last save, line 1: `def told" in shell.run(CHECK, "check-01-1")
+    save({"own": HELPER, COPY: WRONG_HELPER, EXERCISE: WITH_HELPER})
+    assert "(a cell above the first exercise, line 1: `def told" in shell.run(CHECK, "check-01-1")
+    save({"own": WRONG_HELPER, EXERCISE: WITH_HELPER, "check-01-1": CHECK, COPY: HELPER})
+    assert "below its check (a cell below exercise 1.1, line 1: `def told" in shell.run(CHECK, "check-01-1")
+
+
+@pytest.mark.slow
+def test_a_half_typed_cell_that_was_saved_is_quoted(shell, save):
+    save({EXERCISE: RIGHT, COPY: "x = 1\nids = [1, 2"})
+    assert "line 2: '[' was never closed, in `ids = [1, 2`" in shell.run(CHECK, "check-01-1")
 
 
 @pytest.mark.slow
@@ -331,7 +348,7 @@ def test_hand_in_names_a_draft(write, run, draft, cause):
     path.write_text(json.dumps(notebook))
     _, output = run()
     assert "✗ 90.2" in output
-    assert f"! {cause}, and only the last one counts (cell " in output
+    assert f"! {cause}, and only the last one counts (a cell below exercise 90.2, line " in output
     assert "a deleted cell counts until you save" in output
 
 
