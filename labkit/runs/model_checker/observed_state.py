@@ -17,14 +17,14 @@ class ObservedState:
 
     violation = None  # the consistency checkers read this attribute of a run
 
-    def __init__(self, views: Mapping[NodeId, Mapping[str, Any]], history: History | None = None) -> None:
+    def __init__(self, views: Mapping[NodeId, Any], history: History | None = None) -> None:
         self._views = views
         if history is not None:
             self.history = history
 
-    def observe(self, id: NodeId) -> dict[str, Any]:
-        """Return the member's observable state."""
-        return dict(self._views[id])
+    def observe(self, id: NodeId) -> Any:
+        """Return a copy of the member's observable state, of the type that its handle gave."""
+        return self._views[id].copy()
 
     def is_up(self, id: NodeId) -> bool:
         """Return True for every member, because a crash and its restart are one step."""
