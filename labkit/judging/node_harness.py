@@ -27,6 +27,7 @@ from labkit.nodes.events import Effect, row_of
 from labkit.nodes.history import History, Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
+from labkit.nodes.observation import Observation
 from labkit.nodes.program import LocalProgram, Program, Unwritten
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.system import Call
@@ -179,7 +180,10 @@ class NodeHarness:
 
     def observe(self) -> dict[str, Any]:
         """Return the node's observable state, as shown in panels."""
-        return self._handle.observe()
+        observation = self._handle.observe()
+        if isinstance(observation, Observation):
+            observation.now_us = self.now_us
+        return observation
 
     def attributes(self) -> dict[str, Any]:
         """Return all of the node's attributes, including private attributes."""

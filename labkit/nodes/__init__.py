@@ -18,7 +18,9 @@ The whole kit uses these terms:
 Read ``node``, ``message``, ``handle``, ``system``, ``trace`` and ``facts`` first. The rest, by subject:
 
 - Records of a run: ``history``, ``events``, ``schedule_step`` and ``network_change``.
-- Using a learner's code: ``program``, ``views``, ``node_class_rules`` and ``stops``.
+- Using a learner's code: ``program``, ``node_class_rules`` and ``stops``.
+- Reading a node's state: ``views`` for a lab's check; otherwise ``observation``, ``node_copy`` and
+  ``attribute_reads``.
 - Text: ``wording``, ``phrases``, ``tracebacks``, ``exception_text`` and ``object_text``.
 - ``plain_data`` implements ``@message``, and ``capture`` observes a running node.
 """

@@ -21,11 +21,13 @@ from typing import Any, Protocol
 
 from labkit.interpreter import running
 from labkit.nodes import stops
+from labkit.nodes.attribute_reads import AttributeReads
 from labkit.nodes.events import Effect
 from labkit.nodes.exception_text import exercise_id_in_stub_error
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Client, Node, make_node, own_attributes
+from labkit.nodes.observation import NodeState, Observation
 from labkit.nodes.plain_data.copying import copied
 from labkit.nodes.plain_data.plain import ALWAYS_PLAIN, BYTES_MAX, plain, size_estimate, surely_plain
 from labkit.nodes.tracebacks import explain
@@ -53,7 +55,7 @@ class Handle(Protocol):
         """Run a client's ``on_invoke``."""
 
     def observe(self) -> dict[str, Any]:
-        """Return a view of each value that the node's ``observe`` reports."""
+        """Return what the node's ``observe`` reports: views for a lab's check, or else an ``Observation``."""
 
     def attributes(self) -> dict[str, Any]:
         """Return an immutable copy of all attributes, including private ones. Checks measure these."""
@@ -69,7 +71,8 @@ class LocalHandle:
     """
 
     __slots__ = (
-        "_events_until_size_check", "_id", "_peers", "_seed", "_stated", "_system", "copy", "node", "role",
+        "_events_until_size_check", "_id", "_peers", "_seed", "_stated", "_system", "copy", "node", "reads",
+        "role",
     )  # fmt: skip
 
     def __init__(
@@ -77,6 +80,7 @@ class LocalHandle:
     ) -> None:
         self.role = role  # the node's class
         self.copy: Callable[[Any], Any] = copied  # a ``HostedProgram`` replaces this
+        self.reads: AttributeReads | None = None  # its program's; without them, ``observe`` returns views
         self._id: NodeId = copied(id)
         self._seed = seed
         self._peers: tuple[NodeId, ...] = copied(tuple(peers))
@@ -115,6 +119,8 @@ class LocalHandle:
         return self._run(now_us, self.node.on_invoke, operation)
 
     def observe(self) -> dict[str, Any]:
+        if self.reads is not None:
+            return Observation(NodeState(self.node, self.reads))
         state = self.node.observe().items()
         return {str(name): value if type(value) in ALWAYS_PLAIN else view(value) for name, value in state}
 

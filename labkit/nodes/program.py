@@ -11,9 +11,11 @@ import inspect
 import sys
 from collections.abc import Callable, Iterable, Mapping
 from contextvars import ContextVar
+from copy import copy
 from importlib import import_module
-from typing import Any, Protocol, TypeGuard
+from typing import Any, Protocol, Self, TypeGuard
 
+from labkit.nodes.attribute_reads import AttributeReads
 from labkit.nodes.exception_text import exercise_id_in_stub_error
 from labkit.nodes.handle import Handle, LocalHandle
 from labkit.nodes.message import NodeId
@@ -67,7 +69,11 @@ class Program(Protocol):
 
 
 class LocalProgram:
-    """A program that runs in this process. Its classes and functions are looked up in `namespace`."""
+    """A program that runs in this process. Its classes and functions are looked up in `namespace`.
+
+    Its nodes are observed as views, which a lab's check needs. A program that comes from ``of`` or
+    ``with_own_values`` gives copies of the nodes' own values instead.
+    """
 
     _copy: Callable[[Any], Any] = staticmethod(copied)  # applied to the inputs of its nodes and functions
 
@@ -75,6 +81,7 @@ class LocalProgram:
         self.namespace = namespace
         self.nodes = 0  # the number of handles created
         self.classes: Mapping[str, type] = program_classes(namespace)
+        self._reads: AttributeReads | None = None  # None if its nodes are observed as views
 
     @classmethod
     def of(cls, *roles: type[Node]) -> LocalProgram:
@@ -85,7 +92,17 @@ class LocalProgram:
                 if module in sys.modules:
                     namespace |= vars(sys.modules[module])
         namespace |= {role.__name__: role for role in roles}
-        return cls(namespace)
+        return cls(namespace).with_own_values()
+
+    def with_own_values(self) -> Self:
+        """Return a copy of this program in which ``observe`` gives the nodes' own values."""
+        program = copy(self)
+        program._reads = AttributeReads()
+        return program
+
+    def unknown_attributes(self) -> list[str]:
+        """Describe each name that was read with ``observe``, but that the observed nodes never have."""
+        return self._reads.unknown() if self._reads else []
 
     def handle(
         self, role: str, id: NodeId, peers: Iterable[NodeId], system: Iterable[NodeId], seed: str
@@ -93,6 +110,7 @@ class LocalProgram:
         self.nodes += 1
         handle = LocalHandle(self.role(role), id, peers, system, seed)
         handle.copy = self._copy
+        handle.reads = self._reads
         return handle
 
     def call(self, function: str, *given: Any) -> Any:

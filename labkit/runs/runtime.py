@@ -30,6 +30,7 @@ from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
 from labkit.nodes.network_change import LinkEnds
 from labkit.nodes.node import Node
+from labkit.nodes.observation import Observation
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.nodes.program import LocalProgram, Program
 from labkit.nodes.system import Members, System
@@ -131,7 +132,10 @@ class Runtime:
             return {}
         if member.observation is None:  # cached, because ``run_until`` conditions call this after every event
             member.observation = member.handle.observe()
-        return member.observation.copy()
+        observation = member.observation.copy()
+        if isinstance(observation, Observation):
+            observation.now_us = self._clock_us(member)
+        return observation
 
     def handle(self, id: NodeId) -> Handle:
         """Return a member's handle, for direct inspection."""

@@ -68,6 +68,7 @@ def report_on(
     refuse_while_loading()
     errors: list[Exception] = []
     warnings: list[str] = []
+    program = program.with_own_values()
 
     def expect(tested: Program) -> None:  # a check's name is part of its seeds: see ``trials._no_check``
         current = trial()
@@ -81,6 +82,7 @@ def report_on(
             if isinstance(error, Unwritten) and not error.exercise:  # the learner's own NotImplementedError
                 raise ProgramError(str(error)) from error
             raise
+        current.caveats += program.unknown_attributes()
         if current.caveats:
             raise Undecided("\n".join(dict.fromkeys([*current.caveats, *current.evidence])))
 

@@ -48,7 +48,9 @@ def program_of(parts: Sequence[ClassOrModule]) -> LocalProgram:
             namespace |= vars(part)
     classes = [part for part in parts if isinstance(part, type)]
     classes_by_name = {cls.__name__: cls for cls in classes}
-    return LocalProgram({**LocalProgram.of(*classes).namespace, **namespace, **classes_by_name})
+    return LocalProgram(
+        {**LocalProgram.of(*classes).namespace, **namespace, **classes_by_name}
+    ).with_own_values()
 
 
 def save(example: Counterexample, check: Check, parts: Sequence[ClassOrModule]) -> Path:

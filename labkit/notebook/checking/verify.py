@@ -22,7 +22,7 @@ from labkit.judging.verdicts.evidence import Cause, EvidenceItem, EvidenceOutcom
 from labkit.judging.verdicts.failed_assertions import assertion_text
 from labkit.judging.verdicts.trials import trial
 from labkit.nodes.node import Node
-from labkit.nodes.program import Program, Unwritten
+from labkit.nodes.program import LocalProgram, Program, Unwritten
 from labkit.nodes.tracebacks import KIT, NON_LEARNER_PREFIXES
 from labkit.notebook.checking import import_source, saved_tests
 from labkit.notebook.checking.caller import is_in_notebook
@@ -157,6 +157,8 @@ class OwnCheck:
             trial().is_own_test = True
             try:
                 require_executed("check", self._check(program))
+                if isinstance(program, LocalProgram):
+                    trial().caveats += program.unknown_attributes()
             except Exception as error:
                 if self.first_error is None:
                     self.first_error = error

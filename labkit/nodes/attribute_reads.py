@@ -1,0 +1,66 @@
+"""Find the misspelt names among the attributes that a learner's own test reads.
+
+``run.observe("n1").get("holdng")`` is None in every state, so an invariant that uses it tests nothing.
+"""
+
+from __future__ import annotations
+
+import dis
+import inspect
+from collections import defaultdict
+from collections.abc import Iterator
+from types import CodeType
+
+from labkit.nodes.node import Client, Node
+from labkit.nodes.tracebacks import similar_name
+
+
+class AttributeReads:
+    """The names that have been looked up in the observations of one program's nodes."""
+
+    def __init__(self) -> None:
+        self.found: set[str] = set()
+        self.missed: defaultdict[str, set[type]] = defaultdict(set)  # the classes of the nodes without it
+
+    def unknown(self) -> list[str]:
+        """Describe each name that no lookup found, unless one of those nodes could still set it."""
+        texts = []
+        for name, roles in self.missed.items():
+            known = {attribute for role in roles for attribute in _attribute_names(role)}
+            if name in self.found or name in known:
+                continue
+            classes = " or ".join(sorted(role.__name__ for role in roles))
+            meant = similar_name(str(name), sorted(known))
+            advice = f". Did you mean {meant!r}?" if meant else ""
+            texts.append(f"the test reads {name!r}, which is never an attribute of {classes}{advice}")
+        return texts
+
+
+def _attribute_names(role: type) -> Iterator[str]:
+    """Yield a class's members, the attributes that it assigns, and the strings in its ``observe``."""
+    for owner in role.__mro__:
+        if owner in (Client, Node, object):
+            continue
+        for name, member in vars(owner).items():
+            yield name
+            if not inspect.isfunction(member):
+                continue
+            for instruction in _instructions(inspect.unwrap(member).__code__):
+                if instruction.opname == "STORE_ATTR":
+                    yield instruction.argval
+                elif name == "observe" and instruction.opname == "LOAD_CONST":
+                    yield from _strings_in(instruction.argval)
+
+
+def _instructions(code: CodeType) -> Iterator[dis.Instruction]:
+    """Yield the instructions of `code`, and of the functions that it defines."""
+    yield from dis.get_instructions(code)
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from _instructions(constant)
+
+
+def _strings_in(constant: object) -> list[str]:
+    """Return the strings in a constant. The keys of a dict display may be compiled to one tuple."""
+    parts = constant if isinstance(constant, tuple) else (constant,)
+    return [part for part in parts if isinstance(part, str)]
