@@ -30,13 +30,14 @@ def copy_of_node(node: Node) -> Node:
     """Return a node with copies of the attributes and storage of `node`. Its effects are never applied."""
     twin = object.__new__(type(node))
     twin.id = node.id
-    twin.peers = node.peers
+    twin.peers = node.peers if type(node.peers) is tuple else copy_of(node.peers, {})
     twin.random = _SPARE_RANDOM
     twin._system = node._system
     twin._now_us = node._now_us
     twin._handler_args = ()
     twin._effects = []
-    twin.storage = Storage(node.storage._fields, twin._effects)
+    storage = node.storage  # like `peers`, it may have been replaced by the node's own code
+    twin.storage = Storage(storage._fields, []) if type(storage) is Storage else copy_of(storage, {})
 
     memo = memo_for(node, twin)
     attributes = {

@@ -28,13 +28,16 @@ class NodeState:
         self._computed: dict[tuple[str, int | None], Any] = {}  # by name and time
 
     def unreported(self, name: Any, now_us: int | None) -> Any:
-        """Return ``node.name`` at the local time `now_us`, or _MISSING if there is no such attribute."""
+        """Return ``node.name`` at the local time `now_us`, or _MISSING if the node has not set it.
+
+        A class attribute that is None only stands for a value that the node sets later.
+        """
         attributes = own_attributes(self.node)
         if name in attributes:
             return attributes[name]
-        member = getattr(type(self.node), str(name), _MISSING)
+        member = getattr(type(self.node), str(name), None)
         is_unset_slot = isinstance(member, MemberDescriptorType) and not hasattr(self.node, name)
-        if member is _MISSING or is_unset_slot:
+        if member is None or is_unset_slot:
             return _MISSING
 
         if (name, now_us) not in self._computed:
@@ -80,9 +83,11 @@ class Observation(dict[str, Any]):
 
     def __getitem__(self, name: str) -> Any:
         value = self.get(name, _MISSING)
-        if value is _MISSING:
-            raise KeyError(name)
-        return value
+        if value is not _MISSING:
+            return value
+        if getattr(self._state.node, str(name), _MISSING) is None:  # the class's placeholder
+            return None
+        raise KeyError(name)
 
     def __contains__(self, name: Any) -> bool:
         return self.get(name, _MISSING) is not _MISSING

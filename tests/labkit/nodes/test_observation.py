@@ -46,6 +46,7 @@ class Helper:
 
 class Worker(Node):
     limit = 3
+    owner = None
 
     def on_start(self):
         self.held = {}
@@ -160,6 +161,18 @@ def test_a_helper_does_not_lead_back_to_the_node():
     assert node.observe()["storage"].get("changed") is None
 
 
+def test_a_node_may_replace_its_peers_and_storage():
+    class Replacing(Node):
+        def on_start(self):
+            self.peers = list(self.peers)
+            self.storage = {"x": 1}
+
+    run = simulate(Replacing, 2)
+    before = run.observe("n1")
+    run.handle("n1").node.peers.clear()
+    assert (before["peers"], before["storage"]) == (["n2"], {"x": 1})
+
+
 def test_an_observation_is_a_dict_of_the_public_attributes_at_one_moment():
     run = simulate(Worker, 1, until_ms=5)
     before = run.observe("n1")
@@ -178,6 +191,13 @@ def test_a_lookup_finds_properties_class_attributes_and_private_attributes():
     assert state.get("granted", "default") == "default"
     with pytest.raises(KeyError):
         state["granted"]
+
+
+def test_a_class_attribute_that_is_none_counts_as_not_set():
+    state = node_harness(Worker).observe()
+    assert "owner" not in state
+    assert state.get("owner", "nobody") == "nobody"
+    assert state["owner"] is None
 
 
 def test_a_slot_is_missing_until_it_is_set():
@@ -287,6 +307,7 @@ class Reporter(Node):
         ("granted", [Idle, Worker]),  # only one role can set it
         ("leader", [Reporter]),
         ("is_busy", [Worker]),
+        ("owner", [Worker]),
     ],
 )
 def test_an_attribute_that_a_node_may_have_is_known(name, roles):
