@@ -14,6 +14,7 @@ from labkit.cluster.host.codec import pack, saved_names, unpack
 from labkit.cluster.host.record import EFFECT_COUNT, EFFECT_KINDS, READ_BYTES, Row, parse
 from labkit.cluster.processes.process import Process
 from labkit.interpreter.garbage_collection import gc_disabled
+from labkit.nodes.containers import rebuild_state
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import DATA, KIND, TIME
 
@@ -42,7 +43,7 @@ class LiveMember:
         self.clock = (0, 0)  # the injected (skew in microseconds, drift in parts per million)
 
         self.state_request: Future[bytes] | None = None  # an "observe" command whose response is unread
-        self.last_state: dict[str, Any] = {}
+        self._flat_state: tuple[Any, Any] = ((), ())  # its latest response: see ``flatten_state``
 
         self.log_reader = MemberLogReader(log)
 
@@ -69,7 +70,12 @@ class LiveMember:
 
         self.state_request = None
         if not request.exception():
-            self.last_state = dict(unpack(request.result(), classes))
+            self._flat_state = unpack(request.result(), classes)
+
+    @property
+    def last_state(self) -> dict[str, Any]:
+        """A new copy of the member's last known public state."""
+        return rebuild_state(*self._flat_state)
 
     def read(self) -> list[Row]:
         """Read the new part of the log, and return its newest and urgent rows. A crash row clears ``up``."""

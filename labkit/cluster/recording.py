@@ -20,6 +20,7 @@ from labkit.cluster.merge import ClientEvent, history_of
 from labkit.loading.bundle import Bundle
 from labkit.loading.renamed import with_current_imports
 from labkit.nodes import stops
+from labkit.nodes.containers import flatten_state, rebuild_state
 from labkit.nodes.facts import FactBook, Violation
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId, decode, encode
@@ -77,6 +78,7 @@ class Recording:
 
     def save(self, path: str | Path) -> None:
         """Save the recording, including its program, as one JSON file."""
+        states = {node_id: flatten_state(state) for node_id, state in self.observations.items()}
         document = {
             "bundle": self.bundle.encoded(),
             "system": self.system.encoded(),
@@ -85,9 +87,8 @@ class Recording:
                 [index, event.data.encoded()] for index, event in enumerate(self.trace) if event.kind == "net"
             ],
             "said": [_encode_client_event(event) for event in self.said],
-            "observations": {
-                node_id: encode(tuple(state.items())) for node_id, state in self.observations.items()
-            },
+            "observations": {node_id: encode(pairs) for node_id, (pairs, _) in states.items()},
+            "shapes": {node_id: shapes for node_id, (_, shapes) in states.items() if shapes},
             "lag_ms": self.lag_ms,
         }
         if self.snapshots:
@@ -119,8 +120,10 @@ def load_recording(
         trace.rows[index] = trace[index]._replace(data=NetworkChange(*fields))
 
     client_events = [_decode_client_event(event, classes) for event in document["said"]]
+    shapes = document.get("shapes", {})  # without them, lists stay tuples and dicts stay pairs
     observations = {
-        node_id: dict(decode(state, classes)) for node_id, state in document["observations"].items()
+        node_id: rebuild_state(decode(state, classes), shapes.get(node_id, ()))
+        for node_id, state in document["observations"].items()
     }
     return Recording(
         bundle,

@@ -103,6 +103,6 @@ SCENARIOS = (
     Scenario(p.Dicing, lambda look: len(look("n1").get("seen", ())) == 3, 2, "n1",
              lambda look: len(look("n1").get("seen", ())) == 3),
     Scenario(p.Shy, lambda look: look("n2") == {
-        "peers": ("n1", "n3"), "list": (1, (("a", 1), ("b", 2))), "id": "n2"}, nodes=3),
+        "peers": ("n1", "n3"), "list": [1, {"b": 2, "a": 1}], "id": "n2"}, nodes=3),
     Scenario(p.Register, lambda look: look("c1").get("asked") == 6, nodes=1, calls=tuple(CALLS)),
 )  # fmt: skip

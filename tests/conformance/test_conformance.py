@@ -24,7 +24,7 @@ from labkit.runs.simulator.simulation import Simulation
 from tests.conformance import programs
 from tests.conformance.scenarios import ENDS, SCENARIOS, Look, Scenario
 
-PROGRAM = LocalProgram(vars(programs))
+PROGRAM = LocalProgram(vars(programs)).with_own_values()
 SETTLED_MS = 2_000
 
 every_scenario = pytest.mark.parametrize("scenario", SCENARIOS, ids=[s.name for s in SCENARIOS])

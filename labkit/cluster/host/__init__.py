@@ -34,10 +34,10 @@ from labkit.cluster.host.machine import machine_name, start_time
 from labkit.cluster.host.untraced import UntracedServer
 from labkit.cluster.host.wire import Incoming
 from labkit.loading.bundle import Bundle
+from labkit.nodes.containers import flatten_state
 from labkit.nodes.message import NodeId
 from labkit.nodes.program import HostedProgram, ProgramError
 from labkit.nodes.system import System
-from labkit.nodes.views import within_size_limit
 from labkit.runs.network import Link, Network
 
 GC_ALLOCATIONS = 20_000
@@ -175,9 +175,9 @@ class Host:
     def _observe(self) -> bytes:
         """Return the member's public state, serialized. An untraced server returns its latest messages."""
         if isinstance(self._incarnation, UntracedServer):
-            return pack({"sent": tuple(self._incarnation.last_sent.values())})
-        state = self._incarnation.handle.observe() if self._incarnation.running else {}
-        return pack(within_size_limit(state))
+            return pack(flatten_state({"sent": tuple(self._incarnation.last_sent.values())}))
+        state = self._incarnation.handle.node.observe() if self._incarnation.running else {}
+        return pack(flatten_state(state))
 
     def _crash_within(self, effects: int | None) -> None:
         """Crash after this many effects of the next handler. None cancels the crash."""

@@ -13,10 +13,13 @@ from functools import lru_cache
 from typing import Any
 
 from labkit.nodes.capture.node_display import display_of
+from labkit.nodes.capture.node_state import RULES
+from labkit.nodes.containers import flatten, rebuild
 from labkit.nodes.message import NodeId, decode, encode
 from labkit.nodes.node import Node, make_node
 from labkit.nodes.program import LocalProgram
 from labkit.state.declaration import Display, Snapshot
+from labkit.state.values import snapshot
 
 
 def observed_snapshot(
@@ -24,10 +27,10 @@ def observed_snapshot(
 ) -> Snapshot:
     """Return the state of node `id` in `source`, a cluster or its recording, from `observed` and `storage`.
 
-    In `observed`, a dict has become a tuple of pairs. Those that the display declares become dicts again.
+    A recording may hold a dict as a tuple of pairs. Those that the display declares become dicts again.
     """
     display = Display()
-    attributes = dict(observed)
+    attributes = dict(snapshot(dict(observed), rules=RULES))
     with suppress(Exception):  # the source may have no program, or one that no longer loads
         program = _program_of(source)
         class_name = dict(source.system.members)[id]
@@ -57,7 +60,8 @@ def _display_from_values(
 
     def look_up(_node: Node, name: str) -> Any:
         # The round trip rebuilds messages and Enum members from the `classes` that `role` compares them with.
-        return decode(encode(values.get(name)), classes)
+        data, shape = flatten(values.get(name))
+        return rebuild(decode(encode(data), classes), shape)
 
     stand_in = type(role.__name__, (role,), {"__getattr__": look_up})
     display = display_of(make_node(stand_in, node_id, nodes, system=nodes, storage=values, seed=""))

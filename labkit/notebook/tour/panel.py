@@ -159,19 +159,7 @@ def with_display(
     show = Show()
     with suppress(*STATE_ERRORS):
         choose_fields(id, {**replica.storage, **replica.attributes}, show)
-    chosen = show.display()
-    dict_names = [field.name for field in chosen.fields.values() if field.is_dict]
-    return replica._replace(attributes=_pairs_to_dicts(replica.attributes, dict_names), display=chosen)
-
-
-def _pairs_to_dicts(attributes: Mapping[str, Any], names: Iterable[str]) -> dict[str, Any]:
-    """Restore the dicts with these `names`, which a process reports as lists of (key, value) pairs."""
-    restored = dict(attributes)
-    for name in names:
-        if name in restored:
-            with suppress(TypeError, ValueError):
-                restored[name] = dict(restored[name])
-    return restored
+    return replica._replace(display=show.display())
 
 
 def labelled_as_disk(replica: Replica) -> Replica:
