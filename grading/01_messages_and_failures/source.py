@@ -701,7 +701,7 @@ print(len(calls), "orders, starting with", calls[0])
 for loss in (0, 0.05, 0.1, 0.2, 0.3):
     run = simulate(NaiveServer, nodes=1, client=NaiveClient, loss=loss,
                    workload={"c1": calls}, until_ms=60_000)
-    all_tabs = "".join(text for _, text in run.observe("n1")["tabs"])
+    all_tabs = "".join(run.observe("n1")["tabs"].values())
     duplicated = sum(all_tabs.count(value) > 1 for _, _, value in calls)
     print(f"{loss:>4.0%} loss: {duplicated:>3} of {len(calls)} orders "
           "duplicated")

@@ -823,7 +823,7 @@ def money(run: Any) -> list[dict[str, Any]]:
     for id in run.system.node_ids:
         seen = run.observe(id)
         rows.append({"where": f"branch {id}", "amount": seen.get("recorded") or 0})
-        for peer, amounts in seen.get("channels", ()):
+        for peer, amounts in dict(seen.get("channels", ())).items():
             rows.append({"where": f"from {peer} to {id}", "amount": sum(amounts)})
     return rows
 

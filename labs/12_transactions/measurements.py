@@ -13,7 +13,7 @@ from labkit import Node, Simulation, simulate
 
 def outcome_at(run: Simulation, node: str) -> str:
     """Return what a node has recorded for the run's only transaction: commit, abort or nothing."""
-    timestamps = [timestamp for _, timestamp in run.observe(node).get("decided", ())]
+    timestamps = list(run.observe(node).get("decided", {}).values())
     if not timestamps:
         return "nothing"
     return "abort" if timestamps[0] is None else "commit"

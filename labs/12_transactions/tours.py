@@ -35,7 +35,7 @@ def summary(id: str, state: State) -> State:
     if id == "k1":
         return {"outcomes": outcomes}
     saved_locks = {key: name for name, prepare in prepared.items() for key, _ in prepare.writes}
-    versions = dict(state.get("versions", ()))
+    versions = dict(sorted(dict(state.get("versions", ())).items()))
     balances = {key: sum(amount for _, amount in appends) for key, appends in versions.items()}
     locks = dict(state.get("locks", saved_locks))
     return {
@@ -43,7 +43,7 @@ def summary(id: str, state: State) -> State:
         "balances": balances,
         "locks": locks,
         "accounts": Text(", ".join(f"{key}: {amount}" for key, amount in balances.items()) or "0"),
-        "locked": Text(", ".join(f"{key}, by {name}" for key, name in locks.items()) or "nothing"),
+        "locked": Text(", ".join(f"{key}, by {name}" for key, name in sorted(locks.items())) or "nothing"),
     }
 
 

@@ -98,7 +98,7 @@ def pending_shrink() -> Outcome:
 def zombie_commit() -> Outcome:
     """A consumer is removed from its group, and then sends a transaction."""
     coordinator = _node(SmallCoordinator, "accounts", "accounts1", "accounts2")
-    ((partition, zombie),) = coordinator.observe()["turns"]
+    ((partition, zombie),) = coordinator.observe()["turns"].items()
     old = coordinator.observe()["generation"]
     coordinator.fire(("absent", zombie))
     coordinator.deliver(zombie, Transaction(old, partition, 1, ("parcel 1",)))

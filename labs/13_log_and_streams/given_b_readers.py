@@ -484,7 +484,7 @@ def waiting_parcels(run: Any, from_ms: int, until_ms: int) -> list[dict[str, Any
     for time_ms in range(from_ms, until_ms, 20):
         if run.run(time_ms).violation:
             return []
-        end, positions = run.observe("b1")["end"], run.observe("accounts")["positions"]
+        end, positions = run.observe("b1")["end"], run.observe("accounts")["positions"].items()
         rows += [{"time in ms": time_ms, "parcels waiting": end - position, "town": town} for town, position in positions]
     return rows
 

@@ -230,7 +230,7 @@ def flood_survivors(role: type[KademliaNode], seed: int = 14) -> list[bool]:
     node.start({"contacts": old}, 1, 0)
     for number, newcomer in enumerate(newcomers, 1):
         raise_errors(victim, node.deliver(newcomer, FindNode(1, 0), 0))
-        for contact, _ in node.observe()["pings"] if number % 10 == 0 else ():
+        for contact in sorted(node.observe()["pings"]) if number % 10 == 0 else ():
             raise_errors(victim, node.deliver(contact, Pong(), 0))
     left = {contact for bucket in node.observe()["buckets"] for contact in bucket}
     return [contact in left for contact in by_distance(old, identifier_of(victim))]

@@ -158,8 +158,9 @@ def output_file(attempt: Attempt) -> str:
 
 def job_output(store: Mapping[str, Any]) -> dict[str, int]:
     """Return the word counts that a reader finds in the output files, given the store's observed state."""
-    files = [blocks for name, blocks in store.get("files", ()) if name.startswith("output/")]
-    return dict(reduce_counts(counts for blocks in files for _, counts in blocks))
+    files = dict(store.get("files", ()))  # a check observes each dict as pairs
+    outputs = [dict(blocks) for name, blocks in files.items() if name.startswith("output/")]
+    return dict(reduce_counts(counts for blocks in outputs for counts in blocks.values()))
 
 
 class FileStore(Node):

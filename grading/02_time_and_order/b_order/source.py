@@ -63,7 +63,7 @@ assert output.index("2. Thank you!") < output.index("3. It is fixed.")
 # Concurrent messages may be delivered in different orders on different nodes.
 
 # %% claim
-assert run.observe("n3")["feed"] == ("The boiler is leaking.", "Thank you!", "It is fixed.")
+assert run.observe("n3")["feed"] == ["The boiler is leaking.", "Thank you!", "It is fixed."]
 assert not run.trace.of_kind("drop")
 
 # %% [markdown]
@@ -212,7 +212,7 @@ class FifoOnly(CausalHouse):
 
 run = simulate(FifoOnly, delay_ms=(4, 6), script=slow_stairs)
 feed = run.observe("n3")["feed"]
-reveal("fifo_enough", "yes" if feed[-1:] == ("Thank you!",) else "no",
+reveal("fifo_enough", "yes" if feed[-1:] == ["Thank you!"] else "no",
        f"n3 delivers: {' | '.join(feed)}")
 
 # %% [markdown]
@@ -220,7 +220,7 @@ reveal("fifo_enough", "yes" if feed[-1:] == ("Thank you!",) else "no",
 # The dependency that matters is between posts by *different* authors, and only the other entries of the vector record it.
 
 # %% claim solved
-assert feed == ("The boiler is leaking.", "Thank you!", "It is fixed.")
+assert feed == ["The boiler is leaking.", "Thank you!", "It is fixed."]
 
 # %% [markdown]
 # ## 3. Total-order broadcast
@@ -283,7 +283,7 @@ spacetime(run, title="One request and its acknowledgements",
 
 # %% claim
 assert [type(e.data).__name__ for e in run.trace.of_kind("send")] == ["Request"] * 2 + ["Ack"] * 4
-assert all(time >= 1 for id in run.system.node_ids for _, time in run.observe(id)["heard"])
+assert all(time >= 1 for id in run.system.node_ids for time in run.observe(id)["heard"].values())
 
 # %% run
 show_source(Request, Ack, TotalForum.write, TotalForum.on_next)

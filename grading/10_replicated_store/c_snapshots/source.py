@@ -32,7 +32,8 @@ run = simulate(Store, nodes=3, client=Clerk, workload=gates, seed=1,
                until_ms=6_000)
 view = run.observe("n1")
 log = view.get("log", ())
-print(f"data: {dict(view['data'])}, {size_of(view['data'])} bytes")
+data_bytes = size_of(tuple(view["data"].items()))
+print(f"data: {view['data']}, {data_bytes} bytes")
 print(f"log:  {len(log)} entries, {size_of(log):,} bytes")
 
 # %% [markdown]
@@ -44,7 +45,7 @@ print(f"log:  {len(log)} entries, {size_of(log):,} bytes")
 # What is the state of this store?
 
 # %% claim solved
-assert len(log) == 240 and 200 < size_of(log) / size_of(view["data"]) < 1_000
+assert len(log) == 240 and 200 < size_of(log) / data_bytes < 1_000
 
 # %% predict
 predict("10.9", "A snapshot holds every key and its value, and nothing else. "
@@ -456,7 +457,8 @@ for node in ("n1", "n2", "n3"):
               f"{len(view['log'])} more entries, sessions {latest}")
 judgement = check_linearizable(cluster.history, KeyValue())
 print(f"Verdict on {len(cluster.history)} operations: {judgement.verdict}.")
-sizes = {name: size_of(cluster.observe("n3").get(name, ()))
+view = cluster.observe("n3")
+sizes = {name: size_of(tuple(dict(view.get(name, ())).items()))
          for name in ("data", "sessions")}
 display(reveal(
     "larger_part", max(sizes, key=sizes.get), f"Sizes in bytes: {sizes}."))

@@ -466,7 +466,7 @@ cluster.close()
 
 # %% run
 for group, view in at_the_end.items():
-    lines = [line for _, billed in view["bill"] for line in billed]
+    lines = [line for billed in dict(view["bill"]).values() for line in billed]
     print(f"{group}: {len(lines)} lines, {len(set(lines))} distinct,",
           f"generation {view['generation']}")
 

@@ -366,7 +366,7 @@ def show_first_output(worker):
     nodes = job_nodes("NaiveCoordinator", 1) | {"w1": worker.__name__}
     run = simulate(worker, nodes, until_ms=1)
     run.run_until(lambda: job_output(run.observe(FILE_STORE)), 5_000)
-    for name, blocks in run.observe(FILE_STORE)["files"]:
+    for name, blocks in run.observe(FILE_STORE)["files"].items():
         if name.startswith("output/"):
             print(f"{worker.__name__}: {name} first appears with "
                   f"{len(blocks)} of {BLOCKS_PER_FILE} blocks")

@@ -445,7 +445,7 @@ cluster.restart("gateway1")
 await cluster.until(lambda: past(6))
 cluster.heal()
 await cluster.until(lambda: cluster.finished and all(
-    cluster.observe(f"gateway{n}").get("buffer") == () for n in (1, 2)))
+    cluster.observe(f"gateway{n}").get("buffer") == [] for n in (1, 2)))
 cluster.close()
 
 # %% chart

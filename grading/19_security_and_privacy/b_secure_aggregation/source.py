@@ -291,7 +291,7 @@ for event in run.trace.of_kind("send"):
     if isinstance(event.data, MaskedInput):
         print(event.node, "has", HARVESTS[event.node],
               "and sends", event.data.masked)
-for _, (survivors, total) in run.observe(SERVER).get("results", ()):
+for survivors, total in run.observe(SERVER).get("results", {}).values():
     print("sum over", *survivors, "=", total)
 
 # %% [markdown]
@@ -304,7 +304,7 @@ for _, (survivors, total) in run.observe(SERVER).get("results", ()):
 # The check then simulates rounds in which clients crash.
 
 # %% claim solved
-assert dict(run.observe(SERVER)["results"]) == {1: (("n1", "n2", "n3", "n5"), (500, 200))}
+assert run.observe(SERVER)["results"] == {1: (("n1", "n2", "n3", "n5"), (500, 200))}
 
 # %% check=19.S
 check("19.S")

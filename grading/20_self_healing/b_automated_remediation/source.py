@@ -191,7 +191,7 @@ cluster = start_cluster(ReplicationManager,
                         storage_cluster("ReplicationManager", servers=5),
                         delay_ms=(1, 5), recorded="re_replication")
 await cluster.until(lambda: sum(
-    len(servers) for _, servers in cluster.observe("m").get("locations", ())
+    map(len, cluster.observe("m").get("locations", {}).values())
 ) >= 3 * 60, timeout_s=60)  # the manager has heard of every replica
 killed_ms = cluster.now_ms
 cluster.crash("s1")

@@ -256,8 +256,12 @@ def prices_in(held: Any) -> Iterator[str]:
     """The prices inside a replica's state or a message, however the store wraps them in tags and timestamps."""
     if isinstance(held, str) and re.fullmatch(r"€\d+", held):
         yield held
-    elif isinstance(held, tuple | frozenset):
-        for part in held if isinstance(held, tuple) else sorted(held, key=repr):
+    elif isinstance(held, dict):
+        yield from prices_in(sorted(held.items(), key=repr))
+    elif isinstance(held, set | frozenset):
+        yield from prices_in(sorted(held, key=repr))
+    elif isinstance(held, tuple | list):
+        for part in held:
             yield from prices_in(part)
     elif is_message(held):
         for each in fields(held):

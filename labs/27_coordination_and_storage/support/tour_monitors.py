@@ -31,11 +31,11 @@ TERM_MS = LongTermDatabase.term_ms
 def lock_states(cluster: Cluster) -> States:
     """Return the lock's queue, each worker's session and results, and what the store has accepted."""
     zookeeper = cluster.observe(ZOOKEEPER)
-    paths = [path for path in dict(zookeeper.get("znodes", ())) if path.startswith(f"{LOCK}/")]
+    paths = [path for path in sorted(zookeeper.get("znodes", {})) if path.startswith(f"{LOCK}/")]
     found: States = {
         id: {"token": "none", "lines": None, "write": "none"} for id in cluster.system.client_ids
     }
-    for session, status in dict(zookeeper.get("sessions", ())).items():
+    for session, status in sorted(zookeeper.get("sessions", {}).items()):
         worker = session.partition(".")[0]
         found[worker].setdefault("first_session", status)
     found[ZOOKEEPER] = {"lock_znodes": tuple(path.removeprefix(f"{LOCK}/") for path in paths)}
