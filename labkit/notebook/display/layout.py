@@ -268,7 +268,8 @@ def other_steps(example: Counterexample, key_steps: Numbered, room: int) -> list
     above = dict(key_steps)
     if len(above) == len(example.steps):
         return []
-    for count in range(len(example.steps), 0, -1):
+    most = min(len(example.steps), room + len(above))  # a step takes at least one line
+    for count in range(most, 0, -1):
         others = [(number, step) for number, step in example.numbered(count) if number not in above]
         detailed = listing(others, state_lines_per_step=STATE_LINES_MAX, focus=None)
         compact = listing(others, state_lines_per_step=1, focus=None)
