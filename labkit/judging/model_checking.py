@@ -10,27 +10,25 @@ from __future__ import annotations
 
 import random
 from collections.abc import Iterable, Sequence
-from contextlib import suppress
+from contextlib import closing, suppress
 from dataclasses import replace
 from math import inf
 
 from labkit.judging.seeded_runs.experiments import begin_experiment, seeds_to_run
-from labkit.judging.seeded_runs.schedule_failure import fail
+from labkit.judging.seeded_runs.schedule_failure import fail, replay_budget
 from labkit.judging.seeded_runs.search_fallback import try_random_schedules
 from labkit.judging.verdicts.assertions import failure_of
 from labkit.judging.verdicts.check_types import CheckViolation, Undecided
 from labkit.judging.verdicts.conditions import (
-    NEVER_AT_REST,
     UserCondition,
     checked_at_rest,
     checked_invariant,
-    deny_pass,
+    note_unsettled,
 )
 from labkit.judging.verdicts.evidence import NO_LONGER_FAILS, search_skipped, searched
 from labkit.judging.verdicts.judges import checked_judge
 from labkit.judging.verdicts.replayed import Replayed
 from labkit.judging.verdicts.trials import trial
-from labkit.nodes import stops
 from labkit.nodes.facts import Violation
 from labkit.nodes.node import Node
 from labkit.nodes.program import LocalProgram, Program, Unwritten
@@ -39,8 +37,10 @@ from labkit.nodes.system import System
 from labkit.reports.counterexample import Counterexample
 from labkit.runs.derived_facts import Derive
 from labkit.runs.model_checker.frozen import NotComparable
+from labkit.runs.model_checker.lasso import with_cycle
 from labkit.runs.model_checker.search import Bounds, Found, PredicateError, Stage, search
 from labkit.runs.model_checker.states import REPEATABLE
+from labkit.runs.schedules.continuation import settle
 from labkit.runs.schedules.experiment import Experiment, Judge
 from labkit.runs.schedules.world import saved_duplicates
 from labkit.shrinking.shrink import counterexample
@@ -50,8 +50,9 @@ SEED = "all orders"
 OTHER_SEEDS = 8
 """If nodes use ``self.random``, a search with a judge or a condition also tries this many other seeds."""
 DEPTH_MAX = 2_000
-"""The limit of a direct search without ``Bounds.within``. Memory can grow with the square of the depth."""
+"""The limit of an own test without ``Bounds.within``. Memory can grow with the square of the depth."""
 WITHIN_EXAMPLE = 'bounds=Bounds(within=lambda id, state: state.get("count", 0) <= 3)'
+SAMPLING_ADVICE = "Test this protocol with walks or, for a random timeout, call set_timer(name, least, most)"
 
 
 def model_check(
@@ -83,9 +84,10 @@ def model_check(
 
     `at_rest` is such a condition on the states in which no message is in flight, no timer is pending and no
     operation can start. It may also read ``run.history`` as `judge` does, and needs `fifo`. It finds
-    deadlock and divergence. If no run comes to rest, the result is inconclusive.
+    deadlock and divergence. It also finds livelock: a run fails if it gets into states that it can never
+    leave, and `at_rest` is false in all of them. Endless heartbeats pass if it keeps holding.
 
-    Outside a check, a search without ``Bounds.within`` also stops at depth 2,000, and one that reaches a
+    In your own test, a search without ``Bounds.within`` also stops at depth 2,000, and one that reaches a
     limit continues with up to 1,200 random schedules.
 
     The report lists the size of the search under the label `about`. With `stages`, the search proceeds
@@ -111,7 +113,7 @@ def model_check(
     if not isinstance(bounds, Bounds):
         raise TypeError(f"expected Bounds(...), but got {bounds!r}. Pass client= and workload= by name")
     if current.is_own_test and bounds.cuts and not bounds.restarts:
-        stops.notice("cuts=True crashes no node while restarts is 0. Use Bounds(restarts=1, cuts=True).")
+        raise ValueError("cuts=True crashes no node while restarts is 0. Use Bounds(restarts=1, cuts=True)")
 
     saved = current.replaying
     if saved and _was_found_in(system, saved):
@@ -151,29 +153,41 @@ def _search(
         current.evidence.append(unreached if unreached and was_searched else search_skipped(reason))
         return
     if result.violation:
-        _require_replay(experiment, result)
-        _fail(experiment, result.schedule, result.violation)
+        _fail(*_confirmed(experiment, result))
 
     current.completed = result.completed
     current.completed_calls = set(result.completed_calls)
     current.has_facts = result.has_facts
     current.needs_operations = judge is not None
-    _note_limits(result, bounds)
+    _note_limits(result, experiment.system)
+    _continue_undecided(experiment, result)
     has_reached_limit = not result.is_complete
     if result.has_drawn or random.getstate() != random_state:
         source = "self.random" if result.has_drawn else "the random module"
-        current.caveats.append(f"the choices of {source} were sampled, not enumerated")
+        current.caveats.append(f"the choices of {source} were sampled, not enumerated. {SAMPLING_ADVICE}")
         if _has_test(experiment):
             result = replace(result, is_complete=False)
     if _has_test(experiment) and result.has_drawn:
         _search_other_seeds(experiment, bounds, stages)
     current.evidence.append(searched(result, about))
 
-    has_rested = result.has_rested
-    if has_reached_limit and current.is_direct:
-        has_rested |= try_random_schedules(current, experiment, bounds)
-    if experiment.at_rest and not has_rested:
-        deny_pass(NEVER_AT_REST)
+    if has_reached_limit and current.is_own_test:
+        try_random_schedules(current, experiment, bounds)
+
+
+def _continue_undecided(experiment: Experiment, found: Found) -> None:
+    """Run on from the dead ends in which the search could not decide ``at_rest``, beyond its bounds."""
+    for number, path in enumerate(found.undecided):
+        assert experiment.at_rest is not None
+        with closing(experiment.world()) as world:
+            schedule = [taken for step in path if (taken := world.perform(step))]
+            has_settled = settle(world, schedule, experiment.at_rest, seed=number)
+        trial().note_coverage(world)
+        if world.violation:
+            _fail(experiment, schedule, world.violation)
+        if not has_settled:
+            note_unsettled(schedule)
+            return
 
 
 def _has_test(experiment: Experiment) -> bool:
@@ -188,11 +202,11 @@ def _explore(experiment: Experiment, bounds: Bounds, stages: Sequence[Stage]) ->
         stages,
         judge=experiment.judge,
         unique_ids=current.is_own_test,
-        depth_max=DEPTH_MAX if current.is_direct and not bounds.within else inf,
+        depth_max=DEPTH_MAX if current.is_own_test and not bounds.within else inf,
     )
 
 
-def _note_limits(result: Found, bounds: Bounds) -> None:
+def _note_limits(result: Found, system: System) -> None:
     """Record how the bounds have cut a search short."""
     current = trial()
     if result.is_too_deep:
@@ -200,13 +214,10 @@ def _note_limits(result: Found, bounds: Bounds) -> None:
         current.caveats.append(f"the search stopped at depth {DEPTH_MAX:,}. {advice}")
     elif not result.is_complete:
         current.caveats.append("the search reached its limit: shrink the system, or raise Bounds.states_max")
-    if result.longest_burst > bounds.queue_max:
-        current.warnings.append(
-            f"The search skipped a step that sends {result.longest_burst} messages on one link. "
-            f"To include it, pass bounds=Bounds(queue_max={result.longest_burst}) or more."
-        )
-    if current.is_own_test and result.bounded and not result.has_moved:
-        deny_pass("the bounds allow no step: raise Bounds.queue_max, or see what Bounds.within returns")
+        if system.fifo:
+            current.caveats.append("If heartbeats or retries fill the links, pass bounds=Bounds(queue_max=2)")
+    if result.bounded and not result.has_moved:
+        current.caveats.append("the bounds allow no step: see what Bounds.within returns")
 
 
 def _search_other_seeds(experiment: Experiment, bounds: Bounds, stages: Sequence[Stage]) -> None:
@@ -219,21 +230,30 @@ def _search_other_seeds(experiment: Experiment, bounds: Bounds, stages: Sequence
         with suppress(LookupError, NotComparable):  # the result is already reported as incomplete
             found = _explore(seeded, share, stages)
             if found.violation:
-                _require_replay(seeded, found)
-                fail(current, seeded, found.violation, found.schedule)
+                failing, schedule, violation = _confirmed(seeded, found)
+                fail(current, failing, violation, schedule)
 
 
-def _require_replay(experiment: Experiment, found: Found) -> None:
-    """Raise Undecided if the violation may be a false alarm. Labs' searches without a judge are exempt."""
-    if not found.violation or found.violation.rule == REPEATABLE:
-        return
-    if experiment.judge or trial().is_own_test:
-        _, _, violation = experiment.replay(found.schedule)
-        if violation is None:
-            raise Undecided(
-                f"the search found a violation that did not occur in a replay: {found.violation.claim}\n"
-                "A search needs deterministic handlers, and gives operation.id other values than a run does."
-            )
+def _confirmed(experiment: Experiment, found: Found) -> tuple[Experiment, Sequence[ScheduleStep], Violation]:
+    """Replay a violation, and return the failure to report. Raise Undecided if it may be a false alarm.
+
+    Labs' searches without a judge or ``at_rest`` are not replayed.
+    """
+    assert found.violation is not None
+    reports_replay = trial().is_own_test or experiment.at_rest
+    if found.violation.rule == REPEATABLE or not (reports_replay or experiment.judge):
+        return experiment, found.schedule, found.violation
+
+    experiment = with_cycle(experiment, found.cycle_start)
+    _, steps_taken, violation = experiment.replay(found.schedule)
+    if violation is None:
+        raise Undecided(
+            f"the search found a violation that did not occur in a replay: {found.violation.claim}\n"
+            "A search needs deterministic handlers, and gives operation.id other values than a run does."
+        )
+    if reports_replay:  # it may end at an earlier violation, or describe this one better
+        return experiment, steps_taken, violation
+    return experiment, found.schedule, found.violation
 
 
 def _was_found_in(system: System, saved: Counterexample) -> bool:
@@ -250,7 +270,7 @@ def _lacks_check_name(saved: Counterexample) -> bool:
 
 def _replay(experiment: Experiment, saved: Counterexample) -> None:
     """Run the steps of a saved counterexample, and fail the check if they still violate an invariant."""
-    experiment = replace(experiment, duplicates=saved_duplicates(saved.setup))
+    experiment = replace(with_cycle(experiment, saved.cycle_start), duplicates=saved_duplicates(saved.setup))
     _, steps_taken, violation = experiment.replay(saved.schedule)
     trial().replayed = Replayed.of_schedule(experiment, saved.schedule)
     if violation and violation.is_unwritten:  # the run needs an exercise that has no answer yet
@@ -265,5 +285,8 @@ def _fail(experiment: Experiment, schedule: Sequence[ScheduleStep], violation: V
     wants_counterexample = trial().explains
     if not wants_counterexample:
         raise failure_of(violation)
-    shrunk = counterexample(experiment, schedule, violation, check=trial().check.exercise, seed=SEED)
+    budget = replay_budget(trial(), schedule)
+    shrunk = counterexample(
+        experiment, schedule, violation, check=trial().check.exercise, seed=SEED, replayed_max=budget
+    )
     raise failure_of(violation, shrunk)

@@ -37,7 +37,7 @@ from labkit.runs.model_checker.frozen import NotComparable
 from labkit.runs.model_checker.search import Bounds, Stage, search
 from labkit.runs.random_stream import Stream
 from labkit.runs.schedules.experiment import Experiment, Judge
-from labkit.runs.schedules.explorer import Walk
+from labkit.runs.schedules.explorer import SHORT, Walk
 from labkit.runs.simulator.nemesis import LINKS, NODES, Target, busiest, on_leaders, recovers, swarm
 from labkit.runs.simulator.simulation import Simulation
 
@@ -147,7 +147,7 @@ def _scenario(
 def _run_walks(current: Trial, experiment: Experiment, uniform: Walk, round_events: int) -> None:
     """Run a round's uniform walks, and then its priority-based ones."""
     by_priority = replace(uniform, demotions=2)  # PCT, with two priority changes
-    typical_steps = max(1, uniform.steps_max // 2)
+    typical_steps = max(1, (uniform.steps_max or SHORT.steps) // 2)
     for limits, percent in (uniform, UNIFORM_WALKS_PERCENT), (by_priority, PRIORITY_WALKS_PERCENT):
         events = round_events * percent // 100
         run_walks(current, experiment, limits, count=events // typical_steps + 1)

@@ -94,6 +94,12 @@ class Counterexample:
         return len(self.steps) <= SHORT_STEPS_MAX
 
     @property
+    def cycle_start(self) -> int | None:
+        """For a livelock, the number of steps before those that repeat forever."""
+        start: int | None = self.setup.get("cycle_start")
+        return start
+
+    @property
     def duplicate_steps(self) -> dict[int, int]:
         """For each step of a schedule that delivers a duplicate, the number of the first delivery's step."""
         if self.setup.get("kind") != "schedule":
@@ -122,10 +128,13 @@ class Counterexample:
     # -- selecting steps --
 
     def numbered(self, last: int | None = None) -> list[tuple[int, FormattedStep]]:
-        """Return (number, step) pairs, in order. A duplicate delivery has a note that says so."""
+        """Return (number, step) pairs, in order. Notes mark duplicates, and the cycle of a livelock."""
         steps = list(self.steps)
         for number, first in self.duplicate_steps.items():
             steps[number - 1] = _with_note(steps[number - 1], f"DUPLICATE of the message in step {first}")
+        if (start := self.cycle_start) is not None:
+            steps[-1] = _with_note(steps[-1], f"REPEATS FOREVER: the state is now as before step {start + 1}")
+            steps[start] = _with_note(steps[start], "CYCLE starts with this step")
         return select_steps(steps, self.ranking, limit=last).steps
 
     @property

@@ -33,6 +33,7 @@ from labkit.nodes.trace import DATA, KIND, NODE, PEER
 from labkit.nodes.tracebacks import origin
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.formatted_step import FormattedStep
+from labkit.runs.model_checker.lasso import LIVELOCK, LassoExperiment
 from labkit.runs.schedules.experiment import Experiment
 from labkit.runs.schedules.timing_feasibility import fits
 from labkit.runs.schedules.world import duplicates_of
@@ -142,12 +143,20 @@ def counterexample(
     """Shrink and annotate `schedule`, and return it as a ``Counterexample``.
 
     If it cannot be shrunk, keep only an excerpt of TAIL steps. ``setup["kind"]`` is then "run", which means
-    that only the whole run can be replayed.
+    that only the whole run can be replayed. A livelock keeps all its steps: a search has found the shortest
+    way to its cycle, and a part of the cycle would not repeat.
     """
     from labkit.shrinking.annotated_replay import AnnotatedReplay, annotated_replay  # imported late, as above
 
     experiment = _limited_to_duplicates_of(experiment, schedule)
-    shrunk = shrink(experiment, schedule, violation.rule, origin(violation.what), replayed_max=replayed_max)
+    shrunk: Sequence[ScheduleStep] | None
+    if isinstance(experiment, LassoExperiment) and violation.rule == LIVELOCK:
+        shrunk = schedule
+        cycle = {"cycle_start": experiment.cycle_start}
+    else:
+        cause = origin(violation.what)
+        shrunk = shrink(experiment, schedule, violation.rule, cause, replayed_max=replayed_max)
+        cycle = {}
     if shrunk is None:
         excerpt = [FormattedStep(step) for step in schedule[-TAIL:]]
         replay = AnnotatedReplay(excerpt, violation=None, replicas=None)
@@ -161,7 +170,7 @@ def counterexample(
         steps=tuple(replay.steps),
         events=len(schedule),
         seed=str(seed),
-        setup=_setup(experiment, is_shrunk=shrunk is not None),
+        setup=_setup(experiment, is_shrunk=shrunk is not None) | cycle,
         replicas=replay.replicas,
     )
 
@@ -187,13 +196,13 @@ def in_causal_order(experiment: Experiment, schedule: list[ScheduleStep]) -> lis
     order preserves this relation. Steps are identified by their indexes in the schedule.
     """
     predecessors = _predecessors(experiment, schedule)
-    order: list[int] = []
+    order: dict[int, None] = {}  # an ordered set
 
     def append_after_predecessors(index: int) -> None:
         if index not in order:
             for predecessor in predecessors[index]:
                 append_after_predecessors(predecessor)
-            order.append(index)
+            order[index] = None
 
     past_of_failure = _causal_past(predecessors, len(schedule) - 1)
     other_steps = [index for index in range(len(schedule)) if index not in past_of_failure]

@@ -8,33 +8,32 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import replace
+from math import inf
 from typing import Any
 
-from labkit.judging.seeded_runs.experiments import begin_experiment, runs_every_seed, seeds_to_run
+from labkit.judging.seeded_runs.experiments import begin_experiment, seeds_to_run
 from labkit.judging.seeded_runs.schedule_failure import fail
 from labkit.judging.verdicts.conditions import (
-    NEVER_AT_REST,
     UserCondition,
     checked_at_rest,
     checked_invariant,
-    deny_pass,
+    note_unsettled,
 )
 from labkit.judging.verdicts.judges import checked_judge
 from labkit.judging.verdicts.trials import Trial, trial
 from labkit.nodes.facts import Violation
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.nodes.program import Program
+from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.system import System
 from labkit.runs.derived_facts import Derive
+from labkit.runs.schedules.continuation import continuation, settle
 from labkit.runs.schedules.experiment import Experiment, Judge
-from labkit.runs.schedules.explorer import Walk, random_walk
+from labkit.runs.schedules.explorer import SHORT, Length, Walk, length_for_workload, random_walk
 from labkit.runs.schedules.world import World
 
-CUT_OFF_WARNING = (
-    "The limits of Walk ended the failing schedule while events were still pending. If the judge tests "
-    "liveness, pass it as at_rest= instead. If it tests safety, return Violation(..., safety=True) for a "
-    "shorter counterexample."
-)
+NODE_STATE = ("observe", "handle", "storage")
+"""The methods of a run that read a node's current state."""
 
 
 def walks(
@@ -51,58 +50,111 @@ def walks(
     """Randomized testing: run `count` random schedules without a clock. A violation fails the check.
 
     Any pending timer may fire next, so a protocol whose safety depends on timing fails.
-    A schedule has at most 60 steps, and no faults but delays. To change that, pass
+    A schedule has no faults but delays, and a length that follows the workload. To change that, pass
     ``limits=Walk(steps_max=200, restarts=1, duplicates=True)``.
     The check's budget scales `count`, as in `scenarios`.
 
     `invariant` and `at_rest` are those of ``model_check``, but `at_rest` does not need `fifo`.
-    `judge` tests only the last state of each schedule.
+    With `at_rest`, each schedule continues beyond its limits, without faults, until it is at rest or the
+    condition keeps holding. If neither happens, the result is inconclusive.
+    `judge` tests the history or the trace of each schedule. Only the conditions may read the nodes' state.
     """
     if limits and not isinstance(limits, Walk):
         raise TypeError(f"expected limits=Walk(...), but got {limits!r}")
     current = trial()
-    experiment = Experiment(program, system, tuple(derive), checked_judge(judge))
+    judge = checked_judge(judge)
+    if judge and current.is_own_test:
+        judge = _without_node_state(judge)
+    experiment = Experiment(program, system, tuple(derive), judge)
     experiment = replace(experiment, invariant=checked_invariant(invariant), at_rest=checked_at_rest(at_rest))
-    run_walks(current, experiment, limits or Walk(), current.count(count))
+    length = length_for_workload(experiment) if current.is_own_test else SHORT
+    run_walks(current, experiment, limits or Walk(), current.count(count), length)
 
 
-def run_walks(current: Trial, experiment: Experiment, limits: Walk, count: int) -> None:
-    """Run `count` random schedules as one experiment."""
+def run_walks(
+    current: Trial, experiment: Experiment, limits: Walk, count: int, length: Length = SHORT
+) -> None:
+    """Run `count` random schedules as one experiment. `length` replaces the `limits` that are None."""
     # A check may have several experiments. A replay, for example, skips all but the one that failed.
     if not begin_experiment(current, experiment):
         return
     events = 0
-    rested = 0  # the number of schedules in which ``at_rest`` was tested
+    rested = 0  # the number of schedules that ended at rest, if there is a condition for that
     has_pending_events = False
+    unsettled: list[ScheduleStep] = []
     for seed in seeds_to_run(current, count):
-        world, schedule = random_walk(experiment, seed, limits)
+        world, schedule = random_walk(experiment, seed, limits, default=length)
+        if experiment.at_rest and not unsettled and not settle(world, schedule, experiment.at_rest, seed):
+            unsettled = schedule
         violation = experiment.verdict(world)
+        if violation and current.is_own_test and not world.violation and not violation.safety:
+            _fail_unless_cut_off(current, experiment.seeded(seed), world, schedule, violation)
+        elif violation:
+            world.close()
+            fail(current, experiment.seeded(seed), violation, schedule)
         current.note_coverage(world)
         has_pending_events = has_pending_events or bool(world.options())
         world.close()
         events += len(schedule)
         rested += world.has_rested
-        if violation:
-            may_be_liveness = not world.violation and not violation.safety
-            if current.is_own_test and may_be_liveness:
-                experiment = _without_early_stops(current, experiment, world)
-            fail(current, experiment.seeded(seed), violation, schedule)
-    if current.is_own_test and has_pending_events and not events:
-        deny_pass("the limits allow no step: raise steps_max or timers in limits=Walk(...)")
-    if experiment.at_rest and not rested and runs_every_seed(current):
-        deny_pass(f"{NEVER_AT_REST}\nIf that takes longer, raise steps_max or timers in limits=Walk(...)")
+    if has_pending_events and not events:
+        current.caveats.append("the limits allow no step: raise steps_max or timers in limits=Walk(...)")
+    if unsettled:
+        note_unsettled(unsettled)
     kind = "random schedule" if limits.demotions is None else "priority-based schedule"
     summary = f"{counted(count, kind)} ({events:,} events)"
     current.evidence.append(f"{summary}, of which {rested:,} came to rest" if rested else summary)
 
 
-def _without_early_stops(current: Trial, experiment: Experiment, failed: World) -> Experiment:
+def _fail_unless_cut_off(
+    current: Trial, experiment: Experiment, world: World, schedule: list[ScheduleStep], violation: Violation
+) -> None:
+    """Handle the `violation` of a judge that may test liveness: finish the run, and ask the judge again."""
+    events_of_walk = world.events
+    further_steps = list(continuation(world, experiment.seed))
+    final_violation = experiment.verdict(world)
+    if final_violation is None:
+        return
+    world.close()
+    if world.violation:
+        fail(current, experiment, world.violation, schedule + further_steps)
+    if world.is_at_rest:
+        fail(current, _without_early_stops(experiment, inf), final_violation, schedule + further_steps)
+    fail(current, _without_early_stops(experiment, events_of_walk), violation, schedule)
+
+
+def _without_early_stops(experiment: Experiment, events_min: float) -> Experiment:
     """Let the judge reject a shorter run only if that is at rest. Any other would fail a test of liveness."""
-    if not failed.is_at_rest:
-        current.warnings.append(CUT_OFF_WARNING)
 
     def judge(run: Any) -> Violation | None:
-        is_whole_schedule = not failed.is_at_rest and run.events >= failed.events
-        return experiment.verdict(run) if run.is_at_rest or is_whole_schedule else None
+        return experiment.verdict(run) if run.is_at_rest or run.events >= events_min else None
 
     return replace(experiment, judge=judge)
+
+
+def _without_node_state(judge: Judge) -> Judge:
+    """Wrap a judge, so that it cannot pass a protocol by looking at one arbitrary state of each walk."""
+
+    def restricted(run: Any) -> Violation | None:
+        record: Any = _RunRecord(run)
+        return judge(record)
+
+    return restricted
+
+
+class _RunRecord:
+    """A run without the methods in NODE_STATE."""
+
+    def __init__(self, run: World) -> None:
+        self._run = run
+
+    def __repr__(self) -> str:
+        return "run"
+
+    def __getattr__(self, name: str) -> Any:
+        if name in NODE_STATE:
+            raise TypeError(
+                f"a judge of walks cannot call run.{name}, because it sees only the last state of a walk. "
+                "To read the nodes, pass invariant= (for every state) or at_rest= (for the end of a run)"
+            )
+        return getattr(self._run, name)

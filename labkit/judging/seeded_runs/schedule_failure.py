@@ -19,6 +19,7 @@ from labkit.nodes.facts import Violation
 from labkit.nodes.program import Unwritten
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.reports.counterexample import Counterexample
+from labkit.runs.model_checker.lasso import with_cycle
 from labkit.runs.schedules.experiment import Experiment
 from labkit.runs.schedules.timing_feasibility import Pace, fits
 from labkit.runs.schedules.world import World, saved_duplicates
@@ -29,6 +30,17 @@ LATER_REPLAYED_MAX = 10_000
 
 Replaying that failure shrinks it fully.
 """
+OWN_REPLAYED_MAX = 100_000
+OWN_REPLAYS_MAX = 25
+"""Shrinking a failure of a learner's own test may replay that many steps, and this many whole schedules.
+
+If the failure needs most steps of a long run, shrinking it fully would take quadratic time.
+"""
+
+
+def replay_budget(current: Trial, schedule: Sequence[ScheduleStep]) -> float:
+    """Return the number of steps to replay for shrinking the failure that the report explains."""
+    return OWN_REPLAYED_MAX + OWN_REPLAYS_MAX * len(schedule) if current.is_own_test else inf
 
 
 def fail(
@@ -57,7 +69,7 @@ def shrunk_counterexample(
         violation,
         check=current.check.exercise,
         seed=experiment.seed,
-        replayed_max=inf if current.shrinks_fully else LATER_REPLAYED_MAX,
+        replayed_max=replay_budget(current, schedule) if current.shrinks_fully else LATER_REPLAYED_MAX,
     )
     label = {"name": current.check.name, "experiment": current.experiments}
     return replace(example, setup={**label, **example.setup})
@@ -75,7 +87,7 @@ def replay_schedule(current: Trial, experiment: Experiment, saved: Counterexampl
     pace = Pace(*saved_pace) if saved_pace else None
     may_have_lost_messages = pace is not None and not pace.lossless
     experiment = replace(
-        experiment,
+        with_cycle(experiment, saved.cycle_start),
         seed=saved.seed,
         pace=pace,
         duplicates=saved_duplicates(saved.setup),

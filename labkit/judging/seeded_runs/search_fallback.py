@@ -23,17 +23,16 @@ DEMOTIONS = (None, 10, 10)
 """One schedule in three is uniform. The others use priorities, which find rare bugs in Paxos much sooner."""
 
 
-def try_random_schedules(current: Trial, experiment: Experiment, bounds: Bounds) -> bool:
-    """Fail the check if a schedule within `bounds` has a violation. Return whether any came to rest."""
-    begin_experiment(current, experiment)
-    has_rested = False
+def try_random_schedules(current: Trial, experiment: Experiment, bounds: Bounds) -> None:
+    """Fail the check if a schedule within `bounds` has a violation."""
+    if not begin_experiment(current, experiment):
+        return
     count = 0
     trace_events = 0
     for seed, limits in zip(seeds_to_run(current, SCHEDULES), cycle(_walks_within(bounds))):
         world, schedule = random_walk(experiment, seed, limits, within=bounds.within)
         violation = experiment.verdict(world)
         current.note_coverage(world)
-        has_rested |= world.has_rested
         world.close()
         if violation:
             fail(current, experiment.seeded(seed), violation, schedule)
@@ -44,7 +43,6 @@ def try_random_schedules(current: Trial, experiment: Experiment, bounds: Bounds)
     current.evidence.append(
         f"then {count:,} random schedules of up to {STEPS_MAX} steps found no violation either"
     )
-    return has_rested
 
 
 def _walks_within(bounds: Bounds) -> list[Walk]:

@@ -5,13 +5,14 @@ Unlike a judge, a condition returns True for a correct state.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from labkit.judging.verdicts.check_types import Undecided
 from labkit.judging.verdicts.failed_assertions import assertion_summary, violation_of_assertion
 from labkit.judging.verdicts.trials import trial
 from labkit.nodes.facts import Violation
+from labkit.nodes.schedule_step import ScheduleStep
 from labkit.runs.runtime import Condition
 from labkit.state.text import brief
 
@@ -21,10 +22,8 @@ MISSING_KEY_NOTE = (
     "run.observe(id) has only the public attributes that the node has set on self, and is empty while "
     'the node is crashed. For an attribute that may be missing, write run.observe(id).get("name").'
 )
-NEVER_AT_REST = (
-    "no run came to rest, so at_rest was never tested.\n"
-    "At rest, no message is in flight, no timer is pending and no operation can start."
-)
+LAST_STEPS = 4
+"""The number of steps to name of a run that did not settle."""
 
 
 def checked_invariant(function: UserCondition | None) -> Condition | None:
@@ -67,8 +66,13 @@ def _checked(function: UserCondition | None, argument: str, scope: str) -> Condi
     return checked
 
 
-def deny_pass(reason: str) -> None:
-    """Make a test inconclusive. A direct call reports that together with its other caveats."""
-    if not trial().is_direct:
+def note_unsettled(schedule: Sequence[ScheduleStep]) -> None:
+    """Make a test inconclusive, because this run neither came to rest nor kept satisfying ``at_rest``."""
+    last_steps = "; ".join(map(str, schedule[-LAST_STEPS:]))
+    reason = (
+        f"a run was still busy after {len(schedule):,} steps, and at_rest did not keep holding. "
+        f"It may be a livelock. Its last steps: {last_steps}"
+    )
+    if not trial().is_own_test:  # a lab's check does not report caveats
         raise Undecided(reason)
     trial().caveats.append(reason)

@@ -48,6 +48,8 @@ class ActorState(NamedTuple):
     """
     draws: int = 0
     """The number of random draws in this incarnation."""
+    in_flight: int | None = None
+    """The id of the client's unfinished operation, if its ``Actor`` checks responses."""
 
 
 class StepResult(NamedTuple):
@@ -58,9 +60,21 @@ class StepResult(NamedTuple):
 
 
 class Actor:
-    """Runs one member's handlers, starting from any snapshot of its local state."""
+    """Runs one member's handlers, starting from any snapshot of its local state.
 
-    def __init__(self, program: Program, system: System, id: NodeId, role: str, seed: object = 0) -> None:
+    With `checks_responses`, it is an error to end an operation that is not in flight, as it is in a run.
+    """
+
+    def __init__(
+        self,
+        program: Program,
+        system: System,
+        id: NodeId,
+        role: str,
+        seed: object = 0,
+        *,
+        checks_responses: bool = False,
+    ) -> None:
         members = [member for member, _ in system.members]
         handle = program.handle(role, id, system.node_ids, members, str(seed))
         if not isinstance(handle, LocalHandle):
@@ -71,6 +85,7 @@ class Actor:
         self.handle = handle  # it holds the node and calls its handlers
         self.may_crash = id in system.node_ids
         self._uses_random = may_use_random(handle.role)
+        self._checks_responses = checks_responses
 
     def run(self, state: ActorState | None, step: ScheduleStep) -> StepResult:
         """Run `step` in the state `state`, which is None before the first boot.
@@ -88,6 +103,8 @@ class Actor:
             effects = self._crash_and_restart(draft, effects[: step.cut])
         elif effects:
             draft.apply(effects, len(self.calls))
+        if self._checks_responses and draft.has_stray_response:
+            effects = [*effects, ("error", f"{self.id} ended an operation that is not in flight")]
 
         node: Any = self.handle.node
         attributes = freeze(own_attributes(node), node)
@@ -99,6 +116,7 @@ class Actor:
             draft.can_invoke,
             draft.incarnation,
             node.random.count,
+            draft.in_flight if self._checks_responses else None,
         )
         return StepResult(after, effects)
 
@@ -138,13 +156,22 @@ class Actor:
         operation = Operation(self.operation_ids[draft.next_call], self.id, self.id, function, key, value)
         draft.next_call += 1
         draft.can_invoke = False
+        draft.in_flight = operation.id
         return _without_prints(handle.invoke(operation, NO_CLOCK))
 
 
 class _Draft:
     """A mutable copy of an ``ActorState`` without the node's attributes. A step's effects change it."""
 
-    __slots__ = ("can_invoke", "incarnation", "next_call", "storage", "timers")
+    __slots__ = (
+        "can_invoke",
+        "has_stray_response",
+        "in_flight",
+        "incarnation",
+        "next_call",
+        "storage",
+        "timers",
+    )
 
     def __init__(self, state: ActorState) -> None:
         self.storage = state.storage
@@ -152,6 +179,8 @@ class _Draft:
         self.next_call = state.next_call
         self.can_invoke = state.can_invoke
         self.incarnation = state.incarnation
+        self.in_flight = state.in_flight
+        self.has_stray_response = False  # whether an effect ended another operation than ``in_flight``
 
     def apply(self, effects: list[Effect], call_count: int) -> None:
         """Apply `effects` in order. `call_count` is the length of the client's workload."""
@@ -170,6 +199,8 @@ class _Draft:
                     self.remove_timer(name)
             elif effect[0] in ENDS:  # the client's operation has ended
                 self.can_invoke = self.next_call < call_count
+                self.has_stray_response |= effect[1] != self.in_flight
+                self.in_flight = None
 
     def remove_timer(self, name: Any) -> None:
         index = self.timers.index(name)

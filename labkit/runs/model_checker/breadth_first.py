@@ -46,7 +46,8 @@ class Search:
         self.space = space
         self._path = path  # the steps that led to `start`
         self.states: list[GlobalState] = [start]
-        self._parents: list[tuple[int, Edge | None]] = [(-1, None)]  # each state's (parent index, edge)
+        self._parents = [-1]  # the index of each state's parent
+        self._edges: list[Edge | None] = [None]  # the edge from that parent
 
         self._seen_by_locals: dict[tuple[LocalState, ...], SeenSets] = defaultdict(dict)
         self._subsumed: set[int] = set()  # the indexes of the states that need not be expanded
@@ -54,6 +55,7 @@ class Search:
         # The results of ``run``
         self.violation: Violation | None = None
         self.end = 0  # the index of the state at which the search ended
+        self.explored = 0  # the number of states, from the first, that have left the queue
         self.is_complete = False
         self.is_too_deep = False  # whether it stopped at its limit of depth
         self.edges_out_of_bounds = 0
@@ -89,6 +91,7 @@ class Search:
                 should_stop = self._expand(index, state, active_members, goal)
                 if should_stop:
                     return self.violation is None  # without a violation, it stopped at the goal
+            self.explored = index + 1
             if len(self.states) >= states_max or self.space.work >= work_max:
                 return False
         self.is_complete = True
@@ -107,10 +110,9 @@ class Search:
     def schedule_to(self, index: int) -> tuple[ScheduleStep, ...]:
         """Return the steps that lead to ``states[index]``."""
         steps = []
-        parent, edge = self._parents[index]
-        while edge is not None:
+        while (edge := self._edges[index]) is not None:
             steps.append(edge.step)
-            parent, edge = self._parents[parent]
+            index = self._parents[index]
         return self._path + tuple(reversed(steps))
 
     def _expand(  # noqa: C901
@@ -170,7 +172,8 @@ class Search:
         """Add a successor of the state at `index`. Return whether the successor is a violation or a goal."""
         self.end = len(self.states)
         self.states.append(state)
-        self._parents.append((index, edge))
+        self._parents.append(index)
+        self._edges.append(edge)
         if edge.violation or edge.facts:
             _, emitted_before = self.states[index]
             _, emitted_after = state

@@ -10,19 +10,16 @@ sent to it, plus RESTART_BIT while that budget is not used up.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from labkit.nodes.facts import FactBook, Violation
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import LinkEnds
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.runs.model_checker.actor import ActorState
 from labkit.runs.model_checker.histories import ClientEvents
-
-SentMessages = Sequence[tuple[LinkEnds, Any]]
-"""A ((source, destination), message) pair for each send of a step, in order."""
+from labkit.runs.model_checker.inboxes import Batch
 
 BitSet = int
 """A set of messages, facts and remaining restarts."""
@@ -49,7 +46,7 @@ class Edge:
     """The event that calls the handler."""
     effect_count: int
     """The number of the handler's effects."""
-    queued: SentMessages
+    queued: tuple[Batch, ...]
     """The messages that it appends to FIFO links. Only ``FifoSpace`` has any."""
     violation: Violation | None = None
     """Set if the handler raised an exception or was nondeterministic."""
@@ -75,9 +72,9 @@ class LocalState:
         "view",
     )
 
-    def __init__(self, key: ActorState, view: Mapping[str, Any], is_in_bounds: bool) -> None:
+    def __init__(self, key: ActorState, view: Any, is_in_bounds: bool) -> None:
         self.key = key  # the snapshot from which the member can be restored
-        self.view = view  # its observable state
+        self.view = view  # its observable state, as its handle returned it
         self.is_in_bounds = is_in_bounds  # whether it is within the search's limits, such as a maximum term
 
         self.is_expanded = False  # whether the edges that need no message have been added

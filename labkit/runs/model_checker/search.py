@@ -20,8 +20,9 @@ client histories such as linearizability. It uses neither symmetry nor partial-o
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import dataclass, field, replace
+from functools import partial
 from math import inf
 from typing import Any
 
@@ -31,8 +32,10 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.phrases import COMPLETE, INCOMPLETE
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.runs.model_checker.breadth_first import Search, StatePredicate
+from labkit.runs.model_checker.dead_ends import dead_ends
 from labkit.runs.model_checker.fifo import FifoSearch, FifoSpace
 from labkit.runs.model_checker.member_graph import LocalState
+from labkit.runs.model_checker.observed_state import HistoryNeeded
 from labkit.runs.model_checker.operation_ids import with_ids_of_run
 from labkit.runs.model_checker.states import GlobalState, Space, Within
 from labkit.runs.schedules.experiment import Experiment, Judge
@@ -45,6 +48,9 @@ WORK_PER_STATE = 2
 
 Without this limit, an endless exchange of replies would take minutes. Most searches use a tenth of the limit.
 """
+
+UNDECIDED_MAX = 200
+"""The size of the sample in ``Found.undecided``."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,7 +66,7 @@ class Bounds:
     """Limits for model checking: restarts, crashes inside handlers (``cuts``), and states.
 
     ``within(id, state)`` returns whether a node may enter `state`, for example to bound its term.
-    ``queue_max`` limits the messages in flight on one FIFO link.
+    A step is skipped if it sends on a FIFO link that already has ``queue_max`` messages in flight.
     """
 
     restarts: int = 0
@@ -89,9 +95,10 @@ class Found:
     completed: int = field(default=0, repr=False)  # the number of operations that succeed in some state
     completed_calls: frozenset[tuple[NodeId, int]] = field(default=frozenset(), repr=False)  # see ``Space``
     has_moved: bool = field(default=True, repr=False)  # whether any step was within the bounds
-    has_rested: bool = field(default=False, repr=False)  # whether ``at_rest`` was tested
     is_too_deep: bool = field(default=False, repr=False)  # whether it stopped at its limit of depth
-    longest_burst: int = field(default=0, repr=False)  # the most messages of one step on one FIFO link
+    cycle_start: int | None = field(default=None, repr=False)  # in a livelock, the first index that repeats
+    undecided: tuple[tuple[ScheduleStep, ...], ...] = field(default=(), repr=False)
+    """Schedules that lead to dead ends in which the search cannot decide ``at_rest``; see ``dead_ends``."""
 
     def __str__(self) -> str:
         size = f"{self.states:,} states explored with {self.handlers:,} handler calls"
@@ -122,18 +129,16 @@ def _named(predicate: Callable[..., bool], name: str) -> Callable[..., bool]:
 
 
 def _space(experiment: Experiment, bounds: Bounds, **options: Any) -> Space:
-    space_class = FifoSpace if experiment.system.fifo else Space
+    create = partial(FifoSpace, queue_max=bounds.queue_max) if experiment.system.fifo else Space
     within = _named(bounds.within, "Bounds.within") if bounds.within else None
-    return space_class(experiment, restarts=bounds.restarts, cuts=bounds.cuts, within=within, **options)
+    return create(experiment, restarts=bounds.restarts, cuts=bounds.cuts, within=within, **options)
 
 
-def _search_from(
-    space: Space, start: GlobalState, bounds: Bounds, path: tuple[ScheduleStep, ...] = ()
-) -> Search:
+def _search_from(space: Space, start: GlobalState, path: tuple[ScheduleStep, ...] = ()) -> Search:
     """Prepare a search from the global state `start`, to which the steps in `path` have led."""
     if not isinstance(space, FifoSpace):
         return Search(space, start, path)
-    return FifoSearch(space, start, path, queue_max=bounds.queue_max)
+    return FifoSearch(space, start, path)
 
 
 @gc_disabled()
@@ -149,16 +154,31 @@ def search(
     """Explore every state within `bounds`, after reaching the goal of each stage in turn.
 
     `judge` checks each distinct history. ``experiment.judge`` is not used, as it may need a whole run.
-    With a judge or `unique_ids`, no two operations have the same id. `depth_max` applies to each stage.
+    With a judge, ``at_rest`` or `unique_ids`, operations have distinct ids, and may end only once.
+    `depth_max` applies to each stage.
     Raise NotComparable if a node's state cannot be compared, and LookupError if a goal is not reached.
     """
     bounds = bounds or Bounds()
-    unique_ids = unique_ids or bool(judge or experiment.at_rest)
-    with closing(_space(experiment, bounds, judge=judge, unique_ids=unique_ids)) as space:
-        found = _search_in_stages(space, bounds, stages, depth_max)
-        if unique_ids and found.violation:
-            return replace(found, schedule=tuple(with_ids_of_run(space.members, found.schedule)))
-        return found
+    unique_ids = unique_ids or bool(experiment.at_rest)
+
+    def run(*, keeps_history: bool) -> Found:
+        space = _space(experiment, bounds, judge=judge, unique_ids=unique_ids, keeps_history=keeps_history)
+        with closing(space):
+            found = _search_in_stages(space, bounds, stages, depth_max)
+            return _with_ids_of_run(found, space) if unique_ids or judge else found
+
+    with suppress(HistoryNeeded):  # histories multiply the states, and most conditions do not read one
+        return run(keeps_history=False)
+    return run(keeps_history=True)
+
+
+def _with_ids_of_run(found: Found, space: Space) -> Found:
+    def translated(schedule: Sequence[ScheduleStep]) -> tuple[ScheduleStep, ...]:
+        return tuple(with_ids_of_run(space.members, schedule)) if schedule else ()
+
+    return replace(
+        found, schedule=translated(found.schedule), undecided=tuple(map(translated, found.undecided))
+    )
 
 
 def _search_in_stages(space: Space, bounds: Bounds, stages: Sequence[Stage], depth_max: float) -> Found:
@@ -171,7 +191,7 @@ def _search_in_stages(space: Space, bounds: Bounds, stages: Sequence[Stage], dep
     path: tuple[ScheduleStep, ...] = ()
     for number, stage in enumerate(stages, 1):
         goal = _named(stage.goal, f"the goal of stage {number}")
-        current = _search_from(space, state, bounds, path)
+        current = _search_from(space, state, path)
         reached = current.run(bounds.states_max - totals.states, goal, stage.only, work_max, depth_max)
         totals.add(current)
         if current.violation:
@@ -181,10 +201,31 @@ def _search_in_stages(space: Space, bounds: Bounds, stages: Sequence[Stage], dep
         state = current.states[current.end]
         path = current.schedule()
 
-    current = _search_from(space, state, bounds, path)
+    current = _search_from(space, state, path)
     current.run(bounds.states_max - totals.states, work_max=work_max, depth_max=depth_max)
     totals.add(current)
-    return _result(current, totals)
+    found = _result(current, totals)
+    if space.at_rest and isinstance(current, FifoSearch) and not found.violation:
+        return _with_dead_ends(found, current)
+    return found
+
+
+def _with_dead_ends(found: Found, finished: FifoSearch) -> Found:
+    """Test ``at_rest`` where runs go on forever, and add a livelock or the undecided dead ends to `found`."""
+    undecided = []
+    for end in dead_ends(finished):
+        if not end.is_fair:
+            undecided.append(end.entry)
+            continue
+        violations = [finished.space.violated_at_rest(finished.states[index][0]) for index in end.transitions]
+        if all(violations):
+            path = finished.schedule_to(end.entry)
+            schedule = (*path, *end.fair_cycle())
+            return replace(found, violation=violations[0], schedule=schedule, cycle_start=len(path))
+        if any(violations):
+            undecided.append(end.entry)
+    sample = undecided[:: len(undecided) // UNDECIDED_MAX + 1]
+    return replace(found, undecided=tuple(map(finished.schedule_to, sample)))
 
 
 @dataclass
@@ -215,9 +256,7 @@ def _result(last: Search, totals: _Totals) -> Found:
         completed=len(last.space.completed),
         completed_calls=frozenset(last.space.completed),
         has_moved=totals.has_moved,
-        has_rested=last.space.has_rested,
         is_too_deep=last.is_too_deep,
-        longest_burst=last.space.longest_burst() if isinstance(last.space, FifoSpace) else 0,
     )
 
 
@@ -243,7 +282,7 @@ def _schedule_to_dead_state(
 ) -> tuple[ScheduleStep, ...] | None:
     start, violation = space.start()
     _require_safe(violation)
-    reachable = _search_from(space, start, bounds)
+    reachable = _search_from(space, start)
     reachable.run(bounds.states_max)
     _require_complete(reachable, bounds)
 
@@ -255,7 +294,7 @@ def _schedule_to_dead_state(
         # `emitted` is a bit set. Clear its messages and remaining restarts, and keep only the nodes' earlier
         # claims (*facts*), against which invariants are checked.
         facts_only = emitted & space.bits.fact_mask
-        onward = _search_from(space, (local_states, facts_only), bounds)
+        onward = _search_from(space, (local_states, facts_only))
         reaches_goal = onward.run(bounds.states_max, goal, only)
         if not reaches_goal:
             _require_complete(onward, bounds)

@@ -38,6 +38,7 @@ from labkit.runs.derived_facts import Derive, by_kind
 from labkit.runs.model_checker.actor import Actor, ActorState, StepResult
 from labkit.runs.model_checker.frozen import NotComparable
 from labkit.runs.model_checker.histories import ClientEvents, Histories, HistoryState
+from labkit.runs.model_checker.inboxes import Batch
 from labkit.runs.model_checker.member_graph import (
     RESTART_BIT,
     BitSet,
@@ -45,9 +46,8 @@ from labkit.runs.model_checker.member_graph import (
     Edge,
     EdgesAndLoops,
     LocalState,
-    SentMessages,
 )
-from labkit.runs.model_checker.observed_state import ObservedState
+from labkit.runs.model_checker.observed_state import ObservedState, StateWithHistory
 from labkit.runs.schedules.experiment import Experiment, Judge
 
 NO_MESSAGE = 0
@@ -66,8 +66,9 @@ class Space:
     """The local states, messages and facts of one experiment that have been discovered so far.
 
     A schedule may have up to `restarts` restarts. If `cuts` is true, a node may also crash inside a handler.
-    With a `judge` or ``experiment.at_rest``, each global state also has a ``HistoryState``, which follows the
-    members' local states. With `unique_ids`, no two clients use the same operation id, as in a run.
+    With a `judge` or `keeps_history`, each global state also has a ``HistoryState``, which follows the
+    members' local states. With `unique_ids`, no two clients use the same operation id, as in a run, and it is
+    a violation to end an operation twice.
     """
 
     def __init__(
@@ -79,6 +80,7 @@ class Space:
         within: Within | None = None,
         judge: Judge | None = None,
         unique_ids: bool = False,
+        keeps_history: bool = False,
     ) -> None:
         program = experiment.program
         self._program = LocalProgram.of(program) if isinstance(program, type) else program
@@ -90,18 +92,19 @@ class Space:
         self._within = within
         self.system = experiment.system
         self.members = [
-            Actor(self._program, self.system, member_id, role, experiment.seed)
+            Actor(self._program, self.system, member_id, role, experiment.seed, checks_responses=unique_ids)
             for member_id, role in self.system.members
         ]
         self._locals: dict[tuple[int, ActorState], LocalState] = {}  # by index in ``members`` and snapshot
         self._repeatability = RepeatabilityCheck()
         self.completed: set[tuple[NodeId, int]] = set()
         """The operations that succeed in some step, as (client, index in its workload)."""
-        self._histories = Histories(judge) if judge or experiment.at_rest else None
+        self._histories = Histories(judge) if judge or keeps_history else None
         self._invariant = experiment.invariant
-        self._at_rest = experiment.at_rest
-        self.has_conditions = bool(self._invariant or self._at_rest)
-        self.has_rested = False  # whether ``at_rest`` has been tested
+        self._valid: set[tuple[LocalState, ...]] = set()  # the local states that satisfy the invariant
+        self.at_rest = experiment.at_rest
+        self.has_conditions = bool(self._invariant or self.at_rest)
+        self._indexes = Members({member.id: index for index, member in enumerate(self.members)})
         if judge or unique_ids:
             next_id = 0
             for member in self.members:
@@ -133,13 +136,20 @@ class Space:
 
     def violated_condition(self, local_states: tuple[Any, ...]) -> Violation | None:
         """Test the experiment's ``invariant`` in a global state and, if that is at rest, its ``at_rest``."""
-        views = Members({member.id: local_states[index].view for index, member in enumerate(self.members)})
-        if self._invariant and (violation := self._invariant(ObservedState(views))):
-            return violation
-        if self._at_rest and self._is_at_rest(local_states):
-            self.has_rested = True
-            return self._at_rest(ObservedState(views, self.history_in(local_states).history))
+        members = local_states[: len(self.members)]
+        if self._invariant and members not in self._valid:
+            if violation := self._invariant(ObservedState(self._indexes, members)):
+                return violation
+            self._valid.add(members)
+        if self.at_rest and self._is_at_rest(local_states):
+            return self.violated_at_rest(local_states)
         return None
+
+    def violated_at_rest(self, local_states: tuple[Any, ...]) -> Violation | None:
+        """Test ``at_rest`` in a global state. Raise HistoryNeeded if it reads a history that is not kept."""
+        assert self.at_rest is not None
+        history = self.history_in(local_states).history if self._histories else None
+        return self.at_rest(StateWithHistory(self._indexes, local_states, history))
 
     def _is_at_rest(self, local_states: tuple[Any, ...]) -> bool:
         """Whether only a restart can happen next. Here, any message can always arrive again."""
@@ -274,7 +284,7 @@ class Space:
 
     def _emit(
         self, member_id: NodeId, step: ScheduleStep, effects: list[Effect]
-    ) -> tuple[BitSet, SentMessages]:
+    ) -> tuple[BitSet, tuple[Batch, ...]]:
         """Return the bits of a step's messages and facts, and the messages that it queues on FIFO links.
 
         Only the subclass ``FifoSpace`` has such links, so nothing is queued here.

@@ -17,13 +17,14 @@ event chains of known length. Nodes give no such guarantee, so here PCT is only 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from math import inf
-from typing import Any
+from typing import Any, NamedTuple
 
 from labkit.nodes.message import NodeId
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.runs.random_stream import DRAW_BITS, DRAW_RANGE, Stream
+from labkit.runs.schedules.continuation import IDLE_STEPS_MAX, continuation
 from labkit.runs.schedules.experiment import Experiment as Experiment
 from labkit.runs.schedules.world import Option, World
 
@@ -45,18 +46,39 @@ class Walk:
     prevent any progress. Steps are chosen uniformly at random. If ``demotions`` is set, steps are chosen by
     random priority instead, as in probabilistic concurrency testing (PCT). ``demotions`` is the number of
     random points at which a priority is lowered.
+
+    By default, a schedule has up to 60 steps and 12 timers. In your own test, ``walks`` raises these defaults
+    to three times what the workload needs without faults.
     """
 
-    steps_max: int = 60
+    steps_max: int | None = None
     restarts: int = 0
     cuts: int = 0
     duplicates: bool = False
-    timers: int = 12
+    timers: int | None = None
     demotions: int | None = None
 
 
-Choose = Callable[[list[Option]], Option]
-"""Picks one of the enabled events. Each ``Option`` is a (kind, node, source, data) tuple."""
+class Length(NamedTuple):
+    """The numbers of steps and timers for a ``Walk`` that does not set them."""
+
+    steps: int
+    timers: int
+
+
+SHORT = Length(steps=60, timers=12)
+SLACK = 3
+"""A walk may be this many times as long as a run without faults, retries and overtaking timers."""
+
+
+def length_for_workload(experiment: Experiment) -> Length:
+    """Measure one run without faults, and return a length that lets most walks get as far."""
+    world = replace(experiment, invariant=None, at_rest=None).world()
+    kinds = [step.kind for step in continuation(world, experiment.seed)]
+    if world.options() and not world.violation:  # it is endless, so count up to its last operation
+        kinds = kinds[:-IDLE_STEPS_MAX]
+    world.close()
+    return Length(max(SHORT.steps, SLACK * len(kinds)), max(SHORT.timers, SLACK * kinds.count("timer")))
 
 
 def random_walk(
@@ -64,29 +86,37 @@ def random_walk(
     seed: object,
     limits: Walk,
     within: Callable[[NodeId, Mapping[str, Any]], bool] | None = None,
+    default: Length = SHORT,
 ) -> tuple[World, list[ScheduleStep]]:
     """Run one random walk, until a violation, the step limit, or a state with no enabled event.
 
     The walk also ends before a step that takes its node to a state outside `within`, as in ``Bounds``.
+    `default` replaces the limits that are None.
 
     Return the world and the steps taken. The caller must call ``experiment.verdict(world)`` to check the run,
     and then ``world.close()``.
     """
     rng = Stream(seed, "walk")
-    choose = _strategy(rng, limits)
+    steps_max = default.steps if limits.steps_max is None else limits.steps_max
+    timers_max = default.timers if limits.timers is None else limits.timers
+    choose: Callable[[list[Option]], Option]
+    choose = rng.choice if limits.demotions is None else _Priorities(rng, limits.demotions, steps_max).choose
     world = experiment.seeded(seed).world()
+    world.allow_steps(steps_max)
     nodes = experiment.system.node_ids
-    timers_left = _draw_timer_count(rng, limits)
+    timers_left = rng.between(1, timers_max) if timers_max else 0
     restarts_left = limits.restarts
     handler_crashes_left = limits.cuts
+    # Crashes are rarer in a walk that a long workload has stretched. Otherwise, they would all come early.
+    crash_scale = SHORT.steps / steps_max if limits.steps_max is None else 1
 
     # This loop is hot, so it inlines ``rng.chance(rate)`` as ``bits(DRAW_BITS) < threshold``.
     bits = rng.bits
     duplicate_threshold = int(DUPLICATE_RATE * DRAW_RANGE)
-    restart_threshold = int(RESTART_RATE * DRAW_RANGE)
+    restart_threshold = int(RESTART_RATE * crash_scale * DRAW_RANGE)
 
     taken: list[ScheduleStep] = []
-    for _ in range(limits.steps_max):
+    for _ in range(steps_max):
         options = world.options(timers=timers_left != 0)
         is_duplicate = limits.duplicates and bits(DRAW_BITS) < duplicate_threshold and world.has_copies
         is_stuck = not options and not restarts_left
@@ -103,7 +133,7 @@ def random_walk(
 
         if step.kind == "timer":
             timers_left -= 1
-        if handler_crashes_left and _draw_handler_crash(step, nodes, rng):
+        if handler_crashes_left and _draw_handler_crash(step, nodes, rng, crash_scale):
             handler_crashes_left -= 1
             step = ScheduleStep(
                 step.kind, step.node, step.source, step.data, cut=rng.below(CRASH_EFFECTS_MAX)
@@ -125,31 +155,20 @@ def _world_after(experiment: Experiment, schedule: list[ScheduleStep]) -> World:
     return world
 
 
-def _strategy(rng: Stream, limits: Walk) -> Choose:
-    """Return the function that chooses among the enabled events: uniformly, or by PCT."""
-    if limits.demotions is None:
-        return rng.choice
-    return _Priorities(rng, limits).choose
-
-
-def _draw_timer_count(rng: Stream, limits: Walk) -> int:
-    return rng.between(1, limits.timers) if limits.timers else 0
-
-
-def _draw_handler_crash(step: ScheduleStep, nodes: Collection[NodeId], rng: Stream) -> bool:
+def _draw_handler_crash(step: ScheduleStep, nodes: Collection[NodeId], rng: Stream, scale: float) -> bool:
     """Decide at random whether the node crashes inside this step. Clients never crash."""
-    return step.kind != "invoke" and step.node in nodes and rng.chance(HANDLER_CRASH_RATE)
+    return step.kind != "invoke" and step.node in nodes and rng.chance(HANDLER_CRASH_RATE * scale)
 
 
 class _Priorities:
     """PCT priorities of channels, timers and clients. A fired timer is demoted, to prevent starvation."""
 
-    def __init__(self, rng: Stream, limits: Walk) -> None:
+    def __init__(self, rng: Stream, demotions: int, steps_max: int) -> None:
         self._rng = rng
         self._steps_taken = 0
         self._lowest = 0
         self._priorities: dict[Any, int] = {}
-        self._demotion_steps = {rng.below(limits.steps_max) for _ in range(limits.demotions or 0)}
+        self._demotion_steps = {rng.below(steps_max) for _ in range(demotions)}
 
     def choose(self, options: list[Option]) -> Option:
         """Return the option with the highest priority. Each priority is drawn on first use."""

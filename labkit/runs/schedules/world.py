@@ -156,6 +156,10 @@ class World(Runtime):
             options += self.copies()
         return [ScheduleStep(*option) for option in options]
 
+    def allow_steps(self, count: int) -> None:
+        """Raise ``events_max``, so that `count` more steps do not count as a message storm."""
+        self.events_max = max(self.events_max, self.events + 2 * count + 1)  # a step may include a restart
+
     def perform(self, step: ScheduleStep) -> ScheduleStep | None:
         """Perform `step` or its closest match. Return the step that was taken, or None if nothing matches."""
         member = self._members.get(step.node)

@@ -180,7 +180,7 @@ class TestInvariant:
             def on_start(self):
                 self.number = self.random.random()
 
-        with pytest.raises(Undecided, match="search incomplete"):
+        with pytest.raises(Undecided, match=r"(?s)walks.*set_timer\(name, least, most\).*search incomplete"):
             model_check(Drawing, 1, invariant=always)
 
 
@@ -205,35 +205,14 @@ class TestAtRest:
         example = failure(explore, Forgetful, 1, **SETUP, at_rest=lambda run: "value" in run.observe("n1"))
         assert [step.data[0] for step in example.schedule if step.kind == "invoke"] == ["write", "read"]
 
-    @untimed
-    def test_a_protocol_that_never_rests_is_inconclusive(self, explore):
-        class Ticker(Node):
-            def on_start(self):
-                self.set_timer("tick", 1)
-
-            def on_timer(self, name):
-                self.on_start()
-
-        with pytest.raises(Undecided, match="no run came to rest"):
-            explore(Ticker, 1, fifo=True, at_rest=always)
-        with pytest.raises(AssertionError, match="unknown\nno run came to rest"):
-            verify(lambda program: explore(Ticker, 1, fifo=True, at_rest=always), Ticker)
-
-    def test_walks_count_the_schedules_in_which_it_was_tested(self):
-        tested = []
-
-        def counting(run):
-            tested.append(run)
-            return True
-
-        report = walks(with_lock(Lock), count=40, limits=Walk(timers=2), at_rest=counting)
-        assert 0 < len(tested) < 40
-        assert repr(report).endswith(f"events), of which {len(tested)} came to rest")
+    def test_walks_finish_every_schedule(self):
+        report = walks(with_lock(Lock), count=40, limits=Walk(timers=1), at_rest=all_done)
+        assert repr(report).endswith("events), of which 40 came to rest")
         assert repr(walks(with_lock(Lock), count=5, invariant=always)).endswith("events)")
 
     def test_a_state_at_the_bounds_is_not_at_rest(self):
         bounds = Bounds(within=lambda id, state: state["hops"] < 4)
-        with pytest.raises(Undecided, match="no run came to rest"):
+        with pytest.raises(Undecided, match="still busy"):
             model_check(Ring, bounds=bounds, fifo=True, at_rest=lambda run: False)
 
     def test_only_walks_can_test_it_without_fifo_links(self):
@@ -246,22 +225,39 @@ class TestAtRest:
 
 class TestJudges:
     @staticmethod
-    def finishes(run):
-        return None if all_done(run) else Violation("every worker finishes", "a worker waits")
+    def finished_workers(run):
+        return {event.node for event in run.trace if event.kind == "timer"}
+
+    @classmethod
+    def finishes(cls, run):
+        if cls.finished_workers(run) == {"a", "b"}:
+            return None
+        return Violation("every worker finishes", "a worker waits")
 
     @pytest.mark.parametrize("explore", [walks, scenarios])
     def test_a_failure_of_liveness_is_not_shrunk_to_an_early_stop(self, explore):
         example = failure(explore, with_lock(Dropping), judge=self.finishes)
         assert [step.kind for step in example.schedule].count("deliver") == 4
 
-    def test_a_walk_that_was_cut_off_says_so(self, capsys):
-        example = failure(walks, with_lock(Lock), judge=self.finishes, limits=Walk(steps_max=3))
-        assert len(example.steps) == 3
-        assert "\n! The limits of Walk ended the failing schedule" in capsys.readouterr().out
+    def test_a_walk_that_was_cut_off_is_finished_before_it_fails(self):
+        options = {"judge": self.finishes, "limits": Walk(steps_max=3), "count": 40}
+        assert walks(with_lock(Lock), **options)
+        assert len(failure(walks, with_lock(Dropping), **options).steps) == 5
+
+    @pytest.mark.parametrize("method", ["observe", "storage", "handle"])
+    def test_a_judge_of_walks_cannot_read_the_nodes(self, method):
+        def judge(run):
+            getattr(run, method)("a")
+
+        with pytest.raises(TypeError, match=rf"cannot call run\.{method}.*invariant=.*at_rest="):
+            walks(with_lock(Generous), judge=judge)
+        assert scenarios(with_lock(Lock), judge=judge, runs=1)
 
     def test_a_failure_of_safety_is_still_shrunk(self):
         def judge(run):
-            return run.observe("a")["is_done"] and Violation("a waits", "a is done", safety=True)
+            return (
+                Violation("a waits", "a is done", safety=True) if "a" in self.finished_workers(run) else None
+            )
 
         assert len(failure(walks, with_lock(Generous), judge=judge).steps) == 3
 
@@ -289,12 +285,9 @@ class TestLimits:
             model_check(Ring, fifo=True, invariant=always)
 
     @pytest.mark.slow
-    def test_within_and_verify_have_no_limit_of_depth(self):
+    def test_within_lifts_the_limit_of_depth(self):
         bounds = Bounds(within=lambda id, state: state["hops"] <= 2_100)
         assert "2,101 states" in str(model_check(Ring, bounds=bounds, fifo=True, invariant=always))
-        evidence = verify(lambda program: model_check(Ring, 3, Bounds(states_max=2_100), fifo=True), Ring)
-        assert evidence.startswith("2,099 states")
-        assert "random" not in evidence
 
     @staticmethod
     def is_young(run):
@@ -374,16 +367,32 @@ class TestLimits:
         assert walks(Sleeper, count=3, limits=Walk(steps_max=1), invariant=always)
         assert walks(Lock, count=3, limits=limits, invariant=always)  # it has no step to take
 
-    def test_a_burst_that_never_fits_is_named(self):
+    def test_a_burst_that_is_longer_than_a_queue_is_searched(self):
         class Bursting(Worker):
+            def on_start(self):
+                self.set_timer("ask", 1)
+
             def on_timer(self, name):
-                for _ in range(9):
+                for _ in range(10):
                     self.send("lock", Request())
 
-        search = partial(model_check, {"lock": Lock, "a": Bursting}, fifo=True, invariant=always)
-        (warning,) = search().warnings
-        assert "Bounds(queue_max=9)" in warning
-        assert search(bounds=Bounds(queue_max=9)).warnings == ()
+            def on_message(self, source, message):
+                pass
+
+        def is_short(run):
+            return len(run.observe("lock")["waiting"]) < 9
+
+        example = failure(model_check, {"lock": Lock, "a": Bursting}, fifo=True, invariant=is_short)
+        assert len(example.steps) == 11
+
+    def test_cuts_of_a_search_need_restarts(self):
+        with pytest.raises(ValueError, match="restarts=1, cuts=True"):
+            model_check(with_lock(Lock), bounds=Bounds(cuts=True), fifo=True, invariant=always)
+        assert model_check(with_lock(Lock), bounds=Bounds(restarts=1, cuts=True), fifo=True, invariant=always)
+
+    def test_cuts_of_a_walk_crash_nodes_without_restarts(self):
+        example = failure(walks, with_lock(Lock), limits=Walk(cuts=1), fifo=True, at_rest=all_done)
+        assert any(step.cut is not None for step in example.schedule)
 
 
 class TestReports:

@@ -24,6 +24,7 @@ from labkit import (
 from labkit.cluster import Cluster
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.views import view
 from labkit.runs.model_checker.fifo import FifoSearch, FifoSpace
 from labkit.runs.model_checker.search import search, stuck
 from labkit.runs.schedules.experiment import Experiment
@@ -139,24 +140,40 @@ def test_the_search_reaches_exactly_the_states_that_schedules_reach():
     reached, seen, schedules = set(), set(), [[]]
     for schedule in schedules:
         world = experiment.replay(schedule)[0]
-        views = tuple(frozenset(world.observe(id).items()) for id in ("n1", "n2"))
+        views = tuple(view(dict(world.observe(id))) for id in ("n1", "n2"))
         has_restarted = any(step.kind == "start" for step in schedule)
         if (state := (views, tuple(world.steps()), has_restarted)) not in seen:
             seen.add(state)
             reached.add(views)
             restarts = [] if has_restarted else [ScheduleStep("start", "n1"), ScheduleStep("start", "n2")]
             schedules += [[*schedule, step] for step in (*world.steps(), *restarts)]
-    space = FifoSpace(experiment, restarts=1)
-    everything = FifoSearch(space, space.start()[0], queue_max=8)
+    space = FifoSpace(experiment, restarts=1, queue_max=8)
+    everything = FifoSearch(space, space.start()[0])
     everything.run(100_000)
-    searched = {tuple(frozenset(one.view.items()) for one in state[0][:2]) for state in everything.states}
+    searched = {tuple(view(dict(one.view)) for one in state[0][:2]) for state in everything.states}
     assert len(reached) > 50
     assert searched == reached
 
 
 def test_a_full_queue_bounds_the_search_and_is_reported():
-    found = search(Experiment(Ordered, System.of(2, "Ordered", fifo=True)), Bounds(queue_max=1))
-    assert (found.states, found.bounded) == (1, 2)
+    class Repeating(Node):
+        def on_start(self):
+            self.set_timer("send", 1)
+
+        def on_timer(self, name):
+            self.send(self.id, Number(0, 0))
+            self.on_start()
+
+        def on_message(self, source, message):
+            pass
+
+    found = search(Experiment(Repeating, System.of(1, "Repeating", fifo=True)), Bounds(queue_max=3))
+    assert (found.states, found.bounded) == (5, 1)  # queues of 0 to 3, and the first state once more
+
+
+def test_a_burst_fits_on_any_link_that_is_not_full():
+    experiment = Experiment(Ordered, System.of(2, "Ordered", fifo=True))
+    assert search(experiment, Bounds(queue_max=1)) == search(experiment, Bounds(queue_max=8))
 
 
 @pytest.mark.slow

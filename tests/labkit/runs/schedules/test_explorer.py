@@ -70,7 +70,7 @@ def test_a_walk_is_determined_by_its_seed(demotions):
     limits = Walk(restarts=1, cuts=1, duplicates=True, demotions=demotions)
     walks = [random_walk(experiment(RAFT), seed, limits)[1] for seed in (1, 1, 2)]
     assert walks[0] == walks[1] != walks[2]
-    assert 5 < len(walks[0]) <= limits.steps_max
+    assert 5 < len(walks[0]) <= 60
 
 
 def test_a_walk_respects_its_limits():
