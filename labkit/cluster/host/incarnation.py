@@ -30,7 +30,7 @@ from labkit.cluster.host.wire import Frame
 from labkit.nodes.events import Effect
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
-from labkit.nodes.program import Program
+from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import Call, System
 from labkit.runs.crashes import before_crash, count_effects
 from labkit.runs.network import Network
@@ -48,7 +48,7 @@ class Incarnation:
     """
 
     def __init__(
-        self, program: Program, system: System, settings: IncarnationConfig, network: Network
+        self, program: LocalProgram, system: System, settings: IncarnationConfig, network: Network
     ) -> None:
         self.id = settings.id
         self.number = settings.number
