@@ -25,7 +25,9 @@ def summary(state: State) -> State:
         "role": state["role"].value,
         "last_applied": state["last_applied"],
         "cart": dict(state["data"]).get("cart", "").strip(),
-        "sessions": " ".join(f"{client}#{number}" for client, (number, _) in sorted(state["sessions"].items())),
+        "sessions": " ".join(
+            f"{client}#{number}" for client, (number, _) in sorted(state["sessions"].items())
+        ),
     }
 
 
