@@ -56,7 +56,7 @@ def node_harness(
     """
     if isinstance(program, type):
         role = role or program.__name__
-        program = LocalProgram.of(program)
+        program = LocalProgram.of(program).with_own_values(part_of=trial().program)
     if not role:
         raise TypeError("node_harness() missing 1 required argument: role, the name of the node's class")
     return NodeHarness(program, role, id, tuple(peers), tuple(clients), storage or {})

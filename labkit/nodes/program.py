@@ -94,10 +94,14 @@ class LocalProgram:
         namespace |= {role.__name__: role for role in roles}
         return cls(namespace).with_own_values()
 
-    def with_own_values(self) -> Self:
-        """Return a copy of this program in which ``observe`` gives the nodes' own values."""
+    def with_own_values(self, part_of: Program | None = None) -> Self:
+        """Return a copy of this program in which ``observe`` gives the nodes' own values.
+
+        If a test of the program `part_of` uses the copy, its ``unknown_attributes`` covers both.
+        """
         program = copy(self)
-        program._reads = AttributeReads()
+        shared_reads = part_of._reads if isinstance(part_of, LocalProgram) else None
+        program._reads = shared_reads or AttributeReads()
         return program
 
     def unknown_attributes(self) -> list[str]:

@@ -22,7 +22,8 @@ from labkit import (
     verify,
     walks,
 )
-from labkit.judging.verdicts.check_types import CheckViolation, Undecided
+from labkit.judging.verdict import run_check
+from labkit.judging.verdicts.check_types import Check, CheckViolation, Undecided
 from labkit.nodes.program import LocalProgram
 
 NOBODY = object()
@@ -283,6 +284,15 @@ def test_verify_and_its_searches_give_own_values():
         model_check(program, SYSTEM, bounds, stages=[stage], invariant=lambda run: True)
 
     assert "search complete" in verify(check, Worker)
+
+
+def test_a_harness_of_a_class_reports_to_the_running_test():
+    def check(program):
+        node_harness(Worker).observe().get("holdng")
+        assert "'holdng'" in program.unknown_attributes()[0]
+
+    check_of_worker = Check(exercise="", title="names", function=check)
+    assert run_check(check_of_worker, LocalProgram.of(Worker)).passed
 
 
 def unknown_after_reading(name, *roles):
