@@ -28,9 +28,14 @@ class Accepted:
     ballot: tuple
 
 
-@answer("29.1", variant="Paxos that ignores low ballots")
+@message
+class TooLow:
+    round: int
+
+
+@answer("29.1", variant="textbook Paxos")
 class Peer(Node):
-    """Textbook Paxos in one class. A node sends messages to itself, and ignores low ballots."""
+    """Textbook Paxos in one class. A node sends messages to itself, and rejects only a low Prepare."""
 
     def on_start(self):
         self.promised = self.storage.get("promised", (0, ""))
@@ -70,6 +75,10 @@ class Peer(Node):
                 self.promised, self.voted, self.vote = ballot, ballot, value
                 self.storage.save(promised=ballot, voted=ballot, vote=value)
                 self.send(source, Accepted(ballot))
+            case Prepare():
+                self.send(source, TooLow(self.promised[0]))
+            case TooLow(round):
+                self.round = max(self.round, round)
             case Promise(ballot) if ballot == self.ballot and self.value is None:
                 self.promises[source] = message
                 if self.is_majority(self.promises):
@@ -125,6 +134,10 @@ class Peer(Node):
                 self.promised, self.voted, self.vote = ballot, ballot, value
                 self.storage.save(promised=ballot, voted=ballot, vote=value)
                 self.send(source, Accepted(ballot))
+            case Prepare():
+                self.send(source, TooLow(self.promised[0]))
+            case TooLow(round):
+                self.round = max(self.round, round)
             case Promise(ballot) if ballot == self.ballot and self.value is None:
                 self.promises[source] = message
                 if self.is_majority(self.promises):
@@ -261,6 +274,11 @@ class Learn:
     value: str
 
 
+@message
+class Refusal:
+    number: int
+
+
 class Acceptor:
     def __init__(self, node):
         self.node = node
@@ -276,15 +294,18 @@ class Acceptor:
                 self.node.everyone(Learn(message.number, message.value))
             else:
                 self.node.send(source, Grant(message.number, self.accepted_number, self.value))
+        else:
+            self.node.send(source, Refusal(self.number))
 
 
 class Proposer:
     def __init__(self, node):
         self.node, self.own_value, self.number, self.promises = node, None, 0, None
+        self.highest_seen = 0
 
     def start(self):
         node = self.node
-        used = max(node.storage.get("used", 0), node.acceptor.number)
+        used = max(node.storage.get("used", 0), node.acceptor.number, self.highest_seen)
         self.number, self.promises = (used // 10 + 1) * 10 + node.nodes.index(node.id), {}
         node.storage.save(used=self.number)
         node.everyone(Request(self.number))
@@ -332,6 +353,8 @@ class Peer(Node):
             if self.proposer.own_value is None:
                 self.proposer.own_value = message.value
                 self.on_timer("ballot")
+        elif isinstance(message, Refusal):
+            self.proposer.highest_seen = max(self.proposer.highest_seen, message.number)
         else:
             {Grant: self.proposer, Learn: self.learner}.get(type(message), self.acceptor).handle(
                 source, message
@@ -416,8 +439,13 @@ class Peer(Node):
             self.persist()
         self.on_server_message(source, message)
 
+    def reject_if_stale(self, source, message):
+        if message.term < self.term:
+            self.send(source, Stale(self.term))
+
     def on_server_message(self, source, message):
         if isinstance(message, AskVote):
+            self.reject_if_stale(source, message)
             if message.term == self.term and self.voted_for in (None, source) and message.stamp >= self.stamp:
                 self.voted_for = source
                 self.persist()
@@ -430,7 +458,7 @@ class Peer(Node):
         elif isinstance(message, Append) and message.is_committed:
             self.decision = message.value
         elif isinstance(message, Append) and message.term < self.term:
-            self.send(source, Stale(self.term))
+            self.reject_if_stale(source, message)
         elif isinstance(message, Append):
             self.role, self.stamp, self.value = "follower", message.stamp, message.value
             self.persist()
@@ -517,6 +545,8 @@ class Peer(Node):
                 self.enter(self.view + 1)
         elif message.view >= self.view:
             self.on_view_message(source, message)
+        else:
+            self.send(source, Estimate(self.view, self.stamp, self.value))  # tells it that it is behind
 
     def on_view_message(self, source, message):
         if message.view > self.view:
@@ -705,3 +735,111 @@ class Peer(Node):
                 self.acks.add(source)
                 if len(self.acks) >= self.majority:
                     self.result = self.entry[1]
+
+
+@message
+class FastOffer:
+    value: str
+
+
+@message
+class Recover:
+    ballot: int
+
+
+@message
+class Report:
+    ballot: int
+    voted: int
+    value: str | None
+
+
+@message
+class ClassicOffer:
+    ballot: int
+    value: str
+
+
+@message
+class Voted:
+    ballot: int
+    value: str
+
+
+@answer("29.1", variant="Fast Paxos")
+class Peer(Node):
+    """Fast Paxos: ballot 0 is open to all and needs a larger quorum, and later ballots are classic."""
+
+    def on_start(self):
+        self.servers = sorted([self.id, *self.peers])
+        self.classic_quorum = len(self.servers) // 2 + 1
+        self.fast_quorum = (3 * len(self.servers) + 3) // 4
+        self.promised = self.storage.get("promised", 0)
+        self.voted = self.storage.get("voted", -1)
+        self.value = self.storage.get("value")
+        self.own_value = self.decision = self.ballot = None
+        self.seen, self.reports, self.votes = 0, {}, {}
+
+    def tell(self, node, message):
+        self.on_message(node, message) if node == self.id else self.send(node, message)
+
+    def tell_all(self, message):
+        self.broadcast(message)
+        self.tell(self.id, message)
+
+    def on_timer(self, name):
+        if self.decision is None:
+            size = len(self.servers)
+            self.ballot = (max(self.promised, self.seen) // size + 1) * size + self.servers.index(self.id)
+            self.reports = {}
+            self.tell(self.id, Recover(self.ballot))
+            self.broadcast(Recover(self.ballot))
+            self.set_timer("recover", 80, 300)
+
+    def safe_value(self):
+        highest = max(voted for voted, _ in self.reports.values())
+        values = [value for voted, value in self.reports.values() if voted == highest]
+        return self.own_value if highest < 0 else max(sorted(values), key=values.count)
+
+    def vote(self, ballot, value):
+        self.promised, self.voted, self.value = max(ballot, self.promised), ballot, value
+        self.storage.save(promised=self.promised, voted=ballot, value=value)
+        self.tell_all(Voted(ballot, value))
+
+    def on_message(self, source, message):
+        match message:
+            case Propose() if self.decision is not None:
+                self.send(source, Decided(self.decision))
+            case Propose(value) if self.own_value is None:
+                self.own_value = value
+                self.tell_all(FastOffer(value))
+                self.set_timer("recover", 40, 120)
+            case FastOffer(value) if self.voted < 0 and self.promised == 0:
+                self.vote(0, value)
+            case Recover(ballot) if ballot > self.promised:
+                self.promised = ballot
+                self.storage.save(promised=ballot)
+                self.tell(source, Report(ballot, self.voted, self.value))
+            case Recover():
+                self.tell(source, Refusal(self.promised))
+            case Refusal(number):
+                self.seen = max(self.seen, number)
+            case Report(ballot) if ballot == self.ballot:
+                self.on_report(source, message)
+            case ClassicOffer(ballot, value) if ballot >= self.promised:
+                self.vote(ballot, value)
+            case Voted(ballot, value):
+                self.on_voted(source, ballot, value)
+
+    def on_report(self, source, report):
+        self.reports[source] = (report.voted, report.value)
+        if len(self.reports) >= self.classic_quorum:
+            self.ballot = None
+            self.tell_all(ClassicOffer(report.ballot, self.safe_value()))
+
+    def on_voted(self, source, ballot, value):
+        voters = self.votes.setdefault((ballot, value), set())
+        voters.add(source)
+        if self.decision is None and len(voters) >= (self.classic_quorum if ballot else self.fast_quorum):
+            self.decision = value
+            self.send(f"c{self.id[1:]}", Decided(value))
