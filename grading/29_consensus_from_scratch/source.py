@@ -79,6 +79,7 @@ assert split > 60
 # | 4 | crashes and restarts as well | 9 for agreement, 3 for termination |
 #
 # The points for agreement also require step 1, because a server that never answers never disagrees. Those of step 4 also require agreement in step 3.
+# Step 4 ends with a search for further schedules, which takes about 10 s.
 # Grading repeats the runs of your `check`, so a pass here earns all 20 points.
 #
 # ### Exercise 29.1: write the server
@@ -96,7 +97,7 @@ assert split > 60
 # To show a field in diagrams, give the class a line such as `__label__ = "Offer {0.value}"`.
 # Message fields, saved values and timer names must be plain data: None, booleans, numbers, strings, bytes, messages, and tuples or frozensets of these.
 # Servers may communicate only through messages.
-# A run fails if a handler raises an exception, or as a message storm after 30,000 events (messages handled and timers fired). Runs last up to about 25 s of simulated time.
+# A run fails if a handler raises an exception, or as a message storm after 30,000 events (messages handled and timers fired). Faults can last for simulated hours.
 
 # %% exercise=29.1
 # BEGIN SOLUTION
@@ -145,7 +146,8 @@ class Peer(Node):
       each other, and they and the client lose no more messages. Their new
       messages then take 1 to 10 ms, and timers are punctual. The other
       servers may stay down or cut off, and earlier faults may have lasted
-      for any length of time.
+      for any length of time. A server may have fallen far behind, even by
+      thousands of rounds.
 
     Agreement and validity must hold under all of these faults:
 
@@ -236,7 +238,7 @@ check("29.1")
 
 # %% hints=29.1
 # - A server cannot wait for all the others, but any two majorities share a server. What must a server find out from a majority before it pushes a value, and what must that majority stop doing afterwards? The section "Single-decree Paxos" of lab 08's notes develops the idea.
-# - Let every server play all three roles of lab 08: proposer for its own client, acceptor for everyone, and learner. Number the attempts so that no two are equal, even on different servers or across a restart. Put that number in every request and reply, because a reply may belong to an earlier attempt. The table "State" in lab 08's notes says what must survive a crash.
+# - Let every server play all three roles of lab 08: proposer for its own client, acceptor for everyone, and learner. Number the attempts so that no two are equal, even on different servers or across a restart. Put that number in every request and reply, because a reply may belong to an earlier attempt. Do not ignore a request whose number is too low: reject it with your own number, so that a server that is far behind catches up in one step. The table "State" in lab 08's notes says what must survive a crash.
 # - An outline. On the first `Propose`, and on each randomized timeout, start a higher ballot and forget the replies to the old one. Run the two phases with all servers, including yourself, and count each sender once. As an acceptor, save before you reply, and tell a rejected proposer which ballot to beat. Once you know the decision, stop retrying, and answer every `Propose` with it. After a restart, the client's next `Propose` starts you again. Compare your handlers with rules 1 to 6 in lab 08's notes.
 
 # %% [markdown]
@@ -303,8 +305,8 @@ assert "Agreement is violated" not in output
 # Random choices can give such runs probability zero, but they cannot guarantee a deadline.
 # [The notes on FLP](../notes/08_paxos.md#The-FLP-impossibility-result) have the argument.
 #
-# **What a pass does not prove.** The checks try fewer than 3,000 different runs, on at most five servers.
-# Their schedules favour situations that break many designs, but they are a sample, and a bug that needs a longer or different schedule survives them.
+# **What a pass does not prove.** The checks try about 3,000 prepared runs and a limited search, on at most five servers.
+# They are a sample, so a pass is no proof: a bug that needs a longer or different schedule survives them.
 # Nor do they test corrupted disks, servers that lie, or a change of membership.
 # Agreement in *every* run takes a proof. Try one for your own code: why can no later attempt use another value, once a value is decided?
 #

@@ -400,3 +400,17 @@ edit(
         ("        match message:\n", "        self.ignored[source] = 0\n        match message:\n"),
     ],
 )
+
+edit(
+    "29.1",
+    misconception="ignores low ballots, so a server that is far behind does not catch up",
+    rejected_by="terminates_after_lost_messages",
+    replace=[("self.send(source, Nack(self.promised))", "pass")],
+)
+
+edit(
+    "29.1",
+    misconception="lengthens its timeout without limit",
+    rejected_by="terminates_after_lost_messages",
+    replace=[("100, 200", "100 + 20 * self.round, 200 + 20 * self.round")],
+)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 
 import pytest
@@ -13,12 +14,14 @@ from labkit.judging.verdicts.trials import Trial
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.display.card import as_html
 from labkit.notebook.display.report import Report
-from tests.labs.lab29_mistakes import MISTAKES, PAXOS
+from tests.labs.lab29_mistakes import MISTAKES, PAXOS, RAFT, ROLES, ROTATING
 from tests.labs.loaded_labs import lab_of, unloading_programs
 
 pytestmark = pytest.mark.slow
 
 LAB = lab_of("29")
+VARIANTS = {PAXOS: "textbook Paxos"}
+"""The designs that have another name in right.py than in ``lab29_mistakes``."""
 
 
 @pytest.fixture(autouse=True)
@@ -33,7 +36,7 @@ def stored(file, name):
 
 def edited(design, edits):
     """Return a design of right.py with edits, in its class or else in the shared code."""
-    answer = stored("right.py", design)
+    answer = stored("right.py", VARIANTS.get(design, design))
     shared, own = answer.sections
     for old, new in edits:
         if old in own.source:
@@ -115,6 +118,7 @@ def test_the_grader_repeats_exactly_the_runs_of_the_notebook():
     answer = stored("right.py", "a rotating coordinator")
     notebook, grader = ([one.evidence for one in verdicts(answer, budget)] for budget in ("public", "hidden"))
     assert notebook == grader
+    assert "a search with a budget of 250,000 calls" in notebook[4]
     assert "1,600 schedules with crashes" in notebook[4]
 
 
@@ -145,3 +149,89 @@ def test_a_report_without_a_crash_mentions_none():
     verdict = run_check(checks["agrees_despite_lost_messages"], program)
     assert "and later" in verdict.what
     assert "crash" not in verdict.what
+
+
+# -- Termination ----------------------------------------------------------------------------------
+
+IGNORES_LOW_BALLOTS = [("self.send(source, TooLow(self.promised[0]))", "pass")]
+STALLS = {
+    "Paxos ignores low ballots": (PAXOS, IGNORES_LOW_BALLOTS),
+    "Paxos without timers ignores low ballots": ("Paxos without timers", IGNORES_LOW_BALLOTS),
+    "an acceptor object ignores low ballots": (
+        ROLES,
+        [("self.node.send(source, Refusal(self.number))", "pass")],
+    ),
+    "Raft ignores a vote request of an old term": (
+        RAFT,
+        [("AskVote):\n            self.reject_if_stale(source, message)", "AskVote):")],
+    ),
+    "a coordinator ignores old views": (
+        ROTATING,
+        [("self.send(source, Estimate(self.view, self.stamp, self.value))", "pass")],
+    ),
+    "a view's timeout grows slowly, but without limit": (
+        ROTATING,
+        [('"view", 200', '"view", 200 + 10 * view')],
+    ),
+}
+
+
+@pytest.mark.parametrize("name", STALLS)
+def test_a_design_that_stalls_after_long_faults_fails_termination(name):
+    program, checks = load(edited(*STALLS[name]))
+    verdict = run_trial(Trial(checks["terminates_after_crashes"], explains=False), program)
+    assert "did not complete within 5,000 ms" in verdict.what
+
+
+def test_the_report_of_a_stall_shows_the_rounds_that_climb_in_vain():
+    program, checks = load(edited(PAXOS, IGNORES_LOW_BALLOTS))
+    verdict = run_check(checks["terminates_after_lost_messages"], program)
+    first, second, last = map(int, re.findall(r"Prepare\(\((\d+),", verdict.what))
+    assert first + 1 == second < last - 20
+    assert "It received nothing from them." in verdict.what
+
+    replayed = run_check(checks["terminates_after_lost_messages"], program, replaying=verdict.counterexample)
+    assert replayed.what == verdict.what
+
+
+def test_a_stall_of_a_scenario_that_the_check_does_not_have_is_not_reported_as_fixed():
+    program, checks = load(edited(PAXOS, IGNORES_LOW_BALLOTS))
+    check = checks["terminates_after_lost_messages"]
+    example = run_check(check, program).counterexample
+    saved = replace(example, seed="public/1/0", setup={**example.setup, "experiment": 1})
+    verdict = run_check(check, program, replaying=saved)
+    assert verdict.status == "unknown"
+    assert "Run the check again" in verdict.what
+
+
+# -- The search -----------------------------------------------------------------------------------
+
+HEARTBEATS = "Raft with heartbeats and forwarding"
+SAVE_AND_ACKNOWLEDGE = "self.persist()", "self.send(source, EntryAppended(self.term))"
+MISSED_BY_SCRIPTS = {
+    "a fast vote after a promise": ("Fast Paxos", [(" and self.promised == 0", "")]),
+    "a leader does not save its own entry": (
+        HEARTBEATS,
+        [("self.entry[1] or value)\n        self.persist()", "self.entry[1] or value)")],
+    ),
+    "a follower acknowledges before saving": (
+        HEARTBEATS,
+        [(f"\n{' ' * 20}".join(SAVE_AND_ACKNOWLEDGE), "; ".join(reversed(SAVE_AND_ACKNOWLEDGE)))],
+    ),
+}
+SEARCHING = "agrees_despite_crashes"
+
+
+@pytest.mark.parametrize("name", MISSED_BY_SCRIPTS)
+def test_the_search_finds_a_disagreement_that_replays(name):
+    design, edits = MISSED_BY_SCRIPTS[name]
+    program, checks = load(edited(design, edits))
+    verdict = run_check(checks[SEARCHING], program)
+    example = verdict.counterexample
+    assert "/search-" in example.seed
+    assert all("sent Decided(" in claim for claim in example.named_steps.values())
+    assert len(example.named_steps) == 2
+    assert run_check(checks[SEARCHING], program, replaying=example).what == verdict.what
+
+    program, checks = load(stored("right.py", design))
+    assert run_check(checks[SEARCHING], program, replaying=example).passed

@@ -2,6 +2,9 @@
 
 - `consensus` lists the checks and their points.
 - `safety` defines agreement and validity.
-- `timed_scenarios` has the runs with a clock, which also require termination.
+- `timed_scenarios` has the runs with a clock, which also require termination. `stalls` describes a
+  run that does not terminate, and `saved_faults` replays a counterexample without its scenario.
 - `turns` runs a schedule without a clock, and `plans` chooses those schedules.
+- `search` looks for further schedules. It keeps unfinished runs in an `archive`, and extends them on the
+  `state_machines` that it learns from the servers.
 """

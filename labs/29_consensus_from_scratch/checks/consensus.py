@@ -2,16 +2,21 @@
 
 Agreement under all faults is worth more than the three checks that a safe design can fail by stalling. It
 repeats the schedules without crashes, so a design that violates agreement in any schedule loses those points.
+It ends with the search, which takes longest, and so runs only for a design that passes all other schedules.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import closing
+from functools import partial
 from random import Random
 
 from checks import timed_scenarios as timed
 from checks.plans import Plan, choose_plan, choose_rare_plan
 from checks.safety import SafetyMonitor, first_violation
+from checks.saved_faults import scenario_of
+from checks.search import Search, gc_paused
 from checks.turns import Scheduler, Turn
 from labkit import Link, Requirement, System, checks, drive
 from labkit.testing import Experiment, Program, begin_experiment, fail, numbers_to_run, trial
@@ -21,6 +26,11 @@ SIZES = (3, 4, 5)
 SCHEDULES_WITHOUT_CRASHES = {choose_plan: {3: 460, 4: 100, 5: 200}, choose_rare_plan: {3: 60, 5: 60}}
 SCHEDULES_WITH_CRASHES = {choose_plan: {3: 1_150, 4: 60, 5: 240}, choose_rare_plan: {3: 150}}
 """The numbers of schedules, by the function that chooses them and the number of servers."""
+SEARCH_REQUESTS = {False: {3: 40_000, 4: 30_000, 5: 20_000}, True: {3: 130_000, 4: 10_000, 5: 20_000}}
+"""The search's budgets, by whether servers crash and by their number."""
+ERAS_RUNS = {3: 140, 4: 20, 5: 20}
+EXPERIMENTS_RESERVED = 10
+"""In the checks of termination, saved counterexamples use the numbers up to this for other scenarios."""
 
 
 def undivided(runs: int) -> int:
@@ -57,12 +67,16 @@ def hops_without_faults(experiment: Experiment) -> int:
     return hops
 
 
+def system_with_proposals(size: int) -> System:
+    workload = {f"c{number}": [("propose", None, timed.NAMES[number - 1])] for number in range(1, size + 1)}
+    return System.of(size, "Peer", client="Asker", workload=workload)
+
+
 def run_schedules(
     program: Program, choose: Callable[..., Plan], size: int, count: int, *, has_crashes: bool
 ) -> None:
     """Run `count` schedules without a clock, and fail at the first that violates agreement or validity."""
-    workload = {f"c{number}": [("propose", None, timed.NAMES[number - 1])] for number in range(1, size + 1)}
-    system = System.of(size, "Peer", client="Asker", workload=workload)
+    system = system_with_proposals(size)
     experiment = Experiment(program, system, judge=first_violation)
     current = trial()
     if not begin_experiment(current, experiment):
@@ -94,6 +108,47 @@ def expect_safety(program: Program, *, has_crashes: bool) -> None:
     trial().evidence.append(f"{total:,} schedules {'with' if has_crashes else 'without'} crashes")
 
 
+def run_search(program: Program, size: int, requests: int, *, has_crashes: bool) -> None:
+    """Repeat each schedule that the search suspects in a real run, and fail at the first violation."""
+    current = trial()
+    experiment = Experiment(program, system_with_proposals(size), judge=first_violation)
+    if not begin_experiment(current, experiment):
+        return
+
+    for number in numbers_to_run(current, [0]):  # if the check is split over tasks, only one searches
+        seed = f"{current.seed}/search-{'crashes' if has_crashes else 'delays'}-{size}/{number}"
+        search = Search(program, experiment.system, seed, has_crashes=has_crashes)
+        with gc_paused(), closing(search):
+            for suspect in search.suspects(current.count(undivided(requests))):
+                _, schedule, violation = experiment.seeded(seed).replay(suspect)
+                if violation:
+                    fail(current, experiment.seeded(seed), violation, schedule)
+
+
+def expect_safety_in_search(program: Program) -> None:
+    """Search without and with crashes, for all numbers of servers."""
+    total = 0
+    for has_crashes, budgets in SEARCH_REQUESTS.items():
+        for size, requests in budgets.items():
+            run_search(program, size, requests, has_crashes=has_crashes)
+            total += trial().count(undivided(requests))
+    trial().evidence.append(f"a search with a budget of {total:,} calls of the servers")
+
+
+def expect_termination(program: Program, *, has_crashes: bool) -> None:
+    """Run `eras` for all numbers of servers, or replay a counterexample of a reserved experiment."""
+    current = trial()
+    saved = current.replaying
+    if saved and saved.setup["experiment"] <= EXPERIMENTS_RESERVED and (scenario := scenario_of(saved)):
+        current.experiments = saved.setup["experiment"] - 1
+        run_scenario(program, scenario, runs=1, sizes=(len(saved.setup["nodes"]),))
+        return
+
+    current.experiments = EXPERIMENTS_RESERVED
+    for size, runs in ERAS_RUNS.items():
+        run_scenario(program, partial(timed.eras, has_crashes=has_crashes), runs, sizes=(size,))
+
+
 @Requirement("without faults, each client in turn gets the decision")
 def expect_any_decision(program: Program) -> None:
     """Fail a design that is safe only because it does not answer."""
@@ -118,11 +173,7 @@ def agrees_despite_lost_messages(program: Program) -> None:
 
 @checks("29.1", "termination: a connected majority decides once losses end", points=3, fixed_seed=True)
 def terminates_after_lost_messages(program: Program) -> None:
-    run_scenario(program, timed.lost_decision, runs=2)
-    run_scenario(program, timed.lossy_network, runs=24)
-    run_scenario(program, timed.returning_server, runs=120, sizes=(3,))
-    run_scenario(program, timed.returning_server, runs=16, sizes=(4, 5))
-    run_scenario(program, timed.long_partition, runs=8, sizes=(3,))
+    expect_termination(program, has_crashes=False)
 
 
 @checks(
@@ -136,10 +187,9 @@ def agrees_despite_crashes(program: Program) -> None:
     expect_any_decision(program)
     expect_safety(program, has_crashes=True)
     expect_safety(program, has_crashes=False)
+    expect_safety_in_search(program)
 
 
 @checks("29.1", "termination: a running majority decides after crashes", points=3, fixed_seed=True)
 def terminates_after_crashes(program: Program) -> None:
-    run_scenario(program, timed.crashed_minority, runs=12)
-    run_scenario(program, timed.restart_after_decision, runs=12)
-    run_scenario(program, timed.restarts, runs=24)
+    expect_termination(program, has_crashes=True)

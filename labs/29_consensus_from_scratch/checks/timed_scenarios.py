@@ -1,19 +1,23 @@
 """Runs with a clock. Each injects faults, ends them, and then requires termination.
 
-A scenario may wait for a number of messages between servers, but never for a particular message.
+A scenario may wait for a number of events, but never for a particular message.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from math import inf
 from random import Random
 from typing import Any
 
-from labkit import Driver, NodeId, Simulation
+from checks.stalls import describe_stall
+from labkit import Driver, NodeId, Simulation, expect
 
 NAMES = ("Ana", "Ben", "Cem", "Dai", "Eva", "Finn", "Gus", "Hana", "Ivo", "Jo")
-FAULTS_MS = 1_200
-"""How long most faults last at most."""
+ERA_EVENTS_MAX = 3_000
+"""An era's length is counted in events, so a design that backs off is cut off for longer."""
+ERA_MS_MAX = 3_600_000
+CLIENT_PAUSES_AFTER_MS = 1_000
 
 
 class ConsensusDriver(Driver):
@@ -23,7 +27,7 @@ class ConsensusDriver(Driver):
         super().__init__(run, monitor)
         self.rng = Random(f"{run.seed}/faults")
         self.shuffled = self.rng.sample(self.servers, len(self.servers))
-        self.minority_size = (len(self.servers) - 1) // 2
+        self.majority_size = len(self.servers) // 2 + 1
         self._values = dict(zip(self.servers, self.rng.sample(NAMES, len(self.servers)), strict=True))
         self._proposing: list[NodeId] = []
 
@@ -42,13 +46,6 @@ class ConsensusDriver(Driver):
             self.propose(server)
             self.finish(client_of(server), when=when)
 
-    def wait_for_some_messages(self) -> None:
-        """Run until a random number of messages has passed between servers, or half of `FAULTS_MS`."""
-        count = self.rng.randint(1, self.rng.choice((2, 5)) * len(self.servers))
-        seen = self.watch(self.servers, self.servers)
-        self.until(lambda: len(seen.messages) >= count, FAULTS_MS / 2)
-        seen.lift()
-
     def cut_off(self, servers: Sequence[NodeId]) -> None:
         """Partition these servers and their clients from all others."""
         if servers:
@@ -57,19 +54,27 @@ class ConsensusDriver(Driver):
     def some_servers(self, at_least: int = 1) -> list[NodeId]:
         return self.rng.sample(self.servers, self.rng.randint(at_least, len(self.servers)))
 
-    def split(self) -> tuple[list[NodeId], list[NodeId]]:
-        """Return a minority, which is often as large as possible, and the other servers."""
-        size = self.rng.choice((0, 1, self.minority_size, self.minority_size))
-        return self.shuffled[:size], self.shuffled[size:]
+    def messages_sent_by(self, server: NodeId) -> int:
+        return sum(kind == "send" and node == server for _, kind, node, *_ in self.run.trace.rows)
+
+    def _fail_stuck(self, client: NodeId, limit_ms: float, when: str) -> None:
+        operation = self.operations(client)[-1]
+        headline = f"{client}: propose({operation.value!r}) did not complete within {limit_ms:,.0f} ms {when}"
+        lines = describe_stall(self.run, server_of(client), since_ms=self.run.now_ms - limit_ms)
+        expect(False, "\n  ".join([headline, *lines]), about=[operation])
 
 
 def client_of(server: NodeId) -> NodeId:
     return f"c{server[1:]}"
 
 
+def server_of(client: NodeId) -> NodeId:
+    return f"n{client[1:]}"
+
+
 def without(servers: Sequence[NodeId], state: str) -> str:
     """Describe the servers that are still unavailable, for a failure message."""
-    return f", with {' and '.join(sorted(servers))} {state}" if servers else ""
+    return f", with {' and '.join(sorted(servers))} {state}"
 
 
 # -- Without faults -------------------------------------------------------------------------------
@@ -86,98 +91,79 @@ def competing_clients(driver: ConsensusDriver) -> None:
     driver.expect_decisions(driver.shuffled, "without any fault")
 
 
-# -- With lost messages ---------------------------------------------------------------------------
+# -- With faults ----------------------------------------------------------------------------------
 
 
-def lossy_network(driver: ConsensusDriver) -> None:
-    """All links lose, duplicate and delay messages. Afterwards, a minority stays cut off."""
-    minority, majority = driver.split()
-    driver.run.set_link(loss=driver.rng.choice((0.2, 0.4, 0.7)), duplication=0.2, tail=0.1)
-    driver.propose(*driver.some_servers())
-    driver.wait(driver.rng.uniform(0, FAULTS_MS))
-    driver.repair()
-    driver.cut_off(minority)
-    driver.expect_decisions(majority, f"after the losses had ended{without(minority, 'cut off')}")
+def eras(driver: ConsensusDriver, *, has_crashes: bool) -> None:
+    """After a few *eras* with different faults, a bare majority must decide, and then the other servers.
 
-
-def lost_decision(driver: ConsensusDriver) -> None:
-    server = driver.shuffled[0]
-    lost = driver.drop(to=client_of(server))
-    driver.propose(server)
-    driver.until(lambda: lost.messages, FAULTS_MS)
-    driver.repair()
-    driver.expect_decisions(driver.shuffled, "after the losses had ended")
-
-
-def long_partition(driver: ConsensusDriver) -> None:
-    """The only client's server is cut off for a long time."""
-    server = driver.shuffled[0]
-    driver.cut_off([server])
-    driver.propose(server)
-    driver.wait(driver.rng.uniform(8_000, 20_000))
-    driver.repair()
-    driver.expect_decisions([server], "after a long partition had healed")
-
-
-def returning_server(driver: ConsensusDriver) -> None:
-    """A busy server is cut off. Another takes over, and is cut off in turn when the first returns."""
-    first, second, *others = driver.shuffled
-    driver.propose(first)
-    driver.wait_for_some_messages()
-    driver.cut_off([first])
-    driver.propose(second)
-    driver.wait_for_some_messages()
-    driver.repair()
-    minority = [second, *others][: driver.minority_size]
-    driver.cut_off(minority)
-    majority = [server for server in driver.shuffled if server not in minority]
-    driver.expect_decisions(majority, f"after {first} had been reconnected{without(minority, 'cut off')}")
-
-
-# -- With crashes ---------------------------------------------------------------------------------
-
-
-def crashed_minority(driver: ConsensusDriver) -> None:
-    """A minority crashes at a random moment, and restarts only after the others have decided."""
-    minority = driver.shuffled[: driver.minority_size]
-    driver.propose(*driver.some_servers())
-    if driver.rng.random() < 0.8:
-        driver.wait_for_some_messages()
-    driver.crash(*minority)
-    driver.expect_decisions(
-        driver.shuffled[driver.minority_size :], f"of the crash{without(minority, 'down')}"
-    )
-    driver.repair()
-    driver.expect_decisions(minority, "after all servers had restarted")
-
-
-def restarts(driver: ConsensusDriver) -> None:
-    """Some or all servers crash and restart, between or inside handlers. A minority then stays down."""
-    minority, majority = driver.split()
-    driver.propose(*driver.some_servers())
-    for _ in range(driver.rng.randint(1, 2)):
-        if driver.rng.random() < 0.4:
-            for server in driver.some_servers():
-                driver.run.crash_within(server, driver.rng.randint(1, 3))
-        driver.wait_for_some_messages()
+    In each era, one client waits while its server reaches only itself, a bare majority, or all servers.
+    """
+    rng, servers = driver.rng, driver.servers
+    server = rng.choice(servers)
+    is_isolated = False
+    for number in range(rng.choice((1, 2, 2, 2, 3, 3))):
+        if number > 0 and rng.random() < (0.2 if is_isolated else 0.6):
+            server = rng.choice(servers)
+        is_isolated = rng.random() < (0.65 if number == 0 else 0.15)
+        reachable = 1 if is_isolated else rng.choice((driver.majority_size,) * 3 + (len(servers),))
+        start_faults(driver, server, reachable, has_crashes=has_crashes)
+        run_era(driver, server, is_long=rng.random() < (0.85 if is_isolated else 0.25))
         driver.repair()
-        driver.reboot(*driver.some_servers())
-    if minority:
+        if has_crashes and rng.random() < 0.5:
+            driver.reboot(*driver.some_servers())
+
+    order = list(driver.shuffled)
+    if rng.random() < 0.6:  # the server that has done least asks first, and the last era's server stays away
+        order.sort(key=lambda one: (one == server, driver.messages_sent_by(one)))
+    majority, minority = order[: driver.majority_size], order[driver.majority_size :]
+    if has_crashes:
         driver.crash(*minority)
-    driver.expect_decisions(majority, f"after the last restart{without(minority, 'down')}")
-
-
-def restart_after_decision(driver: ConsensusDriver) -> None:
-    """All servers restart after a decision, which its client may not have received."""
-    minority, majority = driver.split()
-    server = driver.rng.choice(driver.servers)
-    select = driver.rng.choice((driver.drop, driver.watch))
-    replies = select(to=client_of(server))
-    driver.propose(server)
-    driver.until(lambda: replies.messages, FAULTS_MS)
-    driver.wait(driver.rng.choice((0, 50)))
+    else:
+        driver.cut_off(minority)
+    state = "down" if has_crashes else "cut off"
+    driver.expect_decisions(majority, f"after the faults had ended{without(minority, state)}")
     driver.repair()
-    driver.reboot(*driver.servers)
-    if minority:
-        driver.crash(*minority)
-    driver.expect_decisions(majority, f"after all servers had restarted{without(minority, 'down')}")
+    driver.expect_decisions(minority, "after all servers had returned")
+
+
+def start_faults(driver: ConsensusDriver, server: NodeId, reachable: int, *, has_crashes: bool) -> None:
+    """Let `server` reach only this many servers, including itself, and perhaps add other faults."""
+    rng, run = driver.rng, driver.run
+    others = [one for one in driver.servers if one != server]
+    for other in rng.sample(others, len(driver.servers) - reachable):
+        driver.cut_off([other])
+    match rng.choice(("none", "none", "none", "losses", "lost decision", "one-way links", "competitors")):
+        case "losses":
+            run.set_link(loss=rng.choice((0.2, 0.4, 0.7)), duplication=0.2, tail=0.1)
+        case "lost decision":
+            run.cut(server, client_of(server))
+        case "one-way links":
+            for other in rng.sample(others, rng.randint(1, len(others))):
+                run.cut(other, server)
+        case "competitors":
+            driver.propose(*driver.some_servers())
+    if has_crashes and rng.random() < 0.3:
+        run.crash_within(rng.choice(driver.servers), rng.randint(1, 3))
+
+
+def run_era(driver: ConsensusDriver, server: NodeId, *, is_long: bool) -> None:
+    """Let the server's client propose. Run until it has the decision, or for a random number of events.
+
+    A short era ends after a few messages between servers, so that it interrupts an attempt to decide.
+    """
+    rng, run, client = driver.rng, driver.run, client_of(server)
+    driver.propose(server)
+    end = run.events + ERA_EVENTS_MAX ** (rng.uniform(0.5, 1) if is_long else 0.5)
+    messages_max = inf if is_long else (5 * len(driver.servers)) ** rng.random() - 1
+    exchanged = driver.watch(driver.servers, driver.servers, where=lambda source, to, _: source != to)
+
+    def has_ended() -> bool:
+        return run.events >= end or len(exchanged.messages) > messages_max or not driver.pending(client)
+
+    if is_long and rng.random() < 0.3:  # the client's timer is late, so its retries do not use up the events
+        driver.until(has_ended, CLIENT_PAUSES_AFTER_MS)
+        run.pause(client)
+    driver.until(has_ended, ERA_MS_MAX)
+    run.resume(client)
+    exchanged.lift()
