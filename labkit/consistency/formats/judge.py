@@ -5,7 +5,8 @@ that in two ways, which may disagree. Unless the user chooses one:
 
 - If the file is several clients' logs joined together, the events are merged by timestamp.
 - Otherwise the order of the lines counts. If the timestamps would give another verdict on a level that
-  depends on real time, the user is asked to choose.
+  depends on real time, the user is asked to choose. So is the user whose file has one block of lines for each
+  client, and no times.
 """
 
 from __future__ import annotations
@@ -26,14 +27,15 @@ from labkit.consistency.formats.recording import HistoryBuilder
 from labkit.consistency.formats.result import ANSWERS, HistoryResult
 from labkit.consistency.formats.warnings import hints
 from labkit.consistency.linearizability import Judgement
+from labkit.consistency.linearizability.judgement import nothing_to_check
 from labkit.consistency.models import Model
 from labkit.nodes.history import History
 
 REAL_TIME_LEVELS = ("linearizable", "bounded staleness", "strict serializable")
 MERGED_NOTE = "Note: the file consists of several logs, whose events were merged by time."
-MAYBE_CONCATENATED_NOTE = (
-    "Note: each client's events come after all those of the previous client, and were checked in that "
-    'order. If these are concatenated logs, add a precise "time" to every event.'
+MAYBE_CONCATENATED = (
+    "each client's events come after all those of the previous client, so these may be separate logs. Add a "
+    'precise "time" to every event, or pass --order lines if the clients really ran one after the other'
 )
 EQUAL_TIMES_NOTE = (
     "Note: events with equal times were treated as concurrent, so coarse times can hide a violation."
@@ -74,18 +76,17 @@ class _RecordingChecker:
         return self._result(self._check(history), history, notes=[])
 
     def by_lines_if_times_agree(self) -> HistoryResult:
-        """Check in the order of the lines. Raise `BadInput` if the timestamps give a different verdict."""
+        """Check in the order of the lines. Raise `BadInput` if that may not be the order of the events."""
         recording = self.recording
         history = recording.build()
         judgement = self._check(history)
-        notes = []
         if self._relies_on_real_time(judgement):
             if not is_in_time_order(recording):
                 by_time = self._check(recording.build(time_order(recording)))
                 _require_agreement(judgement, by_time)
             elif _lacks_times(recording) and has_clients_in_blocks(recording):
-                notes.append(MAYBE_CONCATENATED_NOTE)
-        return self._result(judgement, history, notes)
+                raise BadInput(MAYBE_CONCATENATED)
+        return self._result(judgement, history, notes=[])
 
     def by_time(self, *notes: str) -> HistoryResult:
         """Check in the order of the timestamps. The result's notes start with `notes`."""
@@ -112,9 +113,7 @@ class _RecordingChecker:
     def _check(self, history: History) -> Judgement:
         if any(operation.outcome == "ok" for operation in history):
             return self.level.check(history, self.model)
-        return Judgement(
-            "unknown", f"no operation succeeded ({len(history)} invoked), so there is nothing to check"
-        )
+        return nothing_to_check(history)
 
     def _result(
         self,

@@ -12,11 +12,13 @@ Figures use the ``core``, ``possible``, ``order`` and ``stuck`` attributes of a 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from functools import cache, wraps
 from inspect import signature
 from typing import Any, Literal, TypeVar, cast
 
+from labkit.nodes import stops
 from labkit.nodes.history import History, Operation
 from labkit.nodes.plain_data.plain_text import counted
 
@@ -25,6 +27,9 @@ MAX_LISTED = 12  # the maximum number of operations to list in a message
 EVENT_SPACING = 2  # the minimum number of columns between two events in a timeline
 
 Checker = TypeVar("Checker", bound=Callable[..., "Judgement"])
+
+on_vacuous: ContextVar[Callable[[], None]] = ContextVar("on_vacuous", default=lambda: None)
+"""Tells the running check that a checker has accepted a history in which no operation succeeded."""
 
 
 def shortened(value: Any) -> str:
@@ -134,15 +139,12 @@ class Judgement:
     violation: Contradiction | None = None
     witness: Sequence[Operation] | None = field(default=None, repr=False, compare=False)
     nodes: int = 0
-    is_vacuous: bool = field(default=False, repr=False, compare=False)  # "ok", but no operation succeeded
     remark: str = field(default="", repr=False, compare=False)  # a clause that qualifies a pass
 
     def __bool__(self) -> bool:
         return self.verdict == "ok"
 
     def __str__(self) -> str:
-        if self.is_vacuous:
-            return f"{self.reason}, but this shows nothing: no operation has completed"
         return self.reason + self.remark if self.violation is None else str(self.violation)
 
     def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:
@@ -155,10 +157,19 @@ def require_instance(model: object) -> None:
         raise TypeError(f"pass {model.__name__}(), with parentheses, and not the class itself")
 
 
+def nothing_to_check(history: History) -> Judgement:
+    """Return the result for a history in which no operation succeeded."""
+    reason = f"no operation succeeded ({len(history)} invoked), so there is nothing to check"
+    return Judgement("unknown", reason)
+
+
 def needs_complete_run(checker: Checker) -> Checker:
     """Decorate a checker to accept a run or a cluster too, and never to pass one that stopped early.
 
     A violation in such a history still counts, unless the run stopped at an unwritten exercise.
+
+    A history without a successful operation has no verdict either. Only a check accepts one, because it also
+    judges the first steps of runs. It requires successful operations of its runs as a whole.
     """
 
     @wraps(checker)
@@ -177,7 +188,10 @@ def needs_complete_run(checker: Checker) -> Checker:
             return judgement
         outcomes = [operation.outcome for operation in history]
         if "ok" not in outcomes:
-            return replace(judgement, is_vacuous=True)
+            if not stops.is_muted.get():
+                return nothing_to_check(history)
+            on_vacuous.get()()
+            return judgement
         if unfinished := outcomes.count("info"):
             remark = f"; of {len(outcomes):,} invoked, {unfinished:,} never completed"
             return replace(judgement, remark=remark)

@@ -54,12 +54,12 @@ def test_keys_that_look_like_equal_decimals_stay_different(check, one, other):
     assert check(sheet((0, "write", one, 7, 1, 2), (0, "read", other, "", 3, 4)))[0] == 0
 
 
-def test_concatenated_logs_with_rounded_times_get_a_note(check):
+def test_concatenated_logs_with_rounded_times_are_refused_or_get_a_note(check):
     def logs(start, end):
         writes = [(0, "write", "x", 1, start, start), (0, "write", "x", 2, end, end)]
         return sheet(*writes, (1, "read", "x", 2, start, end), (1, "read", "x", 2, end, end))
 
-    assert "If these are concatenated logs" in check(logs("1,7E+15", "1,7E+15"))[1]
+    assert "these may be separate logs" in check(logs("1,7E+15", "1,7E+15"))[1]
     assert "coarse times can hide a violation" in check(logs("1,7E+15", "1,8E+15"))[1]
 
 

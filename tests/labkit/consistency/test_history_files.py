@@ -159,10 +159,11 @@ def test_equal_times_in_concatenated_logs_never_cause_a_false_violation(check):
     assert (status, "equal times" in text) == (2, True)
 
 
-def test_logs_that_may_be_concatenated_but_have_no_times_get_a_note(check):
+def test_logs_that_may_be_concatenated_but_have_no_times_are_refused(check):
     writes = [(0, "write", n, n, None, None) for n in (1, 2)]
     reads = [(1, "read", None, n, None, None) for n in (1, 2)]
-    assert "If these are concatenated logs" in check(json_lines(*writes, *reads))[1]
+    assert "these may be separate logs" in check(json_lines(*writes, *reads))[1]
+    assert check(json_lines(*writes, *reads), "register", "--order", "lines")[0] == 1
     assert "Note" not in check(json_lines(writes[0], reads[0], writes[1], reads[1]))[1]
 
 

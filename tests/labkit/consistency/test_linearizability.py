@@ -112,7 +112,9 @@ def test_keys_are_checked_independently_and_null_is_an_ordinary_key() -> None:
     answers = set()
     for history in histories(model, draw, 60, keys=("x", None)):
         truth = brute_force.linearizable(history, model)
-        assert bool(check_linearizable(history, model)) is truth
+        has_success = any(operation.outcome == "ok" for operation in history)
+        expected = ("ok" if truth else "violation") if has_success else "unknown"
+        assert check_linearizable(history, model).verdict == expected
         answers.add(truth)
     assert answers == {True, False}
     history = History()
