@@ -14,9 +14,9 @@ from functools import lru_cache
 from types import FunctionType, MethodType, SimpleNamespace
 from typing import Any, cast
 
-from labkit.debugger.saved_definitions import is_library
 from labkit.interpreter import running
 from labkit.nodes.node import Node, own_attributes
+from labkit.nodes.tracebacks import is_library
 from labkit.state.values.copying import DEPTH_MAX, SCALARS, attributes_of, is_frozen
 
 VALUES_PER_STEP = 20

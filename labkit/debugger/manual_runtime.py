@@ -16,6 +16,7 @@ from labkit.debugger.client_calls import available_call, select_call
 from labkit.debugger.run_setup import Setup
 from labkit.debugger.steps import FaultDetail, NetworkSettings
 from labkit.nodes.events import Kind
+from labkit.nodes.facts import Violation
 from labkit.nodes.message import NodeId
 from labkit.nodes.network_change import LinkEnds
 from labkit.nodes.system import Call
@@ -45,6 +46,7 @@ class ManualRuntime(Runtime):
             setup.program, setup.system, seed=setup.seed, derive=setup.derive, events_max=UNLIMITED_EVENTS
         )
         self.setup = setup
+        self.invariant = self._test_invariant if setup.invariant else None
         self.members = self._members
         for node, member in self.members.items():
             member.timer_bits = Stream(setup.seed, f"timers of {node}").bits
@@ -71,6 +73,20 @@ class ManualRuntime(Runtime):
         """Move the time forward to `time_us`, unless it is later already."""
         self._time_us = max(self._time_us, time_us)
         self.now_us = self._time_us if self.setup.is_timed else None
+
+    def _test_invariant(self, run: Runtime) -> Violation | None:
+        """Without a clock, a crash and its restart are one step, so the invariant sees no crashed node."""
+        is_visible = self.setup.is_timed or self._are_all_up
+        return self.setup.invariant(run) if self.setup.invariant and is_visible else None
+
+    @property
+    def is_at_rest(self) -> bool:
+        """Whether all nodes are running, and no event is pending."""
+        return self._are_all_up and not any(self.pending())
+
+    @property
+    def _are_all_up(self) -> bool:
+        return all(member.up for member in self.members.values())
 
     # -- possible events ------------------------------------------------------------------------
 

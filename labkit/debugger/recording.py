@@ -98,6 +98,7 @@ def record(
             violation=run_violation or violation,
             failed_at=failed_at,
             note=recorded.note,
+            is_judged=judge is not None,
         )
     return timeline
 

@@ -57,16 +57,20 @@ def stepper_at(timeline: Timeline, setup: Setup, index: int) -> Stepper:
 def timeline_of(stepper: Stepper, steps: list[Step], prefix: Timeline | None = None) -> Timeline:
     """Build a timeline from the `steps` that `stepper` has executed.
 
-    If no invariant was violated, also run the check's assertions on the final state (``setup.judge``).
+    If no invariant was violated, also run the check's assertions on the final state (``setup.judge``),
+    and ``setup.at_rest`` if nothing more can happen.
     `prefix` is a timeline that `steps` extends, whose lookup tables can be reused.
     """
     runtime = stepper.runtime
     violation = runtime.violation
     note = ""
+    is_judged = False
     failed_at = len(steps) - 1 if violation else None
-    if violation is None and stepper.setup.judge:
+    at_rest = stepper.setup.at_rest if stepper.setup.at_rest and runtime.is_at_rest else None
+    for final_test in filter(None, (at_rest, stepper.setup.judge)):
         try:
-            violation = stepper.setup.judge(runtime)
+            violation = violation or final_test(runtime)
+            is_judged = True
         except Exception as error:  # the assertions may crash on a run that is incomplete
             note = f"The check's final test could not be applied here ({type(error).__name__}: {error})."
     return Timeline(
@@ -79,7 +83,7 @@ def timeline_of(stepper: Stepper, steps: list[Step], prefix: Timeline | None = N
         note=note,
         prefix=prefix,
         rows=list(stepper.step_rows),
-        has_judge_raised=bool(note),
+        is_judged=is_judged,
     )
 
 

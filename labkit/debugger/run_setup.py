@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -11,6 +12,7 @@ from labkit.nodes.network_change import LinkEnds
 from labkit.nodes.program import Program
 from labkit.nodes.system import Call, System
 from labkit.runs.derived_facts import Derive
+from labkit.runs.runtime import Condition
 from labkit.runs.schedules.experiment import Judge
 
 
@@ -32,6 +34,12 @@ class Setup:
     """The functions that derive facts for the invariants."""
     judge: Judge | None = None
     """The check's test of the final state."""
+    invariant: Condition | None = None
+    """An own test's condition on every state."""
+    at_rest: Condition | None = None
+    """An own test's condition on the states in which nothing more can happen."""
+    code: Callable[[], AbstractContextManager[None]] = nullcontext
+    """Returns a context in which the program has the definitions that made the run."""
     is_timed: bool = True
     """False if the run is only an order of events, and its nodes have no clock."""
     calls: Mapping[NodeId, tuple[ScheduledCall, ...]] = field(default_factory=dict)
@@ -41,4 +49,4 @@ class Setup:
     unchecked_warning: str = ""
     """A warning that some of the check's assertions cannot be evaluated once the schedule or code changes."""
     is_hidden: bool = False
-    """Whether the run is from one of the grader's hidden checks. If so, that warning always applies."""
+    """Whether that warning applies to the recorded run too, as for one of the grader's hidden checks."""

@@ -16,7 +16,6 @@ from __future__ import annotations
 
 import dis
 import gc
-import sys
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager
@@ -36,7 +35,7 @@ from types import (
 from typing import Any, NamedTuple
 
 from labkit.nodes.capture.given_code import is_given_code
-from labkit.nodes.tracebacks import NON_LEARNER_PREFIXES
+from labkit.nodes.tracebacks import NON_LEARNER_PREFIXES, is_library
 from labkit.state.values.copying import SCALARS, attributes_of, is_frozen, plain_dict
 
 _WRAPPERS = (tuple, frozenset, property, staticmethod, classmethod, partial, MethodType)
@@ -73,9 +72,12 @@ class _Scope(NamedTuple):
 
 
 class SavedDefinitions:
-    """Shallow copies of everything mutable that `classes` can reach."""
+    """Shallow copies of everything mutable that `classes` can reach.
 
-    def __init__(self, classes: Iterable[type]) -> None:
+    With `may_omit`, state that cannot be saved is left out, and the caller must notice if it has changed.
+    """
+
+    def __init__(self, classes: Iterable[type], *, may_omit: bool = False) -> None:
         self._saved: list[tuple[_Scope, _Contents]] = []
         self._variables: list[Any] = []  # the containers and namespaces in which handlers could share data
         visited: dict[int, Any] = {}  # holding a value keeps its id unique
@@ -85,20 +87,29 @@ class SavedDefinitions:
             if type(value) in SCALARS or id(value) in visited:
                 continue
             visited[id(value)] = value
-            if not _can_save(value):
-                raise CannotSave(type(value).__name__)
-            pending += _fixed_references(value)
-            for scope in _scopes_of(value):
-                contents = scope.read()
-                self._saved.append((scope, contents))
-                pending += _class_members(contents) if isinstance(value, type) else contents.values()
-                if scope.variables is not None:
-                    self._variables.append(scope.variables)
+            try:
+                pending += self._save(value)
+            except CannotSave:
+                if not may_omit:
+                    raise
         self.classes = [
             cls for cls in visited.values() if isinstance(cls, type) and not is_library(cls.__module__)
         ]
         """The learner's and the lab's classes among the definitions."""
         self.accept_variables()
+
+    def _save(self, value: Any) -> list[Any]:
+        """Copy the scopes of `value`, and return the values that it refers to."""
+        if not _can_save(value):
+            raise CannotSave(type(value).__name__)
+        references = list(_fixed_references(value))
+        for scope in _scopes_of(value):
+            contents = scope.read()
+            self._saved.append((scope, contents))
+            references += _class_members(contents) if isinstance(value, type) else contents.values()
+            if scope.variables is not None:
+                self._variables.append(scope.variables)
+        return references
 
     def accept_variables(self) -> None:
         """Make ``have_variables_changed`` compare with the current values."""
@@ -222,12 +233,6 @@ def _scopes_of(value: Any) -> Iterator[_Scope]:
             namespace = getattr(value, "__dict__", {})
             has_data = not all(map(_is_descriptor, _class_members(namespace)))
             yield _attributes(value)._replace(variables=namespace if has_data else None)
-
-
-def is_library(module_name: str) -> bool:
-    """Whether a module belongs to Python, an installed package or the kit."""
-    file = getattr(sys.modules.get(module_name), "__file__", None) or ""
-    return module_name in sys.builtin_module_names or file.startswith(NON_LEARNER_PREFIXES)
 
 
 @lru_cache(maxsize=1024)

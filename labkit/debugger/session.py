@@ -137,7 +137,7 @@ class Session(Cursor):
         stepper = self._stepper
         self._stepper = None  # an interrupted stepper must not be used again
         is_at_end = start == len(self.timeline.steps) - 1
-        with self._guard(), stops.muted(), gc_disabled():
+        with setup.code(), self._guard(), stops.muted(), gc_disabled():
             if stepper is None or not is_at_end:
                 stepper = stepper_at(self.timeline, setup, start)
             steps = self.timeline.steps[: start + 1] + perform(stepper, action)

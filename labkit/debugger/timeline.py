@@ -41,6 +41,8 @@ class Timeline:
 
     - `prefix` is a timeline that `steps` extends. Its lookup tables are reused.
     - `rows` has each step's row in the re-executed run, to which `violation` refers.
+
+    `is_judged` says that a judge or an ``at_rest`` condition has tested the final state.
     """
 
     def __init__(
@@ -55,7 +57,7 @@ class Timeline:
         prefix: Timeline | None = None,
         rows: Sequence[int] = (),
         *,
-        has_judge_raised: bool = False,
+        is_judged: bool = False,
     ) -> None:
         if not steps:
             raise DebuggerError("this run has no steps yet; advance it first, as in run.run(1_000)")
@@ -67,7 +69,7 @@ class Timeline:
         self.failed_at = failed_at
         self.note = note
         self.rows = rows
-        self._has_judge_raised = has_judge_raised
+        self._is_judged = is_judged
 
         known = prefix._lookup if prefix else StepLookup()
         new_steps = steps[known.count :]
@@ -91,8 +93,9 @@ class Timeline:
         """Whether the run can be re-executed, and has a check's invariants or the nodes' own facts."""
         if self.setup is None:
             return False
-        is_judged = self.setup.judge and not self._has_judge_raised
-        return bool(is_judged or self.setup.derive or self.trace.of_kind("fact"))
+        return bool(
+            self._is_judged or self.setup.invariant or self.setup.derive or self.trace.of_kind("fact")
+        )
 
     @cached_property
     def servers(self) -> Sequence[NodeId]:

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any
 
 node: Any = None
 """The ``Node`` whose handler is running, or None. Printed output is attributed to this node."""
+before_handler: Callable[[type], None] | None = None
+"""If set, it is called with the node's class before each handler."""

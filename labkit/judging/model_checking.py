@@ -104,6 +104,7 @@ def model_check(
     current = trial()
     experiment = Experiment(program, system, tuple(derive), checked_judge(judge))
     experiment = replace(experiment, invariant=checked_invariant(invariant), at_rest=checked_at_rest(at_rest))
+    current.experiment = experiment
     if at_rest and not system.fifo:
         raise TypeError(
             "at_rest needs fifo=True in model_check. Other links may lose or repeat any message at any time, "

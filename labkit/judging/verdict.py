@@ -85,7 +85,7 @@ _inspectors: WeakKeyDictionary[LocalProgram, Inspector] = WeakKeyDictionary()
 def _run_with_inspector(current: Trial, program: LocalProgram) -> Verdict:
     """Run a check on nodes in this process. Collect their output, and look for misuse of Python."""
     if program not in _inspectors:
-        _inspectors[program] = Inspector(program.namespace)
+        _inspectors[program] = Inspector(program.namespace, is_own_test=current.is_own_test)
     nodes_before = program.nodes  # the number of nodes created so far
     nondeterminism.observed.clear()  # a simulation outside of any check may have left entries
     with output_by_step():

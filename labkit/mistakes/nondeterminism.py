@@ -23,6 +23,10 @@ CLOCK = "clock"
 RANDOM = "random"
 OTHER = "other"  # recorded by ``judging.randomized_testing``, not by this module
 
+_CLOCKS = ("time", "monotonic", "perf_counter", "process_time", "thread_time", "clock_gettime")
+CLOCKS = (*_CLOCKS, *(f"{name}_ns" for name in _CLOCKS))
+"""The functions of the module ``time`` that read the wall clock."""
+
 _MESSAGES = {
     CLOCK: "{function} reads the wall clock with {call}() ({place}). Simulated time is unrelated to that "
     "clock, so results can differ between runs and machines. Use self.now_ms, or a timer.",
@@ -57,13 +61,18 @@ def note(call: str, kind: str) -> None:
     frame: FrameType | None = sys._getframe(1)
     while frame is not None and not is_learners(frame.f_globals):
         frame = frame.f_back
-    if frame is not None and frame.f_lineno not in _output_lines(frame.f_code):
-        place = f"{label_of(frame.f_code.co_filename)}, line {frame.f_lineno}"
-        observed[kind] = _MESSAGES[kind].format(function=frame.f_code.co_qualname, call=call, place=place)
+    if frame is not None and frame.f_lineno not in output_lines(frame.f_code):
+        observed[kind] = message_about(kind, frame.f_code, call, frame.f_lineno)
+
+
+def message_about(kind: str, code: CodeType, call: str, line: int) -> str:
+    """Explain that a function makes `call`, which is of the kind CLOCK or RANDOM."""
+    place = f"{label_of(code.co_filename)}, line {line}"
+    return _MESSAGES[kind].format(function=code.co_qualname, call=call, place=place)
 
 
 @lru_cache(maxsize=64)
-def _output_lines(code: CodeType) -> frozenset[int]:
+def output_lines(code: CodeType) -> frozenset[int]:
     """Return the numbers of the lines of a function's calls that print or log."""
     tree, first_line = syntax_tree(code)
     offset = first_line - 1

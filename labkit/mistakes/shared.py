@@ -331,12 +331,12 @@ class ProgramVariables:
             if is_learners(function.__globals__) and function not in self.functions:
                 self.functions.append(function)
                 self._visit_namespace(f"{name}.", vars(function))
-                for variable in _defaults_and_closure(name, function):
+                for variable in defaults_and_closure(name, function):
                     self._add(variable)
                     self._visit_value(variable.description, variable.value)
 
 
-def _defaults_and_closure(name: str, function: FunctionType) -> Iterator[ProgramVariable]:
+def defaults_and_closure(name: str, function: FunctionType) -> Iterator[ProgramVariable]:
     """Yield the values that a function keeps between calls: default arguments and closure variables."""
     code = function.__code__
     arguments = code.co_varnames[: code.co_argcount]

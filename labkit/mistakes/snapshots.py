@@ -27,6 +27,7 @@ from types import BuiltinMethodType, CellType, GeneratorType, MappingProxyType, 
 from typing import Any
 
 from labkit.nodes.plain_data.plain import is_message
+from labkit.nodes.tracebacks import is_library
 
 SCALARS = frozenset({type(None), bool, int, float, complex, str, bytes})
 _BOUND_METHODS = (MethodType, BuiltinMethodType, MethodWrapperType)
@@ -94,7 +95,7 @@ def _contents(value: Any) -> tuple[Any, list[Any]]:
 def _attributes(value: Any) -> list[Any]:
     """Return the names and values of the attributes of an object that may hold a program's data."""
     kind = type(value)
-    may_hold_data = is_in_program(kind) or kind.__module__ in _DATA_MODULES
+    may_hold_data = is_in_program(kind) or kind.__module__ in _DATA_MODULES or not is_library(kind.__module__)
     if not may_hold_data or is_logging(value) or isinstance(value, type):
         return []
     with suppress(Exception):  # reading a learner's object may raise anything

@@ -140,6 +140,8 @@ class LocalHandle:
         node._now_us = now_us
         node._handler_args = arguments
 
+        if running.before_handler:
+            running.before_handler(self.role)
         running.node = node
         try:
             handler(*arguments)

@@ -10,7 +10,6 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from labkit.nodes import stops
 from labkit.nodes.message import NodeId, decode, encode
 from labkit.nodes.plain_data.plain import plain
 
@@ -140,9 +139,7 @@ def _call(parts: Sequence[Any]) -> Call:
     """Pad an operation to (f, key, value), and validate it."""
     prefix = tuple(parts) if isinstance(parts, Iterable) and not isinstance(parts, str) else (parts,)
     if len(prefix) > 3:
-        stops.notice(
-            f"An operation is (f, key, value), so the rest of {parts!r} is ignored. Use a tuple as value."
-        )
+        raise TypeError(f"an operation is (f, key, value), but got {parts!r}. Use a tuple as its value")
     f, key, value = (*prefix, None, None)[:3]
     if not isinstance(f, str):
         raise TypeError(f"an operation is (f, key, value), where f is a string, but got {parts!r}")

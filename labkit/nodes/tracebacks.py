@@ -145,6 +145,12 @@ def similar_name(name: str, known: Iterable[str]) -> str:
     return next(iter(get_close_matches(name, candidates, n=1, cutoff=SIMILARITY_MIN)), "")
 
 
+def is_library(module_name: str) -> bool:
+    """Whether a module belongs to Python, an installed package or the kit."""
+    file = getattr(sys.modules.get(module_name), "__file__", None) or ""
+    return module_name in sys.builtin_module_names or file.startswith(NON_LEARNER_PREFIXES)
+
+
 def is_given(name: str) -> bool:
     """Return whether `name` is a module of a lab's provided code: ``given`` or ``given_*``."""
     return name == "given" or name.startswith("given_")

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from functools import wraps
 from inspect import Parameter, Signature, getdoc, signature
 from typing import Any
@@ -10,9 +11,9 @@ from typing import Any
 from labkit.judging import model_checking
 from labkit.judging.rules import linearizable
 from labkit.judging.seeded_runs import random_walks, simulation_testing
+from labkit.judging.seeded_runs.coverage import requiring_coverage
 from labkit.judging.verdicts.trials import is_checking, trial
 from labkit.nodes.program import LocalProgram
-from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.system import System
 from labkit.notebook.simulate import assemble, node_and_nodes
 
@@ -22,13 +23,6 @@ FAULT_EXAMPLES = {
     "walks": "limits=Walk(restarts=1)",
     "scenarios": 'link=Link(loss=0.1) or play=lambda run: run.at(50, run.crash, "n1").run(2_000)',
 }
-TESTS = ("judge", "invariant", "at_rest")
-LISTED_MAX = 3
-"""The number of operations that a warning names."""
-FALSE_WARNING = (
-    'The judge returned False, which means "no violation". For a condition that must be True, pass '
-    "invariant= (tested in every state) or at_rest= (tested when nothing more can happen)."
-)
 USAGE = """
 In place of a check's `program` and `system`, pass a node class or a dictionary of roles, and the `nodes`,
 `client`, `workload`, `gap_ms` and `fifo` of ``simulate``::
@@ -40,8 +34,8 @@ A run fails if a handler raises, if ``Node.facts`` conflict, if a condition fail
 objects. A judge returns None, a ``Violation``, or a checker's result, such as
 ``check_linearizable(run, Register())``.
 
-Outside a check, this shows and returns a report, which is truthy only for a pass. In a script or in
-pytest, a failed or inconclusive result raises an exception. With a ``System``, only a failure does.
+A test passes, fails or is inconclusive. Outside a check, this shows and returns a report, which is truthy
+only for a pass. In a script or in pytest, the other two results raise an exception.
 """
 
 
@@ -64,30 +58,16 @@ def _accepting_classes(explore: Callable[..., None]) -> Callable[..., Any]:
             program = LocalProgram.of(*classes)
             system = system if has_system else assembled
 
-        is_direct = not is_checking()  # a test under ``verify`` may look only for exceptions
-
         def test(tested: Any) -> None:
-            trial().completed = 0
-            trial().completed_calls = set()
-            trial().has_judge_returned_false = False
-            trial().has_facts = False
-            trial().needs_operations = False
-            explore(tested, system, *arguments, **options)
-            if trial().is_own_test and not trial().caveats:
-                may_assert = explore is simulation_testing.scenarios and (arguments or options.get("play"))
-                has_test = any(map(options.get, TESTS))
-                if has_test or not may_assert:
-                    _note_coverage(system, needs_facts=is_direct and not has_test)
-                elif is_direct and not trial().has_facts:
-                    trial().evidence.append("no judge or facts: only exceptions and assertions were checked")
-            if trial().is_own_test:
-                _note_warnings(system)
+            __tracebackhide__ = True
+            with _coverage_of(explore, tested, system, arguments, options):
+                explore(tested, system, *arguments, **options)
 
-        if not is_direct or not isinstance(program, LocalProgram) or not isinstance(system, System):
+        if is_checking() or not isinstance(program, LocalProgram) or not isinstance(system, System):
             return test(program)
         from labkit.notebook.checking.direct import report_on  # imported late: a check does not need it
 
-        return report_on(test, program, system, explore.__name__, raises_like_check=has_system)
+        return report_on(test, program, system, explore.__name__)
 
     added = [SETUP[name].replace(kind=Parameter.KEYWORD_ONLY) for name in SETUP if name != "node"]
     call.__signature__ = Signature([*signature(explore).parameters.values(), *added])  # type: ignore[attr-defined]
@@ -110,41 +90,21 @@ def _check_options(explore: Callable[..., None], options: dict[str, Any]) -> Non
             raise TypeError(f"{explore.__name__} has no argument {name}. It takes faults as {example}")
 
 
-def _note_coverage(system: System, *, needs_facts: bool) -> None:
-    """Record why a test that found no violation may have been unable to find one."""
-    current = trial()
-    planned = sum(len(calls) for _, calls in system.workload)
-    if needs_facts and not current.has_facts:
-        current.caveats.append(
-            "no invariant was checked, apart from any assertions in the handlers: "
-            "pass invariant= or judge=, or define facts()"
-        )
-    elif planned and not current.completed:
-        current.caveats.append("no operation ever completed: see whether the client calls self.complete")
-    elif current.needs_operations and not current.completed:
-        current.caveats.append("the judge had no history to check: pass client= and workload=")
-    elif current.completed < planned:
-        current.evidence.append(f"at most {current.completed} of {planned} operations completed in a run")
-
-
-def _note_warnings(system: System) -> None:
-    """Record what a learner should know about a test that found no violation."""
-    current = trial()
-    if current.has_judge_returned_false:
-        current.warnings.append(FALSE_WARNING)
-    never_completed = [
-        f"{ScheduleStep('invoke', client, data=call)} (operation {index + 1} of its workload)"
-        for client, calls in system.workload
-        for index, call in enumerate(calls)
-        if (client, index) not in current.completed_calls
-    ]
-    is_already_reported = current.caveats and not current.completed
-    if never_completed and not is_already_reported:
-        others = len(never_completed) - LISTED_MAX
-        more = f", and {others:,} more" if others > 0 else ""
-        current.warnings.append(
-            f"Never completed in any run: {', '.join(never_completed[:LISTED_MAX])}{more}."
-        )
+def _coverage_of(
+    explore: Callable[..., None], program: Any, system: Any, arguments: Sequence[Any], options: dict[str, Any]
+) -> AbstractContextManager[None]:
+    """Return the context in which a call explores its runs. Only a learner's own test needs coverage."""
+    if not trial().is_own_test:
+        return nullcontext()
+    is_timed = explore is simulation_testing.scenarios
+    return requiring_coverage(
+        program,
+        system,
+        has_judge=bool(options.get("judge")),
+        has_condition=bool(options.get("invariant") or options.get("at_rest")),
+        has_scenario=is_timed and any((*arguments[:1], options.get("play"))),
+        has_faults=is_timed and bool(options.get("link")),
+    )
 
 
 model_check = _accepting_classes(model_checking.model_check)

@@ -8,16 +8,17 @@ from dataclasses import fields
 from numbers import Real
 from typing import Any
 
+from labkit.judging.verdicts.inspector import SHARED_STATE_MESSAGE
+from labkit.judging.verdicts.misspelt_handlers import refuse_misspelt_handlers
 from labkit.judging.verdicts.watchdog import watched
+from labkit.mistakes.own_nodes import watching_nodes
 from labkit.nodes import stops
-from labkit.nodes.facts import STORM, Violation
+from labkit.nodes.facts import RAISED, STORM, Violation
 from labkit.nodes.node import Client, Node
-from labkit.nodes.node_class_rules import HANDLERS
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
-from labkit.nodes.tracebacks import is_given, similar_name
-from labkit.runs.model_checker.actor import names_used_by
 from labkit.runs.network import Link
+from labkit.runs.simulator.event_loop import PATIENCE_MS
 from labkit.runs.simulator.simulation import Simulation
 
 
@@ -28,6 +29,10 @@ class NotebookSimulation(Simulation):
         super()._end_at(violation)
         if self.history.stopped and stops.cell is None and violation.rule != STORM:
             stops.notice(f"This run stopped early: {violation.what}")
+
+    def invalidate(self, mistake: str) -> None:
+        """Deny this finished run a pass, because of a `mistake` that real processes would not allow."""
+        self._report_violation(RAISED, mistake)
 
     def _stop_at_event_limit(self) -> None:
         reason = f"stopped at {self.now_ms:,.0f} ms, at its limit of {self.events_max:,} events"
@@ -44,15 +49,17 @@ def simulate(
     workload: Mapping[str, Sequence[Sequence[Any]]] | None = None,
     gap_ms: float = 5,
     seed: int = 0,
-    until_ms: float = 2_000,
+    until_ms: float | None = None,
     partition_ms: tuple[float, float] | None = None,
     script: Callable[[Simulation], None] | None = None,
     fifo: bool = False,
-    events_max: int = 30_000,
+    events_max: int | None = None,
     **link: Any,
 ) -> Simulation:
-    """Simulate `nodes` instances of the class `node` for `until_ms` of virtual time, and return the run.
+    """Simulate `nodes` instances of the class `node` in virtual time, and return the run.
 
+    - The run ends at `until_ms`. By default, it lasts 2,000 ms, and then until each client has finished its
+      workload or has waited 2,000 ms for one operation.
     - The nodes are called n1, n2 and so on. For several roles, pass a dictionary in place of both arguments:
       ``simulate({"n1": Primary, "n2": Backup})``.
     - `workload` lists each client's operations as (f, key, value): ``{"c1": [("write", "x", 1)]}``.
@@ -62,22 +69,31 @@ def simulate(
     - ``partition_ms=(300, 800)`` isolates the first node during that interval, and then heals all links.
     - `script` is called with the run before it starts, to schedule other faults:
       ``lambda run: run.at(50, run.crash, "n1")``.
-    - After `events_max` events (handler calls), the run stops early and prints a warning.
+    - After `events_max` events (handler calls), the run stops early and says so. The default is 30,000, and
+      grows if the workload prolongs the run.
 
     The same `seed` always gives the same run. An exception in a handler, or a conflict between
-    ``Node.facts``, stops it with a notice, and is kept in ``run.violation``. Examine the run with
+    ``Node.facts``, stops it with a notice, and is kept in ``run.violation``. So is a node's use of the wall
+    clock, or of a variable that it shares with other nodes. Examine the run with
     ``check_linearizable(run, Register())``, ``spacetime(run)``, ``debug(run)`` or ``run.history.to_frame()``.
     """
-    if not isinstance(events_max, Real) or not events_max >= 1:
+    if events_max is not None and not (isinstance(events_max, Real) and events_max >= 1):
         raise ValueError(f"events_max must be a positive number, such as 100_000, not {events_max!r}")
     node, nodes = node_and_nodes(node, nodes, default=3)
     classes, system = assemble(node, nodes, client=client, workload=workload, gap_ms=gap_ms, fifo=fifo)
     program = LocalProgram.of(*classes)
-    run = NotebookSimulation(program, system, seed=seed, link=link_of(link), events_max=events_max)
+    run = NotebookSimulation(program, system, seed=seed, link=link_of(link))
+    run.events_max = events_max or run.events_max
     run.track_leaders()
-    schedule_faults(run, until_ms, partition_ms, script)
-    with watched():  # raises an exception if a node's code hangs
-        return run.run(until_ms)
+    schedule_faults(run, PATIENCE_MS if until_ms is None else until_ms, partition_ms, script)
+    with watched(), watching_nodes() as watcher:  # `watched` raises an exception if a node's code hangs
+        if until_ms is None:
+            run.run_workload(extends_limit=events_max is None)
+        else:
+            run.run(until_ms)
+    if mistake := SHARED_STATE_MESSAGE.format(watcher.modified) if watcher.modified else watcher.clock:
+        run.invalidate(mistake)
+    return run
 
 
 def link_of(options: Mapping[str, Any]) -> Link:
@@ -119,7 +135,7 @@ def assemble(
     for role in classes:
         if not (isinstance(role, type) and issubclass(role, Node)):
             raise TypeError(f"expected a subclass of Node, without quotes or parentheses, but got {role!r}")
-        _point_out_misspelt_handlers(role)
+        refuse_misspelt_handlers(role)
     if workload and client is None:
         raise TypeError("a workload needs client=, the subclass of Client that invokes its operations")
 
@@ -130,36 +146,18 @@ def assemble(
     return classes, system
 
 
-def _point_out_misspelt_handlers(role: type[Node]) -> None:
-    """Give a notice for each unused method that is named almost like a handler."""
-    handlers = [handler for handler in (*HANDLERS, "facts") if hasattr(role, handler)]
-    for owner in role.__mro__:
-        missing = [handler for handler in handlers if handler not in vars(owner)]
-        for name, member in vars(owner).items():
-            if not callable(member) or hasattr(Client, name) or is_given(owner.__module__):
-                continue
-            meant = similar_name(name, missing)
-            uses = {name, "getattr"} if name.startswith("on_") else {name}  # getattr(self, f"on_{kind}")
-            if meant and uses.isdisjoint(names_used_by(role)):
-                stops.notice(f"The kit never calls {owner.__name__}.{name}. Did you mean {meant}?")
-
-
 def schedule_faults(
     run: Any, until_ms: float, partition_ms: tuple[float, float] | None, script: Callable[[Any], None] | None
 ) -> None:
-    """Apply these arguments of ``simulate`` to a new simulation or cluster, and point out doubtful times."""
+    """Apply these arguments of ``simulate`` to a new simulation or cluster."""
     if until_ms < 0:
-        stops.notice(f"until_ms={until_ms} is negative, so the run ends before anything happens.")
+        raise ValueError(f"until_ms={until_ms} is negative, so the run would end before anything happens")
     if partition_ms is not None:
         start_ms, end_ms = partition_ms
         if end_ms < start_ms:
-            stops.notice(
-                f"partition_ms={partition_ms} ends before it starts, so it never heals. Use (start, end)."
-            )
-        elif start_ms >= until_ms:
-            stops.notice(
-                f"partition_ms={partition_ms} has no effect on a run that ends at until_ms={until_ms}."
-            )
+            raise ValueError(f"partition_ms={partition_ms} ends before it starts. Use (start, end)")
+        if start_ms >= until_ms:
+            raise ValueError(f"partition_ms={partition_ms} must start before until_ms, which is {until_ms:,}")
         run.at(start_ms, run.isolate, run.system.node_ids[0]).at(end_ms, run.heal)
     if script is not None:
         script(run)

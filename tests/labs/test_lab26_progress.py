@@ -255,8 +255,10 @@ def test_a_repeated_reply_to_an_earlier_command_is_not_taken_for_the_lost_one():
     key, copies = driver.key_of("g2"), driver.hold("g2", "c1", copy=True)
     driver.call("append", key)
     copies.release()
+    driver.run.rules_by_line = []
     checks.milestone3_handover.lose_reply(driver, "c1", "append", key)
-    assert [reply.sequence for _, _, reply in driver.tracked[-1].messages] == [2]
+    _, dropping = driver.run.rules_by_line[-1]
+    assert [reply.sequence for _, _, reply in dropping.messages] == [2]
 
 
 def test_safety_is_checked_after_the_repair():

@@ -156,14 +156,17 @@ def test_verify_fails_a_check_that_explores_nothing():
     with pytest.raises(AssertionError, match="check: not exercised\nthe check ran nothing"):
         verify(lambda program: None, Ticker)
     unreachable = [Stage(lambda nodes: False)]
-    with pytest.raises(AssertionError, match="unknown\nmodel checking skipped"):
+    with pytest.raises(AssertionError, match="inconclusive\nmodel checking skipped"):
         verify(lambda program: model_check(program, TICKER, Bounds(), "ticks", stages=unreachable), Ticker)
 
 
 def test_verify_accepts_a_unit_test_and_a_partial_function():
     assert verify(lambda program: node_harness(program, "Ticker"), Ticker) == ""
     assert "search complete" in verify(
-        partial(model_check, system=TICKER, bounds=Bounds(), about="t"), Ticker
+        partial(
+            model_check, system=TICKER, bounds=Bounds(), about="t", invariant=lambda run: run.is_up("n1")
+        ),
+        Ticker,
     )
 
 

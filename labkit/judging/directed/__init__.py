@@ -7,7 +7,7 @@
 - A *case* is one choice of fault, target and phase, such as "restart n1 during elect". Each of its
   *variants*, such as "after n1's second step", gets one run.
 
-Read ``driver`` and ``scenario_runner`` first, with their helpers ``monitors``, ``message_selection``,
-``client_operations`` and ``own_scenarios``. Then read ``series``, ``sweeps`` and ``sweep_runs``. ``uptime``
-tells a check which faults a period had.
+Read ``driver`` and ``scenario_runner`` first, with their helpers ``monitors``, ``message_selection`` and
+``client_operations``. Then read ``series``, ``sweeps`` and ``sweep_runs``. ``uptime`` tells a check which
+faults a period had.
 """

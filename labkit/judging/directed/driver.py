@@ -38,11 +38,11 @@ from labkit.judging.directed.message_selection import (
     require_node_ids,
 )
 from labkit.judging.directed.monitors import Monitor, RunJudges
-from labkit.judging.directed.own_scenarios import violation_from
 from labkit.judging.directed.scenario_runner import ScenarioRunner
 from labkit.judging.directed.series import Series
 from labkit.judging.verdicts.assertions import expect
 from labkit.judging.verdicts.goals import reach as record_goal
+from labkit.judging.verdicts.judges import violation_from
 from labkit.judging.verdicts.trials import trial
 from labkit.nodes.capture.node_display import display_of
 from labkit.nodes.history import Operation
@@ -84,8 +84,6 @@ class Driver:
         self.random = Stream(run.seed, "scenario")
         self.healthy_delay_ms = run.network.default_link.delay_ms
         """The range of message delays that ``repair`` restores."""
-        self.tracked: list[Rule] = []
-        """Every rule passed to ``track``, even if lifted, for the warning about rules that match nothing."""
         self._rules: list[Rule] = []  # those that the next ``repair`` lifts; lab 24's driver uses this name
         self._client_operations = ClientOperations(run)
 
@@ -338,7 +336,6 @@ class Driver:
 
     def track(self, rule: Rule) -> Rule:
         """Make ``repair`` lift a rule of the simulator, such as ``run.crash_after_sending(...)``."""
-        self.tracked.append(rule)
         self._rules.append(rule)
         return rule
 
@@ -418,8 +415,8 @@ def drive(
     replays that shrink a failure. `driver` is a subclass of ``Driver``. ``view(system, rows, what)`` returns
     tables for the replica comparison, from the rows of a trace.
 
-    Under ``verify``, which runs a learner's own test, the test fails if every run ends at a missed goal, and
-    warns about a rule that never selects a message.
+    Under ``verify``, which runs a learner's own test, the test does not pass if every run ends at a missed
+    goal, or if a rule never selects a message.
     """
     if isinstance(program, type | ModuleType):
         raise TypeError(
@@ -441,6 +438,6 @@ def drive(
     if isinstance(scenario, Series):
         runner.run_series(scenario)
     elif _is_learners_test():
-        runner.run_learners_scenario(scenario, runs)
+        runner.run_learners_scenario(scenario, runs, has_judge=judge is not None)
     else:
         runner.run_lab_scenario(scenario, runs)

@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from labkit.judging.directed.own_scenarios import require_own_classes
-from labkit.nodes.message import NodeId
+from labkit.interpreter.namespaces import namespaces_of
+from labkit.judging.verdicts.trials import trial
+from labkit.nodes.message import NodeId, classes_of
+from labkit.nodes.program import LocalProgram
 from labkit.runs.simulator.interception import Predicate
 
 
@@ -15,7 +17,7 @@ def message_classes(kinds: object) -> tuple[type, ...]:
     classes = kinds if isinstance(kinds, tuple) else (kinds,)
     if not all(isinstance(kind, type) for kind in classes):
         raise TypeError(f"kinds must be a message class or a tuple of them, but got {kinds!r}")
-    require_own_classes(classes)  # a class from another copy of the program would match no message
+    _require_own_classes(classes)  # a class from another copy of the program would match no message
     return classes
 
 
@@ -55,3 +57,18 @@ def describe_selection(
         if parties is not None:
             parts += [word, parties if isinstance(parties, str) else ", ".join(parties)]
     return " ".join(filter(None, parts))
+
+
+def _require_own_classes(classes: Iterable[type]) -> None:
+    """Raise if a class comes from another copy of the program under test, since no message would match it."""
+    current = trial()
+    if not current.is_own_test or not isinstance(current.program, LocalProgram):
+        return
+    classes_by_module = [classes_of(namespace) for namespace in namespaces_of(current.program.namespace)]
+    for kind in classes:
+        namesakes = [by_name[kind.__name__] for by_name in classes_by_module if kind.__name__ in by_name]
+        if namesakes and not any(issubclass(namesake, kind) for namesake in namesakes):
+            raise TypeError(
+                f"this {kind.__name__} is from another copy of your program, so no message would match it. "
+                f"Call project = load_project() once, pass project to verify, and use project.{kind.__name__}"
+            )

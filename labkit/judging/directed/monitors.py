@@ -7,8 +7,8 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Protocol
 from weakref import WeakKeyDictionary
 
-from labkit.judging.directed.own_scenarios import violation_from
 from labkit.judging.directed.series import Series
+from labkit.judging.verdicts.judges import violation_from
 from labkit.judging.verdicts.trials import trial
 from labkit.nodes.facts import Violation
 from labkit.runs.runtime import Runtime

@@ -7,8 +7,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any
 
-from labkit.judging.directed.own_scenarios import OwnScenario
 from labkit.judging.directed.series import Series
+from labkit.judging.seeded_runs.coverage import requiring_coverage
 from labkit.judging.seeded_runs.simulation_testing import numbered_scenarios, scenarios
 from labkit.judging.verdicts.check_types import CheckViolation, Requirement
 from labkit.judging.verdicts.trials import trial
@@ -50,21 +50,14 @@ class ScenarioRunner:
                 self.program, self.system, play, series.numbers(), link=self.link, judge=self.judge
             )
 
-    def run_learners_scenario(self, scenario: Callable[[Any], object], runs: int) -> None:
-        """Run a scenario that a learner wrote, and also examine it for steps that have no effect."""
-        examined = OwnScenario()
+    def run_learners_scenario(self, scenario: Callable[[Any], object], runs: int, *, has_judge: bool) -> None:
+        """Run a scenario that a learner wrote. Unlike a lab's, its result counts."""
 
-        def play(run: Simulation) -> None:
-            driver = self.new_driver(run)
-            examined.play(lambda: scenario(driver), run, driver.tracked)
+        def play(run: Simulation) -> object:
+            return scenario(self.new_driver(run))
 
-        try:
+        with requiring_coverage(self.program, self.system, has_judge=has_judge, has_scenario=True):
             scenarios(self.program, self.system, play, runs=runs, link=self.link, judge=self.judge)
-        except CheckViolation as failure:
-            failure.what += examined.note
-            raise
-        if trial().replaying is None:
-            examined.report_unused_steps()
 
 
 @contextmanager

@@ -10,4 +10,5 @@ Reading order:
 2. Untimed runs: ``random_walks``, ``schedule_failure``.
 3. Timed runs: ``simulation_testing``, ``timed``, ``timed_scenario``.
 4. Their failures: ``timed_failure``, ``minimize``, ``omission_policy``, ``timed_report``.
+5. Whether a learner's own test has tested anything: ``coverage``, ``own_scenarios``.
 """

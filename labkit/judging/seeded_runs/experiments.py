@@ -111,6 +111,7 @@ def begin_experiment(current: Trial, experiment: Experiment, *, is_timed: bool =
     (steps without times), it is replayed here, which normally ends the check by raising its result.
     """
     current.experiments += 1
+    current.experiment = experiment
     saved = current.replaying
     if saved is None:
         if order := current.check.order:

@@ -25,9 +25,10 @@ from labkit.judging.seeded_runs.experiments import (
     seed_of_run,
     seeds_to_run,
 )
+from labkit.judging.seeded_runs.own_scenarios import OwnScenario
 from labkit.judging.seeded_runs.timed import play_one
 from labkit.judging.seeded_runs.timed_scenario import Play
-from labkit.judging.verdicts.check_types import NotExercised
+from labkit.judging.verdicts.check_types import CheckViolation, NotExercised
 from labkit.judging.verdicts.conditions import UserCondition, checked_invariant
 from labkit.judging.verdicts.judges import checked_judge
 from labkit.judging.verdicts.trials import trial
@@ -60,7 +61,8 @@ def scenarios(
     """Deterministic simulation testing: run `runs` seeded simulations of `system`, each driven by `play`.
 
     `play` injects faults and advances the run: ``play=lambda run: run.at(50, run.crash, "n1").run(2_000)``.
-    By default, it only runs for 2,000 ms. `link` configures the network, as in ``Link(loss=0.1)``.
+    It fails the run if it returns False, a ``Violation`` or a checker's failure. By default, a run lasts as
+    long as in ``simulate``, or 2,000 ms in a lab's check. `link` configures the network: ``Link(loss=0.1)``.
 
     The first violation fails the check. The "hidden" budget halves `runs`, and "small" quarters it.
 
@@ -80,7 +82,28 @@ def scenarios(
     if not begin_experiment(current, experiment, is_timed=True):
         return
 
-    play = play or _without_faults
+    if not current.is_own_test:
+        _run_seeds(experiment, play or _for_two_seconds, runs, link, needs, reducible=reducible)
+        return
+
+    own = OwnScenario(play or Simulation.run_workload)
+    try:
+        _run_seeds(experiment, own.play, runs, link, needs, reducible=reducible)
+    except CheckViolation as failure:
+        failure.what += own.note
+        raise
+    if runs_every_seed(current):
+        own.require_effects()
+
+
+def _for_two_seconds(run: Simulation) -> None:
+    run.run(2_000)
+
+
+def _run_seeds(
+    experiment: Experiment, play: Play, runs: int, link: Link | None, needs: Sequence[str], *, reducible: bool
+) -> None:
+    current = trial()
     run_count = current.count(runs)
     faults: Counter[str] = Counter()
     for seed in seeds_to_run(current, run_count):
@@ -96,10 +119,6 @@ def scenarios(
         faults += play_one(current, extra, play, link, reducible=reducible).faults
         run_count += 1
     current.evidence.append(_summary_of_runs(run_count, faults))
-
-
-def _without_faults(run: Simulation) -> None:
-    run.run(2_000)
 
 
 def _summary_of_runs(run_count: int, faults: Counter[str]) -> str:

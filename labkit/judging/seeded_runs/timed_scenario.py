@@ -24,7 +24,6 @@ from contextlib import closing, suppress
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from labkit.consistency.linearizability.judgement import Judgement
 from labkit.judging.seeded_runs.omission_policy import FinishedRun
 from labkit.judging.verdicts.check_types import CheckViolation
 from labkit.judging.verdicts.failed_assertions import assertion_text, call_stack, violation_of_assertion
@@ -111,9 +110,7 @@ class TimedScenario:
         """Run the scenario, and then check the run."""
         run.invariant = self.experiment.invariant
         try:
-            result = self.play(run)
-            if isinstance(result, Violation) or (isinstance(result, Judgement) and not result):
-                self.current.caveats.append("play returned a failure, which is ignored: return it from judge")
+            self.play(run)
         except GoalMissed:  # the scenario gave up waiting for a state, so only safety violations count
             if not self._is_unsafe(run):
                 return _PASSED

@@ -17,7 +17,6 @@ from typing import Any
 
 from labkit.judging.verdicts.check_types import Check, CheckViolation, Requirement
 from labkit.judging.verdicts.trials import trial
-from labkit.nodes import stops
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import Program
 from labkit.reports.counterexample import Counterexample
@@ -73,10 +72,7 @@ def expect(
     `safety` declares that the condition must hold regardless of which are omitted.
     """
     if callable(condition) and (isroutine(condition) or isinstance(condition, partial)):
-        mistake = f"expect(..., {what!r}) got a function, which is always true: pass its result"
-        if not trial().is_own_test:
-            stops.notice(mistake)
-        trial().caveats.append(mistake)
+        raise TypeError(f"expect(..., {what!r}) got a function, which is always true: pass its result")
     if not condition:
         violation = CheckViolation(what, look_at=look_at, rule=rule)
         violation.about = tuple(about)

@@ -24,6 +24,10 @@ EXPLAIN = (Cause.CLASS_MISTAKE,)
 ONLY_WARN = (Cause.RANDOMNESS, Cause.NONDETERMINISM, Cause.IGNORED_BREAKPOINT)
 """The causes that are only warnings, whatever the verdict."""
 INSPECTED = (*ALWAYS_FAIL, *EXPLAIN, *ONLY_WARN)
+SHARED_STATE_MESSAGE = (
+    "a node modified {}, which all simulated nodes share; "
+    "real nodes share no memory, so keep this state in an attribute of self"
+)
 
 _CAUSE_OF_NONDETERMINISM = {
     nondeterminism.CLOCK: Cause.WALL_CLOCK,
@@ -33,11 +37,15 @@ _CAUSE_OF_NONDETERMINISM = {
 
 
 class Inspector:
-    """Watches a loaded program. It must be created before the program's first node starts."""
+    """Watches a loaded program. It must be created before the program's first node starts.
 
-    def __init__(self, namespace: Mapping[str, Any]) -> None:
+    The namespace of a learner's own test also has the test's variables, so ``own_nodes`` looks for shared
+    state there instead.
+    """
+
+    def __init__(self, namespace: Mapping[str, Any], *, is_own_test: bool = False) -> None:
         self._namespace = namespace
-        self._shared = SharedState(namespace)
+        self._shared = SharedState({} if is_own_test else namespace)
 
     def causes(self, *, ran_nodes: bool, has_failed: bool) -> dict[Cause, str]:
         """Return what the program has done wrong since the last call.
@@ -49,10 +57,7 @@ class Inspector:
 
         modified_variable = self._shared.take_modified()  # also sets the baseline for the next check
         if modified_variable and ran_nodes:
-            causes[Cause.SHARED_STATE] = (
-                f"a node modified {modified_variable}, which all simulated nodes share; "
-                "real nodes share no memory, so keep this state in an attribute of self"
-            )
+            causes[Cause.SHARED_STATE] = SHARED_STATE_MESSAGE.format(modified_variable)
         if warning := breakpoints.take_warning():
             causes[Cause.IGNORED_BREAKPOINT] = warning
         if CLASH in self._namespace:

@@ -22,36 +22,39 @@ def checked_judge(judge: Callable[[Any], object] | None) -> Judge | None:
     if not callable(judge):
         raise TypeError(f"judge must be a function of a run, such as linearizable(Register()), not {judge!r}")
 
+    is_own_test = trial().is_own_test  # the debugger calls the judge after the trial has ended
+
     def checked(run: Any) -> Violation | None:
         try:
             result = judge(run)
         except AssertionError as error:
-            if not trial().is_own_test:
+            if not is_own_test:
                 raise
             return violation_of_assertion(error, "the judge's assertions must hold", assertion_summary(error))
-        if isinstance(result, Judgement):
-            return violation_in(result)
-        if isinstance(result, Violation):
-            return result
-        if result:  # False means "no violation", as in ``broken and Violation(...)``
-            raise TypeError(
-                f"the judge returned {result!r}. Return None for a correct run and Violation(rule, what) "
-                "for a wrong one, or the result of a checker such as check_linearizable. "
-                "For a condition that must be True, pass invariant= or at_rest="
-            )
-        if result is False:
-            trial().has_judge_returned_false = True
-        return None
+        if result or isinstance(result, Judgement) or is_own_test:
+            return violation_from("a judge", result)
+        return None  # a lab's judge may be written as ``broken and Violation(...)``
 
     return replace(judge, judge=checked) if isinstance(judge, JudgeWithView) else checked
+
+
+def violation_from(source: str, result: object) -> Violation | None:
+    """Validate and return the result of a judge or a monitor. False must not count as a pass."""
+    if isinstance(result, Judgement):
+        return violation_in(result)
+    if result is None or isinstance(result, Violation):
+        return result
+    raise TypeError(
+        f"{source} must return None or a Violation(rule, what), but returned {result!r}. It may also return "
+        "the result of a checker such as check_linearizable. A condition that must be True belongs in an "
+        "assert statement, or in invariant= or at_rest="
+    )
 
 
 def violation_in(judgement: Judgement) -> Violation | None:
     """Convert a checker's result to a judge's. Raise Undecided if it has no verdict."""
     if judgement.verdict == "unknown":
         raise Undecided(judgement.reason)
-    if judgement.is_vacuous:
-        trial().needs_operations = True
     if judgement:
         return None
     remarks = (judgement.violation.remark,) if judgement.violation else ()

@@ -16,7 +16,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
+from functools import partial
 
+from labkit.consistency.linearizability.judgement import on_vacuous
 from labkit.judging.verdicts.cases import RecordedCall
 from labkit.judging.verdicts.check_types import Check
 from labkit.judging.verdicts.replayed import Replayed
@@ -26,6 +28,7 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.program import Program, unwritten_exercises
 from labkit.reports.counterexample import Counterexample
 from labkit.runs.runtime import Runtime
+from labkit.runs.schedules.experiment import Experiment
 
 BUDGETS = {"soak": 0.02, "small": 0.25, "public": 1.0, "hidden": 0.5}
 """The factor by which each budget scales a check's number of runs. Budgets are never measured in time.
@@ -70,11 +73,9 @@ class Trial:
     completed: int = 0  # the most operations that succeeded in one run
     has_facts: bool = False  # whether any run stated a fact
     needs_operations: bool = False  # whether the judge is known to check only the history
-    is_direct: bool = False  # whether the test is one call, such as ``model_check``, outside any check
-    warnings: list[str] = field(default_factory=list)  # lines for the report, which do not affect the result
+    experiment: Experiment | None = None  # the latest one, whose conditions the debugger applies to a failure
     completed_calls: set[tuple[NodeId, int]] = field(default_factory=set)
-    """The operations that succeeded in some run, as (client, index in its workload)."""
-    has_judge_returned_false: bool = False
+    """The operations that succeeded or failed in some run, as (client, index in its workload)."""
 
     @property
     def seed(self) -> str:
@@ -93,7 +94,7 @@ class Trial:
             self.has_facts |= bool(run.facts)
             invoked = Counter[NodeId]()
             for operation in run.history:
-                if operation.outcome == "ok":
+                if operation.outcome in ("ok", "fail"):
                     self.completed_calls.add((operation.client, invoked[operation.client]))
                 invoked[operation.client] += 1
 
@@ -133,6 +134,7 @@ def activated(trial: Trial) -> Iterator[Trial]:
     """Make `trial` current, and seed ``random`` so that a program that wrongly uses it is repeatable."""
     token = _trial.set(trial)
     unwritten_token = unwritten_exercises.set(trial.unwritten)
+    vacuous_token = on_vacuous.set(partial(setattr, trial, "needs_operations", True))
     random_state = random.getstate()
     random.seed(f"{trial.base_seed}/{trial.check.name}")
     try:
@@ -141,4 +143,5 @@ def activated(trial: Trial) -> Iterator[Trial]:
     finally:
         _trial.reset(token)
         unwritten_exercises.reset(unwritten_token)
+        on_vacuous.reset(vacuous_token)
         random.setstate(random_state)

@@ -30,10 +30,8 @@ from labkit.loading.environment import debugger_modules
 from labkit.loading.environment.modules import copy_module
 from labkit.loading.environment.private_logging import PRIVATE_MODULES, PrivateLogging
 from labkit.mistakes.blocking import guarded_time
-from labkit.mistakes.nondeterminism import CLOCK, RANDOM, note, watched_call
+from labkit.mistakes.nondeterminism import CLOCK, CLOCKS, RANDOM, note, watched_call
 from labkit.mistakes.snapshots import CachedFunction
-
-CLOCKS = ("time", "monotonic", "perf_counter", "process_time", "thread_time", "clock_gettime")
 
 
 class Substitutes:
@@ -108,7 +106,7 @@ def _with_recorded_calls(module: ModuleType, names: Iterable[str], kind: str, **
 
 @cache
 def _time() -> ModuleType:
-    return _with_recorded_calls(guarded_time, [*CLOCKS, *(f"{name}_ns" for name in CLOCKS)], CLOCK)
+    return _with_recorded_calls(guarded_time, CLOCKS, CLOCK)
 
 
 @cache

@@ -6,5 +6,5 @@
 
 Read ``check``, ``attempts``, ``suite`` and ``runner``, then ``workers`` for parallel checks. ``blame``,
 ``slips``, ``answer_calls``, ``reruns``, ``failures`` and ``debugging`` deal with a failure. ``milestones`` is
-the entry point for projects, and ``verify`` for a learner's own tests.
+the entry point for projects, and ``verify`` and ``direct`` for a learner's own tests (see ``own_test``).
 """

@@ -223,7 +223,7 @@ def debug(source: Any = None, name: str = "", *, file: str | Path | None = None)
 
     ``debug("9.1")`` runs the latest failure of that check on your current code, and opens the debugger at the
     failing step. `name` and `file` select another counterexample, as in ``replay``. ``debug(file=...)`` alone
-    opens the run that a failing ``verify`` saved.
+    opens the run that your own test has reported, and so does ``debug(report)``.
     """
     from labkit.notebook.checking import debugging  # imported late: every check defines ``debug``
 

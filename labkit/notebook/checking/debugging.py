@@ -13,12 +13,14 @@ Whether it then passes depends on its origin:
 
 - A public check is run again, and gives a verdict.
 - A hidden check exists only in the grader, so its verdict is None.
-- The learner's own test was saved without its assertions, so it has no verdict either.
+
+The failure of a learner's own test opens on the code that made it, if this process still has that code.
 """
 
 from __future__ import annotations
 
 import sys
+from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -35,15 +37,18 @@ from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.watchdog import watched
 from labkit.loading.bundle import Bundle
 from labkit.nodes import stops
+from labkit.nodes.facts import Violation
 from labkit.nodes.node import Client, Node
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.checking import failures, saved_tests
 from labkit.notebook.checking.debuggable_report import DebuggableReport
 from labkit.notebook.checking.project_module import latest_program
+from labkit.notebook.checking.reported_run import CHECKSUMS_KEY, ReportedRun
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.given_edits import as_graded, given_warnings
 from labkit.notebook.course.lab import lab_of
 from labkit.notebook.course.lab_contents import Lab
+from labkit.notebook.display.report import Report
 from labkit.notebook.display.shell import notebook_shell
 from labkit.reports.counterexample import Counterexample
 from labkit.state.text import cut_message
@@ -51,7 +56,15 @@ from labkit.state.text import cut_message
 DESCRIPTION_CHARS_MAX = 400
 """The maximum length of a failure's description in a note."""
 HIDDEN_CHECK_NOTE = "This run is from a hidden check, so only your nodes' own invariants are checked here."
-OWN_TEST_NOTE = "This run is from your own test; run the test again to see whether it passes."
+OLD_CODE_NOTE = "Your code has changed since the test. This is the old code's run; rerun() tries the new one."
+OTHER_RUN_NOTE = (
+    "This is NOT the reported run: your code has changed, and behaves differently at step {}. "
+    "Run the test again to see whether it passes."
+)
+UNKNOWN_RUN_NOTE = "This file cannot show whether your code still makes the reported run. Run the test again."
+NO_CONDITIONS_WARNING = (
+    "That does not mean that it passes: your test's judge, conditions and assertions are not in its file."
+)
 MINIMIZED_NOTE = "This run has been minimized, so it differs from the one in the original report."
 UNCHECKED_WARNING = (
     "That does not mean that it passes: the tests in the check's scenario are not applied to it."
@@ -62,7 +75,7 @@ UNCHECKED_WARNING = (
 def debug(source: Any = None, name: str = "", *, file: str | Path | None = None) -> Debugger:
     """Open the debugger. ``check.debug`` documents the arguments."""
     if source is None and file is not None and not name:
-        return _debug_test(Path(file))
+        return debug_reported(saved_tests.load(Path(file)), opened_by=f"debug(file={str(file)!r})")
     if isinstance(source, str):
         lab = lab_of(source)
         bundle = latest_program(lab, source).program_for(source)
@@ -74,6 +87,8 @@ def debug(source: Any = None, name: str = "", *, file: str | Path | None = None)
         raise TypeError('`name` and `file` need an exercise, as in debug("9.1", file="feedback.json")')
     if isinstance(source, DebuggableReport):
         return source.debugger
+    if isinstance(source, Report):
+        raise CourseError("this report has no failing run to debug")
     timeline = record(source, guard=watched)
     call = f"debug({_variable_name(source)})"
     return Debugger(timeline, opened_by=call, reload=reload_classes, guard=watched)
@@ -120,21 +135,6 @@ def _call_arguments(lab: Lab, exercise: str, path: Path) -> str:
     return f'"{exercise}", file={str(path)!r}'
 
 
-def _debug_test(path: Path) -> Debugger:
-    """Repeat the saved run of a learner's own test on the current code, and return a debugger for it."""
-    example, program = saved_tests.load(path)
-    try:
-        failing = reproduce(check=None, program=program, example=example)
-    except NotReproducible as reason:
-        raise CourseError(f"there is no run to debug: {reason}") from None
-    timeline = record(failing.run, judge=None, violation=failing.violation, guard=watched)
-    annotate_own_test(timeline, example)
-
-    position = timeline.index_of_event(failing.focus)
-    call = f"debug(file={str(path)!r})"
-    return Debugger(timeline, position, opened_by=call, reload=reload_classes, guard=watched)
-
-
 def _reproduce_saved(
     lab: Lab, bundle: Bundle, exercise: str, path: Path
 ) -> tuple[FailingRun, Counterexample]:
@@ -158,6 +158,68 @@ def _variable_name(value: Any) -> str:
             if candidate is value and not name.startswith("_"):
                 return str(name)
     return "run"
+
+
+# -- The failing run of a learner's own test --------------------------------------------------------
+
+
+@stops.muted()
+def debug_reported(reported: ReportedRun, opened_by: str) -> Debugger:
+    """Return a debugger for the run that a test has reported, or say that the code no longer makes it."""
+    example = reported.example
+    with reported.original_code():
+        try:
+            failing = reproduce(check=None, program=reported.program, example=example)
+        except NotReproducible as reason:
+            raise CourseError(f"there is no run to debug: {reason}") from None
+        timeline = record(failing.run, judge=None, violation=failing.violation, guard=watched)
+        doubt = _doubt_about(reported, failing, timeline)
+
+    if doubt:
+        timeline.note += f" {doubt} The original failure: {cut_message(example.what, DESCRIPTION_CHARS_MAX)}"
+    elif timeline.violation is None:  # the repeated run had neither the test's conditions nor its judge
+        timeline.violation = Violation(example.rule, example.what, at=len(failing.trace) - 1)
+    if timeline.setup:
+        if not doubt and _has_changed(reported, timeline.setup):
+            timeline.note += f" {OLD_CODE_NOTE}"
+        timeline.setup = _with_conditions(timeline.setup, reported, is_doubtful=bool(doubt))
+
+    position = timeline.index_of_event(failing.focus)
+    return Debugger(timeline, position, opened_by=opened_by, reload=reload_classes, guard=watched)
+
+
+def _doubt_about(reported: ReportedRun, repeated: FailingRun, timeline: Timeline) -> str:
+    """Say why the repeated run may not be the reported one, or return "" if it is."""
+    if repeated.run is None or CHECKSUMS_KEY not in reported.example.setup:
+        return UNKNOWN_RUN_NOTE
+    row = reported.first_difference(repeated.run)
+    if row is None:
+        return ""
+    return OTHER_RUN_NOTE.format(timeline.steps[timeline.index_of_event(row)].number)
+
+
+def _has_changed(reported: ReportedRun, setup: Setup) -> bool:
+    """Whether the debugger runs older code than the learner now has."""
+    roles = {name: reported.program.role(name) for _, name in setup.system.members}
+    has_new_class = _current_definitions(roles) != roles
+    return has_new_class or bool(reported.definitions and reported.definitions.have_changed)
+
+
+def _with_conditions(setup: Setup, reported: ReportedRun, *, is_doubtful: bool) -> Setup:
+    """Make branches run the reported code, and judge them as the test would."""
+    setup = replace(setup, code=reported.original_code, is_hidden=is_doubtful)
+    test = reported.experiment
+    if test is None:
+        return replace(setup, unchecked_warning=NO_CONDITIONS_WARNING)
+    had_scenario = failures.is_timed(reported.example.setup)
+    return replace(
+        setup,
+        derive=test.derive,
+        judge=test.judge,
+        invariant=test.invariant,
+        at_rest=test.at_rest,
+        unchecked_warning=UNCHECKED_WARNING if had_scenario or is_doubtful else "",
+    )
 
 
 # -- Swapping in edited node classes, for the debugger's rerun() -----------------------------------
@@ -184,7 +246,7 @@ def reload_classes(setup: Setup, classes: tuple[type[Node], ...]) -> tuple[Setup
 
     new_definitions = LocalProgram.of(*roles.values()).namespace
     namespace = {**program.namespace, **new_definitions, **roles}
-    return replace(setup, program=LocalProgram(namespace)), ""
+    return replace(setup, program=LocalProgram(namespace).with_own_values(), code=nullcontext), ""
 
 
 def _current_definitions(roles: dict[str, type[Node]]) -> dict[str, type[Node]]:
@@ -241,17 +303,6 @@ def annotate_check(timeline: Timeline, verdict: Verdict | None, example: Counter
         )
     elif verdict.status != "failed":
         timeline.note += f" {describe_verdict(verdict)}"
-
-
-def annotate_own_test(timeline: Timeline, example: Counterexample) -> None:
-    """Warn if a learner's test seems to pass now. Its assertions are unavailable, like a hidden check's."""
-    seems_to_pass = timeline.failed_at is None
-    if seems_to_pass:
-        if timeline.setup:
-            timeline.setup = replace(timeline.setup, unchecked_warning=UNCHECKED_WARNING, is_hidden=True)
-        timeline.note += (
-            f" {OWN_TEST_NOTE} The original failure: {cut_message(example.what, DESCRIPTION_CHARS_MAX)}"
-        )
 
 
 def annotate_minimization(

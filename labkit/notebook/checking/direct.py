@@ -3,27 +3,25 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from contextlib import suppress
-from copy import copy
 from dataclasses import dataclass, replace
+from functools import cache, partial
 
 from labkit.interpreter.loading_guard import refuse_while_loading
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Check, CheckViolation, Undecided
-from labkit.judging.verdicts.evidence import Cause
+from labkit.judging.verdicts.causes import main_cause
+from labkit.judging.verdicts.check_types import CheckViolation, Undecided
 from labkit.judging.verdicts.explanation import broken_rule
-from labkit.judging.verdicts.trials import trial
-from labkit.nodes import stops
 from labkit.nodes.facts import RAISED
-from labkit.nodes.program import LocalProgram, Program, ProgramError, Unwritten
+from labkit.nodes.program import LocalProgram, Program
 from labkit.nodes.system import System
 from labkit.notebook.checking import import_source, saved_tests
-from labkit.notebook.checking.verify import without_kit_frames
+from labkit.notebook.checking.debuggable_report import DebuggableReport
+from labkit.notebook.checking.own_test import OwnTest
+from labkit.notebook.checking.reported_run import ReportedRun
 from labkit.notebook.display.report import Report
 from labkit.notebook.display.shell import notebook_shell
 from labkit.notebook.display.verdict_fields import ReportField
-from labkit.runs.model_checker.actor import names_used_by
 
 DUPLICATE_WARNING = (
     "The network duplicated a message in this run. If your protocol assumes links like TCP, pass fifo=True."
@@ -52,73 +50,47 @@ class DirectReport(Report):
         return [ReportField("debug", f"from labkit import debug; debug(file={file!r})")]
 
 
-def report_on(
-    test: Callable[[Program], None],
-    program: LocalProgram,
-    system: System,
-    name: str,
-    *,
-    raises_like_check: bool,
-) -> DirectReport:
-    """Run `test` and show the result. Outside a notebook, anything but a pass also raises.
+@dataclass(frozen=True, repr=False)
+class DebuggableDirectReport(DirectReport, DebuggableReport):
+    """The report of a failing run that the debugger can open."""
 
-    With `raises_like_check`, exactly the exceptions of `test` are raised instead, in a notebook too.
-    """
+
+def report_on(test: Callable[[Program], None], program: LocalProgram, system: System, name: str) -> Report:
+    """Run `test` and show the result. Outside a notebook, anything but a pass also raises."""
     __tracebackhide__ = True  # hide this frame from pytest's tracebacks
     refuse_while_loading()
-    errors: list[Exception] = []
-    warnings: list[str] = []
-    program = program.with_own_values()
 
     def expect(tested: Program) -> None:  # a check's name is part of its seeds: see ``trials._no_check``
-        current = trial()
-        current.is_own_test = True
-        current.is_direct = True
-        current.warnings = warnings
-        try:
-            test(tested)
-        except Exception as error:
-            errors.append(error)
-            if isinstance(error, Unwritten) and not error.exercise:  # the learner's own NotImplementedError
-                raise ProgramError(str(error)) from error
-            raise
-        current.caveats += program.unknown_attributes()
-        if current.caveats:
-            raise Undecided("\n".join(dict.fromkeys([*current.caveats, *current.evidence])))
+        test(tested)
 
+    own_test = OwnTest(expect, exercise=name, title="the invariants of this protocol")
+    verdict = own_test.run(program)
     classes = [program.role(role) for role in dict.fromkeys(role for _, role in system.members)]
-    check = Check(exercise=name, title="the invariants of this protocol", function=expect)
-    verdict = run_check(check, _without_unused_globals(program, classes))
-    if errors and {Cause.MALFORMED_RESULT, Cause.CHECK_CRASHED} & verdict.causes.keys():
-        raise without_kit_frames(errors[0])  # a mistake in the arguments, the judge or the scenario
 
-    file = ""
     title = broken_rule(verdict)
+    warnings: tuple[str, ...] = ()
+    reported = None
+    file = ""
     if example := verdict.counterexample:
         title = "the nodes run without errors" if example.rule == RAISED else example.rule
         if example.duplicate_steps and not system.fifo:
-            warnings.append(DUPLICATE_WARNING)
-        with suppress(import_source.NotSaved), stops.muted():  # saving may repeat the run
-            file = str(saved_tests.save(example, check, classes))
-    verdict = replace(verdict, check=replace(verdict.check, title=title))
+            warnings = (DUPLICATE_WARNING,)
+        with suppress(import_source.NotSaved):
+            reported = ReportedRun.of(own_test, example)
+            file = str(saved_tests.save(reported, classes))
+    verdicts = (replace(verdict, check=replace(verdict.check, title=title)),)
     call = f"{name}({', '.join(role.__name__ for role in classes)})"
-    report = DirectReport(call, (verdict,), tuple(dict.fromkeys(warnings)), file=file).shown()
+    if reported is None:
+        report = DirectReport(call, verdicts, warnings).shown()
+    else:
+        from labkit.notebook.checking.debugging import debug_reported  # imported late: a pass needs none
 
-    needs_pass = not notebook_shell() and not raises_like_check
-    if errors and (needs_pass or raises_like_check):
-        raise errors[0].with_traceback(None)
-    if needs_pass and not report.passed:
-        raise CheckViolation(verdict.what) if verdict.status == "failed" else Undecided(verdict.what)
-    return report
+        opened_by = f"debug(file={file!r})" if file else "debug(report)"
+        opener = cache(partial(debug_reported, reported, opened_by))
+        report = DebuggableDirectReport(call, verdicts, warnings, file=file, open_debugger=opener).shown()
 
-
-def _without_unused_globals(program: LocalProgram, classes: Sequence[type]) -> LocalProgram:
-    """Leave out the variables that only a judge or a scenario uses, so that no node is blamed for them."""
-    used = {name for role in classes for name in names_used_by(role)}
-    narrowed = copy(program)
-    narrowed.namespace = {
-        name: value
-        for name, value in program.namespace.items()
-        if name in used or name.startswith("__") or isinstance(value, type)
-    }
-    return narrowed
+    if report.passed or notebook_shell():
+        return report
+    if own_test.error and not main_cause(verdict):
+        raise own_test.error.with_traceback(None)
+    raise CheckViolation(verdict.what) if verdict.status == "failed" else Undecided(verdict.what)

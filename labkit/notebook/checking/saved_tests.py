@@ -4,7 +4,7 @@ When ``verify(test, Server)`` fails, it calls ``save``. Later, perhaps in anothe
 calls ``load``. The file is a counterexample that repeats the run without the test's code.
 
 The *parts* of the program are the classes and modules that were passed to ``verify``. Their code is not
-saved, because the debugger should run the current version. The file only says where to import each part::
+in the file, which only says where to import each part::
 
     "sources": [["Server", "store", "/home/ada/store.py"]]
 """
@@ -12,15 +12,13 @@ saved, because the debugger should run the current version. The file only says w
 from __future__ import annotations
 
 import json
+from collections import deque
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-from labkit.judging.reproduce import reproduce
-from labkit.judging.verdicts.check_types import Check
-from labkit.nodes.plain_data.plain import NotPlainData
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.checking import failures
 from labkit.notebook.checking.caller import calling_files, is_in_notebook
@@ -31,13 +29,16 @@ from labkit.notebook.checking.import_source import (
     import_parts,
     source_of,
 )
+from labkit.notebook.checking.reported_run import ReportedRun
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import lab_around
-from labkit.reports.counterexample import Counterexample
-from labkit.runs.simulator.scripted import ScriptedSimulation
 
 SOURCES_KEY = "sources"
 """The key of the sources in ``Counterexample.setup``."""
+RECENT_MAX = 20
+"""The number of saved runs whose code and conditions a process keeps."""
+
+_recent: deque[tuple[bytes, ReportedRun]] = deque(maxlen=RECENT_MAX)  # by the file's contents, newest first
 
 
 def program_of(parts: Sequence[ClassOrModule]) -> LocalProgram:
@@ -53,31 +54,16 @@ def program_of(parts: Sequence[ClassOrModule]) -> LocalProgram:
     ).with_own_values()
 
 
-def save(example: Counterexample, check: Check, parts: Sequence[ClassOrModule]) -> Path:
-    """Save a counterexample that `check` found in the program made of `parts`, and return its path."""
-    is_single_node_test = example.setup.get("kind") == "by hand"
-    if is_single_node_test:
-        raise NotSaved("a test of a single node has only the steps above")
+def save(reported: ReportedRun, parts: Sequence[ClassOrModule]) -> Path:
+    """Save the failing run of the program that is made of `parts`, and return its path."""
+    example = reported.example
     setup = {**example.setup, SOURCES_KEY: [list(source_of(part)) for part in parts]}
-    is_simulation = setup["kind"] == "run"
-    if is_simulation and "script" not in setup:  # a check omits the script of a very long run
-        setup["script"] = _record_script(example, check, program_of(parts))
     try:
-        return replace(example, setup=setup).save(_folder())
+        path = replace(example, setup=setup).save(_folder())
+        _recent.appendleft((path.read_bytes(), reported))
     except OSError as error:
         raise NotSaved(f"it cannot be written: {error}") from error
-
-
-def _record_script(example: Counterexample, check: Check, program: LocalProgram) -> dict[str, Any]:
-    """Repeat a simulation, and return its *script*: the data that replays it without the test's code."""
-    try:
-        rerun = reproduce(check, program, example).rerun
-        run = rerun(program) if rerun else None
-        if isinstance(run, ScriptedSimulation):
-            return run.script()
-    except (NotPlainData, ValueError) as error:
-        raise NotSaved(str(error)) from error
-    raise NotSaved("it cannot be repeated")
+    return path
 
 
 def _folder() -> Path:
@@ -88,10 +74,15 @@ def _folder() -> Path:
     return failures.folder(lab) if lab else test_folder / ".labkit" / "counterexamples"
 
 
-def load(path: Path) -> tuple[Counterexample, LocalProgram]:
-    """Read a file that ``save`` wrote, and load the current code of its program."""
-    program = program_of(import_parts(_read_sources(path)))
-    return failures.read_counterexample(path, program), program
+def load(path: Path) -> ReportedRun:
+    """Read a file that ``save`` wrote. Use the current code, unless this process has kept the old one."""
+    sources = _read_sources(path)
+    contents = path.read_bytes()
+    for saved_contents, reported in _recent:
+        if saved_contents == contents:
+            return reported
+    program = program_of(import_parts(sources))
+    return ReportedRun(failures.read_counterexample(path, program), program)
 
 
 def _read_sources(path: Path) -> list[ImportSource]:

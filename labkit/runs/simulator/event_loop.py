@@ -52,6 +52,11 @@ TIME: Final = 0
 SERIAL = 1
 """The position of the serial number in a ``Deadline``."""
 
+PATIENCE_MS = 2_000
+"""The shortest run of ``run_workload``, and the time after which it considers an operation stalled."""
+PERIOD_MS = 100
+"""The interval at which ``run_workload`` looks at the clients."""
+
 
 class TimedRuntime(Interception):
     """Processes pending events in order of time. ``Simulation`` adds the methods that inject faults.
@@ -99,6 +104,34 @@ class TimedRuntime(Interception):
                 self._play(heappop(heap))
         if self.violation is None:
             self.now_us = max(self.now_us, until_us)  # advance the clock even if no event was due
+        return self
+
+    def run_workload(self, *, extends_limit: bool = True) -> Self:
+        """Run for 2,000 ms, and then until each client has finished or has waited that long for an operation.
+
+        Operations that are added later than that do not prolong the run. With `extends_limit`, ``events_max``
+        applies to each further period of 100 ms, instead of the whole run.
+        """
+        self.run(PATIENCE_MS)
+        events_per_period = self.events_max
+        planned = {client: len(self._members[client].calls) for client in self.system.client_ids}
+        invoked_us: dict[NodeId, int] = {}  # when each client began its latest operation
+        known = 0  # the number of operations that ``invoked_us`` covers
+
+        def is_working(client: Member) -> bool:
+            if not client.busy:
+                return client.up and not client.paused and client.waiting < planned[client.id]
+            is_recent = self.now_us - invoked_us[client.id] < PATIENCE_MS * 1000
+            return is_recent and client.waiting <= planned[client.id]
+
+        while self.violation is None:
+            invoked_us |= {op.client: op.invoked_us or 0 for op in self.history.operations[known:]}
+            known = len(self.history)
+            if not any(is_working(self._members[client]) for client in planned):
+                break
+            if extends_limit:
+                self.events_max = self.events + events_per_period
+            self.run(self.now_ms + max(PERIOD_MS, self.system.gap_ms))
         return self
 
     def run_until(self, condition: Callable[[], bool], until_ms: float) -> Self:

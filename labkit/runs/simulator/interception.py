@@ -19,6 +19,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
+from inspect import currentframe
+from traceback import walk_stack
+from types import CodeType
 from typing import Any, NamedTuple, Protocol
 
 from labkit.nodes.events import Effect, Row
@@ -26,6 +29,7 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.network_change import Action as ChangeKind
 from labkit.nodes.network_change import NetworkChange
 from labkit.nodes.trace import DATA, ID, NODE, PEER
+from labkit.nodes.tracebacks import KIT
 from labkit.runs.member import Member
 from labkit.runs.runtime import Runtime
 
@@ -65,6 +69,8 @@ class Interception(Runtime):
         self._rules: list[Rule] = []  # the active rules that inject faults, oldest first
         self._crash_triggers: dict[Rule, CrashTrigger] = {}  # for the CRASH rules among them
         self._watchers: list[Rule] = []  # the active WATCH rules
+        self.rules_by_line: list[tuple[tuple[CodeType, int], Rule]] | None = None
+        """If a test sets this, each new rule that injects a fault is added, with the line that created it."""
         self._observer: StepObserver | None = None
         self._is_intercepting = False  # until this is set, ``Simulation`` skips ``_intercept`` for speed
 
@@ -132,7 +138,7 @@ class Interception(Runtime):
         A copy rule starts with an announcement of the kind "copy", and ends with "end copy". The other rules
         start with "other", and end with "lift".
         """
-        self._rules.append(rule)
+        self._install(rule)
         self._is_intercepting = True
         kind: ChangeKind = "copy" if rule._action == COPY else "other"
         self._announce(NetworkChange(rule.what, kind))
@@ -140,10 +146,18 @@ class Interception(Runtime):
 
     def _add_crash_rule(self, trigger: CrashTrigger) -> Rule:
         rule = Rule(self, CRASH, _selects=lambda *_: False)  # it ignores arriving messages
-        self._rules.append(rule)
+        self._install(rule)
         self._crash_triggers[rule] = trigger
         self._inspects_effects = True
         return rule
+
+    def _install(self, rule: Rule) -> None:
+        self._rules.append(rule)
+        if self.rules_by_line is not None:
+            for frame, line in walk_stack(currentframe()):
+                if not frame.f_code.co_filename.startswith(KIT):
+                    self.rules_by_line.append(((frame.f_code, line), rule))
+                    break
 
     def _remove(self, rule: Rule) -> None:
         if rule in self._watchers:

@@ -104,12 +104,6 @@ class TestInScripts:
             verify(check, type("Store", (Forgetful,), {}), User)
 
     @each_method
-    def test_a_judge_may_return_false_but_not_true(self, explore):
-        assert explore(Store, 1, **SETUP, judge=lambda run: False)
-        with pytest.raises(TypeError, match="the judge returned True"):
-            explore(Store, 1, **SETUP, judge=lambda run: True)
-
-    @each_method
     def test_a_judges_exception_is_raised(self, explore):
         with pytest.raises(IndexError):
             explore(Store, 1, **SETUP, judge=lambda run: run.history.operations[9])
@@ -195,27 +189,13 @@ class TestInScripts:
         with pytest.raises(CheckViolation, match="a node modified collected"):
             walks(Sharing, 1, **JUDGED, count=2)
 
-    def test_a_call_with_a_system_raises_only_for_a_failure(self, capsys):
-        assert not model_check(LocalProgram.of(Store, User), SYSTEM, Bounds(states_max=3), "small")
+    def test_a_call_with_a_system_raises_like_any_other(self, capsys):
+        with pytest.raises(Undecided):
+            model_check(LocalProgram.of(Store, User), SYSTEM, Bounds(states_max=3), "small")
         assert "inconclusive" in capsys.readouterr().out
         with pytest.raises(CheckViolation) as raised:
             walks(TwoLeaders, System.of(2, "TwoLeaders"))
         assert raised.value.counterexample.seed == "public/1/0"
-
-    @pytest.mark.filterwarnings("error")
-    @pytest.mark.parametrize(
-        ("check", "caveat"),
-        [
-            (lambda program: walks(Silent, 1, **JUDGED), "no operation ever completed"),
-            (
-                lambda program: model_check(Store, 1, **SETUP | {"client": Gambler}),
-                "the choices of self.random",
-            ),
-            (lambda program: walks(Store, 1, **SETUP, judge=lambda run: False), "The judge returned False"),
-        ],
-    )
-    def test_verify_returns_a_caveat_without_a_python_warning(self, check, caveat):
-        assert f"\n! {caveat}" in verify(check, Store)
 
     def test_a_class_is_a_condition(self, capsys):
         expect(Store, "there is a class")
@@ -232,10 +212,6 @@ class TestInScripts:
 
     def test_a_printed_run_says_why_it_stopped(self):
         assert "✗ It stopped early: KeyError" in str(simulate(Raising, **SETUP))
-
-    def test_a_function_is_not_a_condition(self):
-        with pytest.raises(Undecided, match="got a function"):
-            scenarios(Store, 1, lambda run: expect(run.run(10).is_up, "n1 is up"))
 
     @pytest.mark.parametrize(
         ("call", "advice"),
@@ -256,6 +232,10 @@ class TestInScripts:
             (lambda: simulate(Store, workload={"c1": []}), "needs client="),
             (lambda: simulate(Store, client=User, workload=[("read", "x")]), "maps each client"),
             (lambda: simulate(Store, client=User, workload={"c1": ("write", "x", 1)}), "an operation is"),
+            (lambda: simulate(Store, client=User, workload={"c1": [("cas", "x", 1, 2)]}), "Use a tuple"),
+            (lambda: simulate(type("Typo", (Node,), {"on_strat": lambda self: 0})), "mean on_start"),
+            (lambda: simulate(type("Typo", (Node,), {"fact": lambda self: 0})), "mean facts"),
+            (lambda: expect(lambda: False, "wrong"), "always true"),
             (lambda: linearizable(History(), Register()), "check_linearizable"),
             (lambda: linearizable(Register), "parentheses"),
             (lambda: check_linearizable(History(), Register), "parentheses"),
@@ -266,22 +246,21 @@ class TestInScripts:
             call()
 
     @pytest.mark.parametrize(
-        ("call", "notice"),
+        ("times", "advice"),
         [
-            (lambda: simulate(Store, partition_ms=(800, 300)), "ends before it starts"),
-            (lambda: simulate(Store, partition_ms=(3_000, 4_000)), "has no effect"),
-            (lambda: simulate(Store, until_ms=-1), "is negative"),
-            (lambda: simulate(Store, client=User, workload={"c1": [("cas", "x", 1, 2)]}), "is ignored"),
-            (lambda: simulate(type("Typo", (Node,), {"on_strat": lambda self: 0})), "mean on_start?"),
-            (lambda: simulate(type("Typo", (Node,), {"fact": lambda self: 0})), "mean facts?"),
-            (lambda: simulate(Raising, **SETUP), 'return {}["missing"]'),
-            (lambda: model_check(Store, 1, Bounds(cuts=True), **JUDGED), "restarts is 0"),
-            (lambda: expect(lambda: False, "wrong"), "always true"),
+            ({"partition_ms": (800, 300)}, "ends before it starts"),
+            ({"partition_ms": (3_000, 4_000)}, "must start before until_ms"),
+            ({"until_ms": -1}, "is negative"),
         ],
     )
-    def test_a_doubtful_call_gets_a_notice(self, call, notice, capsys):
-        call()
-        assert notice in capsys.readouterr().err
+    def test_impossible_times_are_refused(self, times, advice):
+        with pytest.raises(ValueError, match=advice):
+            simulate(Store, **times)
+        assert simulate(Store, partition_ms=(1_999, 9_000)).faults["partition"]
+
+    def test_an_exception_in_a_simulation_gets_a_notice(self, capsys):
+        simulate(Raising, **SETUP)
+        assert 'return {}["missing"]' in capsys.readouterr().err
 
     def test_a_helper_with_a_handlers_name_gets_no_notice(self, capsys):
         class Helped(Node):
@@ -307,14 +286,16 @@ class TestInScripts:
         for judge in (linearizable(Register()), check_causal):
             with pytest.raises(Undecided, match="no history to check"):
                 explore(Store, 1, judge=judge)
-        assert explore(Store, 1, judge=lambda run: not run.is_up("n1"))
+        assert explore(Store, 1, judge=lambda run: expect(run.is_up("n1"), "n1 is down"))
 
     def test_a_checker_says_that_no_operation_has_completed(self):
-        assert "shows nothing" in str(check_linearizable(simulate(Silent, **SETUP), Register()))
-        assert "shows nothing" not in str(check_linearizable(simulate(Store, **SETUP), Register()))
+        result = check_linearizable(simulate(Silent, **SETUP), Register())
+        assert result.verdict == "unknown"
+        assert "no operation succeeded" in str(result)
+        assert check_linearizable(simulate(Store, **SETUP), Register())
 
     def test_a_misplaced_verdict_is_no_pass(self):
-        with pytest.raises(Undecided, match="play returned a failure"):
+        with pytest.raises(CheckViolation, match="not causally consistent"):
             scenarios(Forgetful, 1, lambda run: check_causal(run.run(100)), **SETUP)
         with pytest.raises(TypeError, match="a function of a run"):
             scenarios(Forgetful, 1, **SETUP, judge=check_causal(simulate(Forgetful, **SETUP)))

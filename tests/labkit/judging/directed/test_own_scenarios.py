@@ -45,7 +45,7 @@ def test_a_generator_or_coroutine_is_rejected(function):
 
 
 def test_returning_false_fails():
-    assert run(lambda driver: driver.call("add", "n1", 1).result == 1) == "3 runs"
+    assert run(lambda driver: driver.call("add", "n1", 1).result == 1).startswith("3 runs")
     with pytest.raises(AssertionError, match="the scenario returned False"):
         run(lambda driver: driver.call("add", "n1", 1).result == 2)
     with pytest.raises(AssertionError, match="the check returned False"):
@@ -79,13 +79,11 @@ def test_a_labs_check_may_miss_its_goals_and_leave_rules_unused():
     assert run_check(check, LocalProgram.of(Counter, Adder)).passed
 
 
-def test_a_goal_that_scenarios_never_reaches_causes_a_warning(monkeypatch):
-    monkeypatch.setattr("labkit.notebook.program.exercise.recorder._cells", {})  # other tests have run cells
-
+def test_a_goal_that_scenarios_never_reaches_is_no_pass():
     def play(simulation):
         reach(simulation, "it snows", lambda: False, within_ms=50)
 
-    with pytest.warns(UserWarning, match="a part of the test never ran.*it snows"):
+    with pytest.raises(AssertionError, match="not exercised\nevery run ended early.*it snows"):
         verify(lambda program: scenarios(program, SYSTEM, play, runs=3), Counter, Adder)
 
 
@@ -97,24 +95,34 @@ def test_a_goal_that_scenarios_never_reaches_causes_a_warning(monkeypatch):
         (lambda driver: driver.track(driver.run.crash_between_saves("n1")), "crashing a node"),
     ],
 )
-def test_a_rule_without_effect_causes_a_warning(add_rule, what):
+def test_a_rule_without_effect_is_no_pass(add_rule, what):
     def scenario(driver):
         driver.hold(copy=True)
         add_rule(driver)
         add(driver)
         driver.repair()
 
-    with pytest.warns(UserWarning, match=f"no effect in any run: {what}$") as caught:
+    with pytest.raises(AssertionError, match=f"not exercised\n.*no effect in any run: {what}. "):
         run(scenario)
-    assert [warning.filename for warning in caught] == [__file__]
 
 
-def test_operations_that_never_start_cause_a_warning():
+def test_rules_from_one_line_need_only_one_effect():
+    def scenario(driver):
+        for server in ("n1", "n2"):
+            driver.hold(to=server, copy=True)
+        unused = driver.watch(to="n2")
+        add(driver)
+        assert not unused.messages
+
+    assert run(scenario)
+
+
+def test_operations_that_never_start_are_no_pass():
     def scenario(driver):
         driver.crash("n2")
         driver.invoke("c1", "add", "n1", 1)
 
-    with pytest.warns(UserWarning, match="no operation started"):
+    with pytest.raises(AssertionError, match="not exercised\nno operation started"):
         run(scenario)
 
 

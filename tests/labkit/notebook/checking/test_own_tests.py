@@ -156,7 +156,7 @@ def test_the_saved_run_has_the_states_of_the_failing_run(failure):
     assert text.endswith(f"debug(file={str(path)!r})")
     run = debug(file=path)
     assert run.state("n1", 6) == {"ticks": 5}
-    assert "The original failure: assert 5 == 6" in str(run)
+    assert run.verdict.startswith("Violation at the end: assert 5 == 6")
 
 
 def test_an_exception_in_a_handler_opens_at_the_violation(failure):
@@ -178,7 +178,8 @@ def test_a_run_with_a_raised_event_limit_opens_in_full(failure):
         driver.require("it rains", lambda: False, 0)
 
     run = debug(file=failure(scenario)[1])
-    assert (run.violation, len(run.steps)) == (None, 31_001)
+    assert "it rains" in run.violation.what
+    assert len(run.steps) == 31_001
 
 
 def test_a_local_class_gives_a_counterexample_but_no_saved_run(failure):
