@@ -55,7 +55,7 @@ def _accepting_classes(explore: Callable[..., None]) -> Callable[..., Any]:
             classes, assembled = assemble(
                 *node_and_nodes(setup.pop("node", program), nodes, default=3), **setup
             )
-            program = LocalProgram.of(*classes)
+            program = LocalProgram.of(*classes).with_own_values(part_of=trial().program)
             system = system if has_system else assembled
 
         def test(tested: Any) -> None:

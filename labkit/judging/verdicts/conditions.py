@@ -19,8 +19,8 @@ from labkit.state.text import brief
 UserCondition = Callable[[Any], bool | Violation]
 
 MISSING_KEY_NOTE = (
-    "run.observe(id) has only the public attributes that the node has set on self, and is empty while "
-    'the node is crashed. For an attribute that may be missing, write run.observe(id).get("name").'
+    "run.observe(id) has only the attributes that the node has now, and is empty while the node is "
+    'crashed. For an attribute that may be missing, write run.observe(id).get("name").'
 )
 LAST_STEPS = 4
 """The number of steps to name of a run that did not settle."""

@@ -253,8 +253,8 @@ def _result(last: Search, totals: _Totals) -> Found:
         bounded=totals.edges_out_of_bounds,
         has_drawn=last.space.has_drawn,
         has_facts=bool(last.space.bits.fact_mask),
-        completed=len(last.space.completed),
-        completed_calls=frozenset(last.space.completed),
+        completed=len(last.space.ended["ok"]),
+        completed_calls=frozenset().union(*last.space.ended.values()),
         has_moved=totals.has_moved,
         is_too_deep=last.is_too_deep,
     )

@@ -97,8 +97,8 @@ class Space:
         ]
         self._locals: dict[tuple[int, ActorState], LocalState] = {}  # by index in ``members`` and snapshot
         self._repeatability = RepeatabilityCheck()
-        self.completed: set[tuple[NodeId, int]] = set()
-        """The operations that succeed in some step, as (client, index in its workload)."""
+        self.ended: dict[str, set[tuple[NodeId, int]]] = {"ok": set(), "fail": set()}
+        """By outcome, the operations that have it in some step, as (client, index in its workload)."""
         self._histories = Histories(judge) if judge or keeps_history else None
         self._invariant = experiment.invariant
         self._valid: set[tuple[LocalState, ...]] = set()  # the local states that satisfy the invariant
@@ -276,8 +276,9 @@ class Space:
         required = (message_bit | RESTART_BIT) if restarts_used else message_bit
         edge = Edge(required, after, emitted, facts, restarts_used, step, effect_count, queued, violation)
         if member.calls:
-            completed_ids = [effect[1] for effect in result.effects if effect[0] == "ok"]
-            self.completed.update((member.id, id - member.operation_ids[0]) for id in completed_ids)
+            for effect in result.effects:
+                if effect[0] in self.ended:
+                    self.ended[effect[0]].add((member.id, effect[1] - member.operation_ids[0]))
         if self._histories:
             edge.client_events = _client_events(member, step, result)
         return edge

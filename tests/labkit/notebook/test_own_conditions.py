@@ -190,7 +190,7 @@ class TestAtRest:
         assert explore(with_lock(Lock), fifo=True, at_rest=all_done)
         assert len(failure(explore, with_lock(Dropping), fifo=True, at_rest=all_done).steps) == 5
         (file,) = tmp_path.glob("*.json")
-        assert "all_done returned False" in debug(file=file).timeline.note
+        assert "all_done returned False" in debug(file=file).verdict
 
     @untimed
     def test_it_reads_the_history(self, explore):
@@ -269,13 +269,6 @@ class TestJudges:
         example = failure(explore, Forgetful, 1, **SETUP, judge=judge)
         assert example.what.startswith("a stale read")
         assert example.schedule[-1].data == Call(None)
-
-    @each_method
-    def test_false_passes_with_a_warning_line(self, explore):
-        report = explore(Store, 1, **SETUP, judge=lambda run: False)
-        assert report
-        assert re.search(r"\n! The judge returned False.*invariant=.*at_rest=", str(report))
-        assert explore(Store, 1, **JUDGED).warnings == ()
 
 
 class TestLimits:
@@ -404,13 +397,10 @@ class TestReports:
     WORKLOAD = {"workload": {"c1": [("read", "x"), ("write", "x", 1)], "c2": [("read", "x")]}}  # noqa: RUF012
 
     @each_method
-    def test_an_operation_that_never_completes_gets_a_warning_line(self, explore):
-        report = explore(self.Mute, 1, **JUDGED | self.WORKLOAD)
-        assert report
-        assert report.warnings == (
-            "Never completed in any run: c1 write('x', 1) (operation 2 of its workload).",
-        )
-        assert explore(Store, 1, **JUDGED | self.WORKLOAD).warnings == ()
+    def test_an_operation_that_never_completes_is_named(self, explore):
+        with pytest.raises(Undecided, match=re.escape("c1 write('x', 1) (operation 2 of its workload)")):
+            explore(self.Mute, 1, **JUDGED | self.WORKLOAD)
+        assert explore(Store, 1, **JUDGED | self.WORKLOAD)
 
     def test_the_checker_counts_the_operations_that_never_completed(self):
         def text(server):
@@ -489,6 +479,7 @@ def random_protocol(seed):
 class Starter(Client):
     def on_invoke(self, operation):
         self.send(operation.key, Hop(2))
+        self.complete(operation, None)
 
 
 STARTS = {"client": Starter, "workload": {"c1": [("go", "n1")], "c2": [("go", "n2")]}, "fifo": True}
