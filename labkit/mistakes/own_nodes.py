@@ -84,7 +84,8 @@ class NodeVariables:
         return {variable.description: snapshot(variable.value) for variable in self._variables()}
 
     def _variables(self) -> Iterator[ProgramVariable]:
-        for owner in (*self._classes, *self._functions):
+        owners: list[type | FunctionType] = [*self._classes, *self._functions]
+        for owner in owners:
             for name, value in vars(owner).items():
                 if not (name.startswith("__") and name.endswith("__")):  # Python adds some of these itself
                     yield ProgramVariable(f"{owner.__name__}.{name}", name, value)
@@ -125,7 +126,7 @@ class NodeVariables:
                     value = self._visit_global(f"{value.__name__}.{attribute}", vars(value), attribute)
                 elif isinstance(value, ModuleType | type):
                     value = getattr(value, attribute, None)
-            clock = isinstance(value, BuiltinFunctionType) and _CLOCK_NAMES.get(value)
+            clock = _CLOCK_NAMES.get(value) if isinstance(value, BuiltinFunctionType) else None
             if clock and not self.clock and use.line not in output_lines(function.__code__):
                 self.clock = message_about(CLOCK, function.__code__, clock, use.line)
 

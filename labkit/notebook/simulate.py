@@ -79,8 +79,8 @@ def simulate(
     """
     if events_max is not None and not (isinstance(events_max, Real) and events_max >= 1):
         raise ValueError(f"events_max must be a positive number, such as 100_000, not {events_max!r}")
-    node, nodes = node_and_nodes(node, nodes, default=3)
-    classes, system = assemble(node, nodes, client=client, workload=workload, gap_ms=gap_ms, fifo=fifo)
+    role, nodes = node_and_nodes(node, nodes, default=3)
+    classes, system = assemble(role, nodes, client=client, workload=workload, gap_ms=gap_ms, fifo=fifo)
     program = LocalProgram.of(*classes)
     run = NotebookSimulation(program, system, seed=seed, link=link_of(link))
     run.events_max = events_max or run.events_max

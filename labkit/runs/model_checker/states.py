@@ -277,7 +277,7 @@ class Space:
         edge = Edge(required, after, emitted, facts, restarts_used, step, effect_count, queued, violation)
         if member.calls:
             for effect in result.effects:
-                if effect[0] in self.ended:
+                if effect[0] == "ok" or effect[0] == "fail":
                     self.ended[effect[0]].add((member.id, effect[1] - member.operation_ids[0]))
         if self._histories:
             edge.client_events = _client_events(member, step, result)
