@@ -84,6 +84,7 @@ def timeline_of(stepper: Stepper, steps: list[Step], prefix: Timeline | None = N
         prefix=prefix,
         rows=list(stepper.step_rows),
         is_judged=is_judged,
+        is_at_rest=at_rest is not None,
     )
 
 

@@ -220,6 +220,8 @@ class Session(Cursor):
             caveat = ""  # warns that some of the check's assertions could not be evaluated
             if timeline.setup and (is_rerun_or_branch or timeline.setup.is_hidden):
                 caveat = timeline.setup.unchecked_warning
+            if timeline.setup and timeline.setup.at_rest and is_rerun_or_branch and not timeline.is_at_rest:
+                caveat = f"It has not come to rest, so at_rest was not tested. {caveat}"
             if not timeline.checks_invariants:
                 return f"The debugger checked no invariant on this {subject}. {caveat}".strip()
             return f"No invariant is violated on this {subject}. {caveat}".strip()

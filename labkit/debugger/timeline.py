@@ -42,7 +42,8 @@ class Timeline:
     - `prefix` is a timeline that `steps` extends. Its lookup tables are reused.
     - `rows` has each step's row in the re-executed run, to which `violation` refers.
 
-    `is_judged` says that a judge or an ``at_rest`` condition has tested the final state.
+    `is_judged` says that a judge or an ``at_rest`` condition has tested the final state, and
+    `is_at_rest` that the latter applied.
     """
 
     def __init__(
@@ -58,6 +59,7 @@ class Timeline:
         rows: Sequence[int] = (),
         *,
         is_judged: bool = False,
+        is_at_rest: bool = False,
     ) -> None:
         if not steps:
             raise DebuggerError("this run has no steps yet; advance it first, as in run.run(1_000)")
@@ -70,6 +72,7 @@ class Timeline:
         self.note = note
         self.rows = rows
         self._is_judged = is_judged
+        self.is_at_rest = is_at_rest
 
         known = prefix._lookup if prefix else StepLookup()
         new_steps = steps[known.count :]

@@ -42,6 +42,7 @@ from labkit.runs.model_checker.search import Bounds, Found, PredicateError, Stag
 from labkit.runs.model_checker.states import REPEATABLE
 from labkit.runs.schedules.continuation import settle
 from labkit.runs.schedules.experiment import Experiment, Judge
+from labkit.runs.schedules.explorer import Walk, random_walk
 from labkit.runs.schedules.world import saved_duplicates
 from labkit.shrinking.shrink import counterexample
 
@@ -174,6 +175,10 @@ def _search(
 
     if has_reached_limit and current.is_own_test:
         try_random_schedules(current, experiment, bounds)
+    elif current.is_own_test:
+        # A search copies the nodes' attributes, so only a run shows the watcher that one is a shared object.
+        world, _ = random_walk(Experiment(experiment.program, experiment.system), SEED, Walk())
+        world.close()
 
 
 def _continue_undecided(experiment: Experiment, found: Found) -> None:

@@ -1,230 +1,129 @@
-"""Find shared state and wall clocks in the node classes of a learner's own test or simulation.
+"""Find the mistakes in a learner's own node classes that would let a broken protocol pass a test.
 
 Such classes live in a notebook or a script, among variables that only the test uses. So, unlike ``shared``,
 this module looks only at what the nodes' code can reach:
 
-    with watching_nodes() as nodes:
+    watcher = NodeWatcher()
+    with watcher.watching():
         ...                   # a node appends to the class attribute Replica.log
-    nodes.modified            # "Replica.log"
+    watcher.modified          # "Replica.log"
 """
 
 from __future__ import annotations
 
-import dis
-import sys
-import time
-from collections.abc import Iterator, Mapping
+from collections import deque
+from collections.abc import Iterator
 from contextlib import contextmanager
-from datetime import date, datetime
-from enum import Enum
-from functools import lru_cache
-from types import BuiltinFunctionType, CodeType, FunctionType, ModuleType
-from typing import Any, NamedTuple
+from inspect import isfunction, signature
+from typing import Any
 
 from labkit.interpreter import running
-from labkit.interpreter.frozen_dataclass import functions_in
-from labkit.mistakes.nondeterminism import CLOCK, CLOCKS, message_about, output_lines
-from labkit.mistakes.shared import ProgramVariable, defaults_and_closure, is_memo
-from labkit.mistakes.snapshots import SCALARS, snapshot
-from labkit.nodes.tracebacks import NON_LEARNER_PREFIXES, is_library
+from labkit.mistakes.node_code import NodeCode
+from labkit.mistakes.shared import ProgramVariable, is_memo
+from labkit.mistakes.snapshots import snapshot
+from labkit.nodes.node import Client
+from labkit.nodes.node_class_rules import HANDLERS
+from labkit.nodes.tracebacks import is_given, similar_name
 
-_CLOCK_NAMES = {
-    **{getattr(time, name): f"time.{name}" for name in CLOCKS if hasattr(time, name)},
-    datetime.now: "datetime.datetime.now",
-    datetime.utcnow: "datetime.datetime.utcnow",
-    datetime.today: "datetime.datetime.today",
-    date.today: "datetime.date.today",
-}
-_UNDEFINED = object()
 COMPARISON_GROWTH = 1.2
 """After a comparison at handler call n, the next one is at call 1.2 n."""
+EARLIER_RUN = "{} in an earlier run (to reset it, run its definition again)"
 
-_Snapshots = dict[str, list[Any]]
-_left_modified: dict[type, tuple[_Snapshots, str]] = {}
-"""For each class whose nodes have modified a variable: the state that they left, and that variable.
+_Snapshot = list[Any]
+_left_modified: dict[object, tuple[_Snapshot, object]] = {}
+"""By ``_identity``: the value in which nodes have left a variable, and the objects that the identity names.
 
-A second run from this state may only write the same values again, which no comparison would show.
+A later run from that value may only write the same again, which no comparison would show.
 """
 
 
-class _Use(NamedTuple):
-    """A function's use of a global or an imported name, with the attributes that follow, as in ``a.b.c``."""
-
-    name: str
-    is_import: bool
-    attributes: list[str]
-    line: int
-
-
-class NodeVariables:
-    """The variables that the code of one node class can reach, and which therefore all nodes share."""
-
-    def __init__(self, role: type) -> None:
-        self.clock = ""
-        """A message about the first use of the wall clock outside a call that prints or logs."""
-        self._classes: list[type] = []
-        self._functions: list[FunctionType] = []
-        self._globals: dict[str, tuple[Mapping[str, Any], str]] = {}  # (module, name) by description
-        self._visited: dict[int, Any] = {}  # holding a value keeps its id unique
-        self._visit(role)
-        self.snapshots = self._take_snapshots()
-
-    def modified(self) -> str:
-        """Describe a variable that has changed since this object was created, or return ""."""
-        now = self._take_snapshots()
-        if now == self.snapshots:
-            return ""
-        for variable in self._variables():
-            has_changed = now[variable.description] != self.snapshots.get(variable.description)
-            if has_changed and not is_memo(variable.value, variable.name, variable.users or self._functions):
-                return variable.description
-        return next(iter(self.snapshots.keys() - now.keys()), "")
-
-    def _take_snapshots(self) -> _Snapshots:
-        return {variable.description: snapshot(variable.value) for variable in self._variables()}
-
-    def _variables(self) -> Iterator[ProgramVariable]:
-        owners: list[type | FunctionType] = [*self._classes, *self._functions]
-        for owner in owners:
-            for name, value in vars(owner).items():
-                if not (name.startswith("__") and name.endswith("__")):  # Python adds some of these itself
-                    yield ProgramVariable(f"{owner.__name__}.{name}", name, value)
-        for function in self._functions:
-            yield from defaults_and_closure(function.__qualname__, function)
-        for description, (module, name) in self._globals.items():
-            yield ProgramVariable(description, name, module.get(name, _UNDEFINED))
-
-    def _visit(self, value: Any) -> None:
-        if type(value) in SCALARS or id(value) in self._visited:
-            return
-        self._visited[id(value)] = value
-        if isinstance(value, type):
-            if not is_library(value.__module__) and not issubclass(value, Enum):
-                self._classes.append(value)
-                for part in (*value.__bases__, *vars(value).values()):
-                    self._visit(part)
-        elif isinstance(value, dict | list | tuple):  # such as a table of handlers
-            for item in value.values() if isinstance(value, dict) else value:
-                self._visit(item)
-        else:
-            self._visit(type(value))
-            for function in functions_in(value):
-                if not function.__code__.co_filename.startswith(NON_LEARNER_PREFIXES):
-                    self._visit_function(function)
-
-    def _visit_function(self, function: FunctionType) -> None:
-        self._functions.append(function)
-        for variable in defaults_and_closure(function.__qualname__, function):
-            self._visit(variable.value)
-        for use in _uses_in(function.__code__):
-            if use.is_import:
-                value = sys.modules.get(use.name)
-            else:
-                value = self._visit_global(use.name, function.__globals__, use.name)
-            for attribute in use.attributes:
-                if isinstance(value, ModuleType) and not is_library(value.__name__):
-                    value = self._visit_global(f"{value.__name__}.{attribute}", vars(value), attribute)
-                elif isinstance(value, ModuleType | type):
-                    value = getattr(value, attribute, None)
-            clock = _CLOCK_NAMES.get(value) if isinstance(value, BuiltinFunctionType) else None
-            if clock and not self.clock and use.line not in output_lines(function.__code__):
-                self.clock = message_about(CLOCK, function.__code__, clock, use.line)
-
-    def _visit_global(self, description: str, module: Mapping[str, Any], name: str) -> Any:
-        if self._globals.setdefault(description, (module, name))[0] is not module:  # a namesake
-            self._globals[f"{module.get('__name__')}.{name}"] = module, name
-        self._visit(module.get(name))
-        return module.get(name)
-
-
-@lru_cache(maxsize=1024)
-def _uses_in(code: CodeType) -> list[_Use]:
-    """List the uses of globals and imported names in a function and in its nested functions."""
-    uses: list[_Use] = []
-    imported: dict[str, _Use] = {}  # by local variable
-    latest = None  # the use whose value the previous instruction has loaded
-    for instruction in dis.get_instructions(code):
-        name = instruction.argval
-        line = (instruction.positions and instruction.positions.lineno) or code.co_firstlineno
-        match instruction.opname:
-            case "EXTENDED_ARG":
-                pass
-            case "LOAD_GLOBAL" | "STORE_GLOBAL" | "IMPORT_NAME":
-                latest = _Use(name, instruction.opname == "IMPORT_NAME", [], line)
-                uses.append(latest)
-            case "LOAD_ATTR" | "LOAD_METHOD" | "STORE_ATTR" | "IMPORT_FROM" if latest:
-                latest.attributes.append(name)
-            case "STORE_FAST" if latest and latest.is_import and not latest.attributes:
-                imported[name] = latest
-                latest = None
-            case opname if opname.startswith("LOAD_FAST") and name in imported:
-                latest = imported[name]._replace(attributes=[], line=line)
-                uses.append(latest)
-            case _:
-                latest = None
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            uses += _uses_in(constant)
-    return uses
-
-
 class NodeWatcher:
-    """Compares the variables of each class whose handlers run.
+    """Compares the shared variables of each class whose handlers run.
 
     It does so before some handler calls, and not only at the end, because a node may undo its change, as when
     it releases a lock. The gaps between those calls grow, so that the cost stays small.
     """
 
     def __init__(self) -> None:
-        self.modified = ""
-        """The description of the first variable that a node has modified, or ""."""
-        self._variables: dict[type, NodeVariables] = {}
+        self._modified = ""
+        self._modified_earlier = ""
+        self.code: dict[type, NodeCode] = {}
+        """The code of each class whose nodes have run."""
+        self._before: dict[type, dict[str, _Snapshot]] = {}  # for those that have run in the current block
         self._calls = 0
         self._next_comparison = 0.0
 
     @property
-    def roles(self) -> list[type]:
-        """The classes of the nodes that have run."""
-        return list(self._variables)
+    def modified(self) -> str:
+        """The description of a variable that a node has modified, or ""."""
+        return self._modified or self._modified_earlier
 
     @property
     def clock(self) -> str:
         """A message about a node that reads the wall clock, or ""."""
-        return next((variables.clock for variables in self._variables.values() if variables.clock), "")
+        return next(filter(None, (code.clock for code in self.code.values())), "")
 
-    def before_handler(self, role: type) -> None:
-        """Note that a node of the class `role` is about to handle an event."""
-        if role not in self._variables:
-            variables = self._variables[role] = NodeVariables(role)
-            snapshots, description = _left_modified.get(role, (None, ""))
-            if variables.snapshots == snapshots:
-                self.modified = self.modified or description
+    @contextmanager
+    def watching(self) -> Iterator[None]:
+        """Watch the nodes that run during the block. The test may change their variables between blocks."""
+        outer = running.before_handler
+        running.before_handler = self._before_handler
+        self._before = {}
+        try:
+            yield
+        finally:
+            running.before_handler = outer
+            for role in self._before:
+                for owner, variable in self._changed(role):
+                    self._modified = self._modified or variable.description
+                    _left_modified[_identity(owner, variable)] = snapshot(variable.value), (owner, variable)
+            self._before = {}
+
+    def _before_handler(self, role: type) -> None:
+        if role not in self._before:
+            self._begin(role)
         self._calls += 1
-        if self._calls >= self._next_comparison:
+        if self._calls >= self._next_comparison and not self._modified:
             self._next_comparison = self._calls * COMPARISON_GROWTH
-            self.compare()
+            changed = (variable for role in self._before for _, variable in self._changed(role))
+            self._modified = next((variable.description for variable in changed), "")
 
-    def compare(self) -> None:
-        """Look for a modified variable, unless one is known."""
-        for variables in self._variables.values():
-            self.modified = self.modified or variables.modified()
+    def _begin(self, role: type) -> None:
+        if role not in self.code:
+            self.code[role] = NodeCode(role)
+        before = self._before[role] = {}
+        for owner, variable in self.code[role].variables():
+            before[variable.description] = snapshot(variable.value)
+            left, _ = _left_modified.get(_identity(owner, variable), (None, None))
+            if left == before[variable.description]:
+                self._modified_earlier = EARLIER_RUN.format(variable.description)
 
-    def finish(self) -> None:
-        """Compare for the last time, and remember the state that the nodes have left."""
-        self.compare()
-        for role, variables in self._variables.items() if self.modified else ():
-            if description := variables.modified():
-                _left_modified[role] = NodeVariables(role).snapshots, description
+    def _changed(self, role: type) -> Iterator[tuple[object, ProgramVariable]]:
+        code = self.code[role]
+        for owner, variable in code.variables():
+            has_changed = snapshot(variable.value) != self._before[role].get(variable.description)
+            if has_changed and not is_memo(variable.value, variable.name, variable.users or code.functions):
+                yield owner, variable
 
 
-@contextmanager
-def watching_nodes() -> Iterator[NodeWatcher]:
-    """Watch the nodes that run in this process during the block."""
-    watcher = NodeWatcher()
-    outer = running.before_handler
-    running.before_handler = watcher.before_handler
-    try:
-        yield watcher
-    finally:
-        running.before_handler = outer
-        watcher.finish()
+def _identity(owner: object, variable: ProgramVariable) -> object:
+    """Identify a container by itself, since it may have several names, and any other value by its place."""
+    if isinstance(variable.value, dict | list | set | deque):
+        return id(variable.value)
+    return id(owner), variable.name
+
+
+def refuse_misspelt_handlers(role: type) -> None:
+    """Raise TypeError for an unused method that has almost the name of a handler, and its parameters."""
+    handlers = [handler for handler in (*HANDLERS, "facts") if hasattr(role, handler)]
+    for owner in role.__mro__:
+        missing = [handler for handler in handlers if handler not in vars(owner)]
+        for name, member in vars(owner).items():
+            if not isfunction(member) or hasattr(Client, name) or is_given(owner.__module__):
+                continue
+            meant = similar_name(name, missing)
+            fits = meant and len(signature(member).parameters) == len(
+                signature(getattr(Client, meant)).parameters
+            )
+            if fits and not NodeCode(role).may_call(member):
+                raise TypeError(f"the kit never calls {owner.__name__}.{name}. Did you mean {meant}?")

@@ -9,10 +9,10 @@ import dis
 import inspect
 from collections import defaultdict
 from collections.abc import Iterator
-from types import CodeType
+from types import CodeType, FunctionType
 
 from labkit.nodes.node import Client, Node
-from labkit.nodes.tracebacks import similar_name
+from labkit.nodes.tracebacks import is_library, similar_name
 
 
 class AttributeReads:
@@ -38,18 +38,30 @@ class AttributeReads:
 
 def _attribute_names(role: type) -> Iterator[str]:
     """Yield a class's members, the attributes that it assigns, and the strings in its ``observe``."""
+    visited: set[FunctionType] = set()
     for owner in role.__mro__:
         if owner in (Client, Node, object):
             continue
         for name, member in vars(owner).items():
             yield name
-            if not inspect.isfunction(member):
-                continue
-            for instruction in _instructions(inspect.unwrap(member).__code__):
-                if instruction.opname == "STORE_ATTR":
-                    yield instruction.argval
-                elif name == "observe" and instruction.opname == "LOAD_CONST":
-                    yield from _strings_in(instruction.argval)
+            if inspect.isfunction(member):
+                yield from _assigned_by(inspect.unwrap(member), visited)
+            if inspect.isfunction(member) and name == "observe":
+                for instruction in _instructions(member.__code__):
+                    if instruction.opname == "LOAD_CONST":
+                        yield from _strings_in(instruction.argval)
+
+
+def _assigned_by(function: FunctionType, visited: set[FunctionType]) -> Iterator[str]:
+    """Yield the attributes that `function` assigns, itself or in the global functions that it names."""
+    visited.add(function)
+    for instruction in _instructions(function.__code__):
+        if instruction.opname == "STORE_ATTR":
+            yield instruction.argval
+        elif instruction.opname == "LOAD_GLOBAL":
+            helper = function.__globals__.get(instruction.argval)
+            if inspect.isfunction(helper) and helper not in visited and not is_library(helper.__module__):
+                yield from _assigned_by(helper, visited)
 
 
 def _instructions(code: CodeType) -> Iterator[dis.Instruction]:

@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import fields
+from math import inf
 from numbers import Real
-from typing import Any
+from typing import Any, Self
 
 from labkit.judging.verdicts.inspector import SHARED_STATE_MESSAGE
-from labkit.judging.verdicts.misspelt_handlers import refuse_misspelt_handlers
 from labkit.judging.verdicts.watchdog import watched
-from labkit.mistakes.own_nodes import watching_nodes
+from labkit.mistakes.own_nodes import NodeWatcher, refuse_misspelt_handlers
 from labkit.nodes import stops
 from labkit.nodes.facts import RAISED, STORM, Violation
 from labkit.nodes.node import Client, Node
@@ -23,16 +24,47 @@ from labkit.runs.simulator.simulation import Simulation
 
 
 class NotebookSimulation(Simulation):
-    """A simulation that warns when it stops early, since no check is there to report it."""
+    """A simulation that warns when it stops early, since no check is there to report it.
+
+    It also ends with a violation if its nodes share memory or read the wall clock.
+    """
+
+    def __init__(self, *arguments: Any, **options: Any) -> None:
+        super().__init__(*arguments, **options)
+        self._watcher = NodeWatcher()
+        self._is_watching = False
+
+    def run(self, until_ms: float) -> Self:
+        with self._watching():
+            return super().run(until_ms)
+
+    def run_until(self, condition: Callable[[], bool], until_ms: float) -> Self:
+        with self._watching():
+            return super().run_until(condition, until_ms)
+
+    def run_workload(self, *, extends_limit: bool = True) -> Self:
+        with self._watching():
+            return super().run_workload(extends_limit=extends_limit)
+
+    @contextmanager
+    def _watching(self) -> Iterator[None]:
+        if self._is_watching:  # those methods call each other
+            yield
+            return
+        watcher = self._watcher
+        self._is_watching = True
+        try:
+            with watcher.watching():
+                yield
+        finally:
+            self._is_watching = False
+        if mistake := SHARED_STATE_MESSAGE.format(watcher.modified) if watcher.modified else watcher.clock:
+            self._report_violation(RAISED, mistake)
 
     def _end_at(self, violation: Violation) -> None:
         super()._end_at(violation)
         if self.history.stopped and stops.cell is None and violation.rule != STORM:
             stops.notice(f"This run stopped early: {violation.what}")
-
-    def invalidate(self, mistake: str) -> None:
-        """Deny this finished run a pass, because of a `mistake` that real processes would not allow."""
-        self._report_violation(RAISED, mistake)
 
     def _stop_at_event_limit(self) -> None:
         reason = f"stopped at {self.now_ms:,.0f} ms, at its limit of {self.events_max:,} events"
@@ -85,15 +117,13 @@ def simulate(
     run = NotebookSimulation(program, system, seed=seed, link=link_of(link))
     run.events_max = events_max or run.events_max
     run.track_leaders()
-    schedule_faults(run, PATIENCE_MS if until_ms is None else until_ms, partition_ms, script)
-    with watched(), watching_nodes() as watcher:  # `watched` raises an exception if a node's code hangs
-        if until_ms is None:
-            run.run_workload(extends_limit=events_max is None)
-        else:
-            run.run(until_ms)
-    if mistake := SHARED_STATE_MESSAGE.format(watcher.modified) if watcher.modified else watcher.clock:
-        run.invalidate(mistake)
-    return run
+    schedule_faults(run, inf if until_ms is None else until_ms, partition_ms, script)
+    with watched():  # raises an exception if a node's code hangs
+        if until_ms is not None:
+            return run.run(until_ms)
+        if partition_ms and partition_ms[0] >= PATIENCE_MS:  # the run would otherwise end before it
+            run.run(partition_ms[1])
+        return run.run_workload(extends_limit=events_max is None)
 
 
 def link_of(options: Mapping[str, Any]) -> Link:

@@ -28,8 +28,8 @@ EVENT_SPACING = 2  # the minimum number of columns between two events in a timel
 
 Checker = TypeVar("Checker", bound=Callable[..., "Judgement"])
 
-on_vacuous: ContextVar[Callable[[], None]] = ContextVar("on_vacuous", default=lambda: None)
-"""Tells the running check that a checker has accepted a history in which no operation succeeded."""
+on_history_check: ContextVar[Callable[[], None]] = ContextVar("on_history_check", default=lambda: None)
+"""Tells the running check that a checker has accepted a history, which may have been empty."""
 
 
 def shortened(value: Any) -> str:
@@ -187,11 +187,9 @@ def needs_complete_run(checker: Checker) -> Checker:
         if not judgement or not isinstance(history, History):
             return judgement
         outcomes = [operation.outcome for operation in history]
+        on_history_check.get()()
         if "ok" not in outcomes:
-            if not stops.is_muted.get():
-                return nothing_to_check(history)
-            on_vacuous.get()()
-            return judgement
+            return judgement if stops.is_muted.get() else nothing_to_check(history)
         if unfinished := outcomes.count("info"):
             remark = f"; of {len(outcomes):,} invoked, {unfinished:,} never completed"
             return replace(judgement, remark=remark)

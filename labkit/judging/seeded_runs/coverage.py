@@ -42,7 +42,8 @@ def requiring_coverage(
     current.completed_calls = set()
     current.has_facts = False
     current.needs_operations = False
-    yield
+    with current.watcher.watching():
+        yield
     if current.caveats or not runs_every_seed(current):
         return
 

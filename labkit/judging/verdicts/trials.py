@@ -18,10 +18,11 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 from functools import partial
 
-from labkit.consistency.linearizability.judgement import on_vacuous
+from labkit.consistency.linearizability.judgement import on_history_check
 from labkit.judging.verdicts.cases import RecordedCall
 from labkit.judging.verdicts.check_types import Check
 from labkit.judging.verdicts.replayed import Replayed
+from labkit.mistakes.own_nodes import NodeWatcher
 from labkit.nodes import stops
 from labkit.nodes.handle import Handle
 from labkit.nodes.message import NodeId
@@ -72,7 +73,8 @@ class Trial:
     caveats: list[str] = field(default_factory=list)  # the reasons why a pass would be inconclusive
     completed: int = 0  # the most operations that succeeded in one run
     has_facts: bool = False  # whether any run stated a fact
-    needs_operations: bool = False  # whether the judge is known to check only the history
+    needs_operations: bool = False  # whether the test is known to check histories
+    watcher: NodeWatcher = field(default_factory=NodeWatcher)
     experiment: Experiment | None = None  # the latest one, whose conditions the debugger applies to a failure
     completed_calls: set[tuple[NodeId, int]] = field(default_factory=set)
     """The operations that succeeded or failed in some run, as (client, index in its workload)."""
@@ -134,7 +136,7 @@ def activated(trial: Trial) -> Iterator[Trial]:
     """Make `trial` current, and seed ``random`` so that a program that wrongly uses it is repeatable."""
     token = _trial.set(trial)
     unwritten_token = unwritten_exercises.set(trial.unwritten)
-    vacuous_token = on_vacuous.set(partial(setattr, trial, "needs_operations", True))
+    history_token = on_history_check.set(partial(setattr, trial, "needs_operations", True))
     random_state = random.getstate()
     random.seed(f"{trial.base_seed}/{trial.check.name}")
     try:
@@ -143,5 +145,5 @@ def activated(trial: Trial) -> Iterator[Trial]:
     finally:
         _trial.reset(token)
         unwritten_exercises.reset(unwritten_token)
-        on_vacuous.reset(vacuous_token)
+        on_history_check.reset(history_token)
         random.setstate(random_state)

@@ -46,8 +46,7 @@ class DirectReport(Report):
     def commands(self) -> list[ReportField]:
         if not self.file:
             return []
-        file = os.path.relpath(self.file) if notebook_shell() else self.file  # a notebook may be published
-        return [ReportField("debug", f"from labkit import debug; debug(file={file!r})")]
+        return [ReportField("debug", _debug_command(self.file))]
 
 
 @dataclass(frozen=True, repr=False)
@@ -85,7 +84,7 @@ def report_on(test: Callable[[Program], None], program: LocalProgram, system: Sy
     else:
         from labkit.notebook.checking.debugging import debug_reported  # imported late: a pass needs none
 
-        opened_by = f"debug(file={file!r})" if file else "debug(report)"
+        opened_by = _debug_command(file) if file else "from labkit import debug; debug(report)"
         opener = cache(partial(debug_reported, reported, opened_by))
         report = DebuggableDirectReport(call, verdicts, warnings, file=file, open_debugger=opener).shown()
 
@@ -94,3 +93,8 @@ def report_on(test: Callable[[Program], None], program: LocalProgram, system: Sy
     if own_test.error and not main_cause(verdict):
         raise own_test.error.with_traceback(None)
     raise CheckViolation(verdict.what) if verdict.status == "failed" else Undecided(verdict.what)
+
+
+def _debug_command(file: str) -> str:
+    shown = os.path.relpath(file) if notebook_shell() else file  # a notebook may be published
+    return f"from labkit import debug; debug(file={shown!r})"

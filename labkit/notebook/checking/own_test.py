@@ -17,9 +17,8 @@ from labkit.judging.verdicts.check_types import Check, CheckViolation, NotExerci
 from labkit.judging.verdicts.evidence import Cause
 from labkit.judging.verdicts.failed_assertions import assertion_text
 from labkit.judging.verdicts.inspector import SHARED_STATE_MESSAGE
-from labkit.judging.verdicts.misspelt_handlers import refuse_misspelt_handlers
 from labkit.judging.verdicts.trials import Trial, trial
-from labkit.mistakes.own_nodes import watching_nodes
+from labkit.mistakes.own_nodes import refuse_misspelt_handlers
 from labkit.nodes.program import LocalProgram, Program, ProgramError, Unwritten
 from labkit.nodes.tracebacks import KIT, NON_LEARNER_PREFIXES
 from labkit.runs.schedules.experiment import Experiment
@@ -48,7 +47,8 @@ class OwnTest:
         """Return the test's verdict. Raise the error if the test itself has a bug."""
         __tracebackhide__ = True  # hide this frame from pytest's tracebacks
         current = Trial(self.check, seed, is_own_test=True)
-        with watching_nodes() as watcher:
+        watcher = current.watcher
+        with watcher.watching():
             verdict = run_trial(current, program.with_own_values())
         self.experiment = current.experiment
         if self.error and {Cause.MALFORMED_RESULT, Cause.CHECK_CRASHED} & verdict.causes.keys():
@@ -57,7 +57,7 @@ class OwnTest:
         if watcher.modified:
             return explained(verdict, {Cause.SHARED_STATE: SHARED_STATE_MESSAGE.format(watcher.modified)})
         if verdict.passed:
-            for role in watcher.roles:
+            for role in watcher.code:
                 refuse_misspelt_handlers(role)
             if watcher.clock:
                 return Verdict(self.check, "unknown", watcher.clock)

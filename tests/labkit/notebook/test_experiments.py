@@ -249,14 +249,18 @@ class TestInScripts:
         ("times", "advice"),
         [
             ({"partition_ms": (800, 300)}, "ends before it starts"),
-            ({"partition_ms": (3_000, 4_000)}, "must start before until_ms"),
+            ({"partition_ms": (3_000, 4_000), "until_ms": 3_000}, "must start before until_ms"),
             ({"until_ms": -1}, "is negative"),
         ],
     )
     def test_impossible_times_are_refused(self, times, advice):
         with pytest.raises(ValueError, match=advice):
             simulate(Store, **times)
-        assert simulate(Store, partition_ms=(1_999, 9_000)).faults["partition"]
+
+    @pytest.mark.parametrize(("start_ms", "end_ms"), [(1_999, 2_000), (2_500, 9_000)])
+    def test_a_default_run_reaches_its_partition(self, start_ms, end_ms):
+        run = simulate(Store, partition_ms=(start_ms, 9_000))
+        assert (run.faults["partition"], run.now_ms) == (1, end_ms)
 
     def test_an_exception_in_a_simulation_gets_a_notice(self, capsys):
         simulate(Raising, **SETUP)

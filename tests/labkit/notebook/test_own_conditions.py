@@ -130,7 +130,7 @@ class TestInvariant:
 
     @each_method
     def test_a_mistake_in_the_condition_is_raised(self, explore):
-        with pytest.raises(KeyError, match="only the public attributes"):
+        with pytest.raises(KeyError, match="only the attributes that"):
             explore(with_lock(Lock), invariant=lambda run: run.observe("a")["typo"])
         with pytest.raises(ValueError, match="there is no node 'c'"):
             explore(with_lock(Lock), invariant=lambda run: run.observe("c"))

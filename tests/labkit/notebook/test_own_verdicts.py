@@ -116,6 +116,8 @@ class TestCoverage:
 
         assert outcome(scenarios, Silent, play=play) == "inconclusive"
         assert outcome(scenarios, Store, play=play) == "passed"
+        workload = {"c1": [("read", "x")], "c2": [("write", "x", 1)]}
+        assert outcome(scenarios, IgnoresWrites, play=play, workload=workload) == "inconclusive"
         assert outcome(scenarios, Silent, play=lambda run: expect(run.run(100).is_up("n1"), "")) == "passed"
 
     @pytest.mark.parametrize(("server", "result"), [(Store, "passed"), (Silent, "inconclusive")])
@@ -173,6 +175,33 @@ class TestResultsOfFunctions:
 
         with pytest.raises(TypeError, match="Did you mean facts"):
             verify(lambda program: scenarios(program, System.of(2, "Typo"), lambda run: run.run(9)), Typo)
+
+    def test_a_method_in_a_table_is_not_a_misspelt_handler(self):
+        class Dispatching(Store):
+            def on_state(self):
+                self.is_ready = True
+
+            def on_store(self, source, call):
+                """This one is unused, but cannot be meant as on_start."""
+
+            steps = (on_state,)
+
+            def on_message(self, source, call):
+                self.steps[0](self)
+                super().on_message(source, call)
+
+        assert outcome(walks, Dispatching, judge=LINEARIZABLE) == "passed"
+
+    def test_an_attribute_that_only_a_helper_sets_is_no_misspelling(self):
+        class Careful(Store):
+            def on_timer(self, name):
+                note_error(self)
+
+        assert outcome(walks, Careful, invariant=lambda run: not run.observe("n1").get("error")) == "passed"
+
+
+def note_error(node):
+    node.error = True
 
 
 class TestLongWorkloads:
@@ -265,17 +294,27 @@ def sharing_servers():
         def on_start(self):
             next(self.ids)
 
-    return [OnClass, Inherited, Undone, Rebound, Default, InObject, Iterating]
+    class Aliased(Store):
+        initial = {}  # noqa: RUF012
+
+        def on_start(self):
+            self.data = self.initial
+
+        def on_message(self, source, call):
+            self.data["x"] = 1
+            super().on_message(source, call)
+
+    return [OnClass, Inherited, Undone, Rebound, Default, InObject, Iterating, Aliased]
 
 
 class TestSharedState:
     @each_method
-    @pytest.mark.parametrize("index", range(7))
+    @pytest.mark.parametrize("index", range(8))
     def test_it_fails_every_time(self, explore, index):
         TABLE.clear()
         assert outcome(explore, sharing_servers()[index], judge=LINEARIZABLE) == "failed"
 
-    @pytest.mark.parametrize("index", range(7))
+    @pytest.mark.parametrize("index", range(8))
     def test_a_simulation_has_no_verdict(self, index):
         TABLE.clear()
         server = sharing_servers()[index]
@@ -315,6 +354,45 @@ class TestSharedState:
         assert outcome(explore, Tidy, judge=judge) == "passed"
         assert check_linearizable(simulate(Tidy, **SETUP), Register())
 
+    def test_a_new_class_that_writes_the_same_again_fails_until_the_variable_is_reset(self):
+        table = {}
+
+        def new_server(*, writes):
+            class Writer(Store):
+                def on_start(self):
+                    table.update({"x": 1} if writes else {})
+
+            return Writer
+
+        for _ in range(2):
+            assert outcome(walks, new_server(writes=True), judge=LINEARIZABLE) == "failed"
+        table.clear()
+        assert outcome(walks, new_server(writes=False), judge=LINEARIZABLE) == "passed"
+
+    def test_a_continued_simulation_is_watched_too(self):
+        run = simulate(sharing_servers()[0], client=User, workload={"c1": []})
+        assert run.violation is None
+        run.invoke("c1", "write", "x", 1)
+        assert "OnClass.data" in run.run_until(lambda: False, 3_000).violation.what
+
+    def test_the_test_may_change_a_setting_between_runs(self):
+        settings = {"limit": 1}
+
+        class Configured(Store):
+            def on_message(self, source, call):
+                self.limit = settings["limit"]
+                super().on_message(source, call)
+
+        def sweep(program):
+            for settings["limit"] in (2, 3):
+                walks(Configured, 1, **SETUP, judge=LINEARIZABLE, count=2)
+            settings["limit"] = 1
+
+        assert verify(sweep, Configured)
+        run = simulate(Configured, **SETUP, until_ms=15)
+        settings["limit"] = 4
+        assert run.run(100).violation is None
+
     def test_a_unit_test_is_watched_too(self):
         server = sharing_servers()[0]
         with pytest.raises(AssertionError, match=r"a node modified OnClass\.data"):
@@ -340,13 +418,19 @@ class TestWallClock:
 
             self.is_valid = datetime.datetime.now().year > 0
 
+    class OnClass(Store):
+        now = time.time
+
     class Printing(Store):
+        def benchmark(self):
+            return time.perf_counter()
+
         def on_start(self):
             print(time.time())
             self.lease_s = timedelta(minutes=1).seconds
 
     @each_method
-    @pytest.mark.parametrize("server", [Direct, InHelper, Imported])
+    @pytest.mark.parametrize("server", [Direct, InHelper, Imported, OnClass])
     def test_it_is_no_pass(self, explore, server):
         assert outcome(explore, server, judge=LINEARIZABLE) == "inconclusive"
         assert "reads the wall clock" in str(check_linearizable(simulate(server, **SETUP), Register()))

@@ -104,7 +104,7 @@ def test_an_untimed_invariant_never_sees_a_crashed_node(fail):
 
 def test_a_branch_is_judged_when_it_comes_to_rest(fail):
     run = debug(file=fail(model_check, protocols.with_lock(protocols.Dropping), at_rest=protocols.all_done))
-    assert "checked no invariant" in run.copy().goto(1).run(1).verdict
+    assert "at_rest was not tested" in run.copy().goto(1).run(1).verdict
     assert "all_done returned False" in run.goto(1).run().verdict
 
 
@@ -121,6 +121,6 @@ def test_a_report_opens_the_debugger(shell, monkeypatch):
     shell.run("failed = model_check(Forgetful, 1, **JUDGED)\npassed = model_check(Store, 1, **JUDGED)")
     failed, passed = (shell.ipython.user_ns[name] for name in ("failed", "passed"))
     assert "not linearizable" in debug(failed).verdict
-    assert "<i>debug(file=" in failed._repr_mimebundle_()["text/html"]
+    assert "<i>from labkit import debug; debug(file=" in failed._repr_mimebundle_()["text/html"]
     with pytest.raises(CourseError, match="no failing run"):
         debug(passed)
