@@ -78,7 +78,8 @@ def search(ops):
             ids[op] = history.invoke(op.client, op.f, value=op.value, process=position).id
         else:
             history.ok(ids[op], op.result)
-    return {"ok": True, "violation": False}[check_linearizable(history, AppendOnlyList()).verdict]
+    operations = list(history)  # a History without a successful operation would have no verdict
+    return {"ok": True, "violation": False}[check_linearizable(operations, AppendOnlyList()).verdict]
 
 
 @pytest.mark.parametrize("letter", "ABCDEFGHI")
