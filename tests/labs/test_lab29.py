@@ -9,6 +9,7 @@ import pytest
 
 from grading.authoring.answers import read_answers
 from grading.authoring.edits import apply_edits
+from grading.untrusted.judge import judging
 from labkit.judging.verdict import run_check, run_trial
 from labkit.judging.verdicts.trials import Trial
 from labkit.nodes.program import LocalProgram
@@ -194,14 +195,31 @@ def test_the_report_of_a_stall_shows_the_rounds_that_climb_in_vain():
     assert replayed.what == verdict.what
 
 
-def test_a_stall_of_a_scenario_that_the_check_does_not_have_is_not_reported_as_fixed():
-    program, checks = load(edited(PAXOS, IGNORES_LOW_BALLOTS))
+CRASH_AT_START = ['[0,6,"crash",["n3"],[]]', '[0,6,"invoke",["c1","propose",null,"Ana"],[]]']
+PARTITION = ['[0,0,"partition",[["n3","c3"],["n1","n2","c1","c2"]],[]]']
+PARTITION += [f'[0,0,"invoke",["{client}","propose",null,"Ana"],[]]' for client in ("c3", "c1")]
+LOST_DECISION = ['[0,0,"invoke",["c1","propose",null,"Ana"],[]]', '[100000,0,"heal",[],[]]']
+
+
+@pytest.mark.parametrize(
+    ("name", "script"),
+    [
+        ("waits for all servers", {"calls": CRASH_AT_START}),
+        ("waits for all servers", {"calls": PARTITION}),
+        ("sends the decision only once", {"calls": LOST_DECISION, "fates": '[["n1","c1",1,"drop"]]'}),
+    ],
+    ids=["crash", "partition", "lost decision"],
+)
+def test_a_stall_of_a_scenario_that_the_check_does_not_have_replays_from_its_faults(name, script):
+    program, checks = load(stored("wrong.py", name))
     check = checks["terminates_after_lost_messages"]
-    example = run_check(check, program).counterexample
-    saved = replace(example, seed="public/1/0", setup={**example.setup, "experiment": 1})
-    verdict = run_check(check, program, replaying=saved)
-    assert verdict.status == "unknown"
-    assert "Run the check again" in verdict.what
+    example = run_check(check, program, minimize=False).counterexample
+    script = {**script, "calls": [*script["calls"], '[5100000,0,"end",[],[]]']}
+    saved = replace(example, seed="public/1/0", setup={**example.setup, "experiment": 1, "script": script})
+    assert run_check(check, program, replaying=saved).what.startswith("c1: propose('Ana') did not complete")
+
+    program, checks = load(stored("right.py", "Paxos with random backoff"))
+    assert run_check(checks[check.name], program, replaying=saved).passed
 
 
 # -- The search -----------------------------------------------------------------------------------
@@ -235,3 +253,22 @@ def test_the_search_finds_a_disagreement_that_replays(name):
 
     program, checks = load(stored("right.py", design))
     assert run_check(checks[SEARCHING], program, replaying=example).passed
+
+
+def test_a_coordinator_that_counts_an_estimate_of_an_earlier_view_is_rejected():
+    counts_old_estimates = [(">= self.view:", ">= self.view or isinstance(message, Estimate):")]
+    program, checks = load(edited(ROTATING, counts_old_estimates))
+    assert "and later" in run_trial(Trial(checks[SEARCHING], explains=False), program).what
+
+
+def test_the_search_finds_the_same_counterexample_in_the_graders_processes():
+    # Those have another hash seed, and the check sees only stand-ins for their message classes.
+    bundle = edited(*MISSED_BY_SCRIPTS["a follower acknowledges before saving"]).bundle(LAB)
+    examples = []
+    for host, budget in ("local", "public"), ("process", "hidden"):
+        with judging(LAB, host) as judge:
+            (verdict,) = judge.verdicts(bundle, {SEARCHING}, lambda _: "public", budget)
+        examples.append(verdict.counterexample)
+    notebook, grader = examples
+    assert "/search-" in notebook.seed
+    assert (grader.name, grader.events) == (notebook.name, notebook.events)

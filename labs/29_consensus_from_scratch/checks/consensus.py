@@ -15,7 +15,7 @@ from random import Random
 from checks import timed_scenarios as timed
 from checks.plans import Plan, choose_plan, choose_rare_plan
 from checks.safety import SafetyMonitor, first_violation
-from checks.saved_faults import scenario_of
+from checks.saved_faults import saved_faults
 from checks.search import Search, gc_paused
 from checks.turns import Scheduler, Turn
 from labkit import Link, Requirement, System, checks, drive
@@ -139,9 +139,9 @@ def expect_termination(program: Program, *, has_crashes: bool) -> None:
     """Run `eras` for all numbers of servers, or replay a counterexample of a reserved experiment."""
     current = trial()
     saved = current.replaying
-    if saved and saved.setup["experiment"] <= EXPERIMENTS_RESERVED and (scenario := scenario_of(saved)):
+    if saved and saved.setup["experiment"] <= EXPERIMENTS_RESERVED and "script" in saved.setup:
         current.experiments = saved.setup["experiment"] - 1
-        run_scenario(program, scenario, runs=1, sizes=(len(saved.setup["nodes"]),))
+        run_scenario(program, partial(saved_faults, saved=saved), runs=1, sizes=(len(saved.setup["nodes"]),))
         return
 
     current.experiments = EXPERIMENTS_RESERVED

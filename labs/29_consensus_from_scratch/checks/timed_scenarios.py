@@ -46,6 +46,12 @@ class ConsensusDriver(Driver):
             self.propose(server)
             self.finish(client_of(server), when=when)
 
+    def expect_answered(self, clients: Sequence[NodeId]) -> None:
+        """Fail if one of these clients is still waiting, now that its time has run out."""
+        for client in clients:
+            if self.in_flight(client):
+                self._fail_stuck(client, self.progress_ms, "after the faults had ended")
+
     def cut_off(self, servers: Sequence[NodeId]) -> None:
         """Partition these servers and their clients from all others."""
         if servers:
