@@ -79,7 +79,7 @@ assert split > 60
 # | 4 | crashes and restarts as well | 9 for agreement, 3 for termination |
 #
 # The points for agreement also require step 1, because a server that never answers never disagrees. Those of step 4 also require agreement in step 3.
-# Step 4 ends with a search for further schedules, which takes about 10 s.
+# Step 4 ends by searching further schedules for about 10 s.
 # Grading repeats the runs of your `check`, so a pass here earns all 20 points.
 #
 # ### Exercise 29.1: write the server
@@ -154,7 +154,7 @@ class Peer(Node):
     - Any message may be lost, duplicated, reordered or delayed without limit.
     - Any server may crash at any time, even between two sends or saves of a
       handler. It may restart, with its storage but without its attributes
-      and timers. Clients do not crash.
+      and timers. Clients may pause, but do not crash.
     - A timer may fire early or late, and there is no clock: do not use
       `self.now_ms`.
     """
