@@ -1,6 +1,6 @@
 """Mistakes in the designs of lab 29's ``right.py``, as (name, design, edits)."""
 
-PAXOS = "Paxos that ignores low ballots"
+PAXOS = "textbook Paxos"
 BACKOFF = "Paxos with random backoff"
 ROLES = "Paxos with role objects"
 RAFT = "Raft with one entry"

@@ -21,8 +21,6 @@ from tests.labs.loaded_labs import lab_of, unloading_programs
 pytestmark = pytest.mark.slow
 
 LAB = lab_of("29")
-VARIANTS = {PAXOS: "textbook Paxos"}
-"""The designs that have another name in right.py than in ``lab29_mistakes``."""
 
 
 @pytest.fixture(autouse=True)
@@ -37,7 +35,7 @@ def stored(file, name):
 
 def edited(design, edits):
     """Return a design of right.py with edits, in its class or else in the shared code."""
-    answer = stored("right.py", VARIANTS.get(design, design))
+    answer = stored("right.py", design)
     shared, own = answer.sections
     for old, new in edits:
         if old in own.source:
@@ -182,6 +180,11 @@ def test_a_design_that_stalls_after_long_faults_fails_termination(name):
     program, checks = load(edited(*STALLS[name]))
     verdict = run_trial(Trial(checks["terminates_after_crashes"], explains=False), program)
     assert "did not complete within 5,000 ms" in verdict.what
+
+
+def test_an_era_with_two_halves_exposes_a_quorum_that_is_too_small_for_four_servers():
+    program, checks = load(edited(PAXOS, [("> (len(self.peers) + 1) // 2", "> len(self.peers) // 2")]))
+    assert "and later" in run_trial(Trial(checks["terminates_after_crashes"], explains=False), program).what
 
 
 def test_the_report_of_a_stall_shows_the_rounds_that_climb_in_vain():

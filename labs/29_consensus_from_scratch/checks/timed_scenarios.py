@@ -103,7 +103,8 @@ def competing_clients(driver: ConsensusDriver) -> None:
 def eras(driver: ConsensusDriver, *, has_crashes: bool) -> None:
     """After a few *eras* with different faults, a bare majority must decide, and then the other servers.
 
-    In each era, one client waits while its server reaches only itself, a bare majority, or all servers.
+    In each era, one client waits while its server reaches only itself, half of the servers, a bare majority,
+    or all.
     """
     rng, servers = driver.rng, driver.servers
     server = rng.choice(servers)
@@ -137,8 +138,13 @@ def start_faults(driver: ConsensusDriver, server: NodeId, reachable: int, *, has
     """Let `server` reach only this many servers, including itself, and perhaps add other faults."""
     rng, run = driver.rng, driver.run
     others = [one for one in driver.servers if one != server]
-    for other in rng.sample(others, len(driver.servers) - reachable):
-        driver.cut_off([other])
+    if len(driver.servers) % 2 == 0 and rng.random() < 0.3:  # two halves, neither of which is a majority
+        half = rng.sample(others, len(driver.servers) // 2)
+        driver.cut_off(half)
+        driver.propose(half[0])
+    else:
+        for other in rng.sample(others, len(driver.servers) - reachable):
+            driver.cut_off([other])
     match rng.choice(("none", "none", "none", "losses", "lost decision", "one-way links", "competitors")):
         case "losses":
             run.set_link(loss=rng.choice((0.2, 0.4, 0.7)), duplication=0.2, tail=0.1)
