@@ -79,7 +79,7 @@ assert split > 60
 # | 4 | crashes and restarts as well | 9 for agreement, 3 for termination |
 #
 # The points for agreement also require step 1, because a server that never answers never disagrees. Those of step 4 also require agreement in step 3.
-# Step 4 ends by searching more schedules, with and without crashes.
+# Step 4 ends by searching schedules with and without crashes.
 # Grading repeats the runs of your `check`, so a pass here earns all 20 points.
 #
 # ### Exercise 29.1: write the server
@@ -97,7 +97,7 @@ assert split > 60
 # To show a field in diagrams, give the class a line such as `__label__ = "Offer {0.value}"`.
 # Message fields, saved values and timer names must be plain data: None, booleans, numbers, strings, bytes, messages, and tuples or frozensets of these.
 # Servers may communicate only through messages.
-# A run fails if a handler raises an exception, or as a message storm after 30,000 events (messages handled and timers fired). Long faults do not use up that limit.
+# A run fails if a handler raises an exception, or as a message storm after 30,000 events (messages handled and timers fired). Long faults never exhaust it.
 
 # %% exercise=29.1
 # BEGIN SOLUTION
