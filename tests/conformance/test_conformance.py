@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from labkit.cluster import Cluster, load_recording
+from labkit.nodes.containers import flatten_state, rebuild_state
 from labkit.nodes.facts import Violation
 from labkit.nodes.history import History
 from labkit.nodes.program import LocalProgram
@@ -125,7 +126,8 @@ def assert_replay_matches(scenario: Scenario, path: Path) -> None:
     if not scenario.broken:
         assert taken == schedule
         views = {id: world.observe(id) for id, _ in scenario.system.members}
-        assert views == {id: recording.observe(id) for id in views}
+        for id, view in views.items():  # a cluster gives other objects than containers as text
+            assert rebuild_state(*flatten_state(view)) == recording.observe(id)
 
 
 @pytest.mark.slow

@@ -16,11 +16,11 @@ from grading.untrusted.programs import TrustedProgram, remote_program
 from grading.untrusted.pruning import pruned
 from labkit.cluster.cluster import Cluster
 from labkit.cluster.recording import load_recording
+from labkit.nodes.containers import flatten_state
 from labkit.nodes.message import canonical, encode
 from labkit.nodes.plain_data.plain_text import words
 from labkit.nodes.program import Program
 from labkit.nodes.system import System
-from labkit.nodes.views import within_size_limit
 from labkit.runs.network import Link
 from labkit.runs.simulator.simulation import Simulation
 from tests.conformance_hosts.styles import ACKS, ATTRIBUTES, REFUSED, VALUES, Variant, variants
@@ -83,10 +83,10 @@ def on_cluster(variant: Variant, launcher: str, folder: Path) -> None:
         asyncio.run(scenario(cluster))
         assert cluster.violation is None
         assert [(one.outcome, one.result) for one in cluster.history.operations] == RESULTS
-        seen = within_size_limit(cluster.observe("n1"))
-        assert encode(tuple(seen.items())) == encode(tuple(within_size_limit(expected.observe("n1")).items()))
+        seen = encode(flatten_state(cluster.observe("n1")))  # the values, and the types of their containers
+        assert seen == encode(flatten_state(expected.handle("n1").node.observe()))
         cluster.recording().save(folder / "run.json")
-    assert encode(load_recording(folder / "run.json").observe("n1")["extra"]) == encode(seen["extra"])
+    assert encode(flatten_state(load_recording(folder / "run.json").observe("n1"))) == seen
 
 
 @pytest.mark.parametrize("variant", sample(dict(enumerate(VARIANTS)), quick=6))

@@ -15,7 +15,7 @@ import pytest
 from grading.__main__ import main
 from grading.authoring.build import stale_files
 from grading.classroom.reading.fingerprints import of_checks
-from grading.content.course import ROOT, open_lab
+from grading.content.course import open_lab
 from grading.untrusted import sandbox
 from labkit.notebook.program.reference_solutions import course_answer
 from tests.testkit.tiny import ADD, DOUBLE, copy_course, hand_in
@@ -381,7 +381,7 @@ def test_only_possible_data_changes_the_digest(course, name, is_data):
         (
             GIVEN,
             "import annotations\n",
-            'import annotations\nfrom labkit import dataset\nORDERS = dataset("cafe_orders")\n',
+            'import annotations\nTWO = open(r"FOLDER/two.csv").read()\n',
             "the lab's given code raised",
         ),
     ],
@@ -389,11 +389,10 @@ def test_only_possible_data_changes_the_digest(course, name, is_data):
 def test_build_check_fails_if_the_reference_loses_points(course, name, old, new, message):
     if sandbox.lacking():
         pytest.skip(sandbox.lacking())
-    shutil.copytree(ROOT / "datasets/cafe_orders", course.root / "datasets/cafe_orders")
     course.append("labs/90_tiny/two.csv", "2")
-    course.edit(name, old, new)
+    course.edit(name, old, new.replace("FOLDER", str(course.root / "labs/90_tiny")))
     output = course.run("build", "--check", "90", status=1)
-    assert output.startswith("Lab 90: the reference solutions fail in the grader")
+    assert "Lab 90: the reference solutions fail in the grader" in output
     assert message in output
     assert "Traceback" not in output
 

@@ -33,7 +33,7 @@ def test_verdicts_agree_with_brute_force(workload: str) -> None:
     seen = set()
     for history in histories(model, draw, HISTORIES):
         truth = brute_force.linearizable(history, model)
-        judgement = check_linearizable(history, model)
+        judgement = check_linearizable(list(history), model)  # a list has a verdict even without a success
         assert judgement.verdict == ("ok" if truth else "violation"), history.to_lines()
         seen.add(truth)
     assert seen == {True, False}
@@ -46,7 +46,7 @@ def test_the_general_search_agrees_with_the_specialized_algorithms(workload: str
     for history in histories(model, draw, HISTORIES // 2):
         counted = [op for op in history if op.outcome != "fail"]
         finding = find_order(counted, model, model.initial_for(None), 10**6)
-        assert finding.legal is bool(check_linearizable(history, model))
+        assert finding.legal is bool(check_linearizable(list(history), model))
         if finding.legal:
             assert explains(finding.order, model, counted)
 
