@@ -381,7 +381,7 @@ def test_only_possible_data_changes_the_digest(course, name, is_data):
         (
             GIVEN,
             "import annotations\n",
-            'import annotations\nTWO = open(r"FOLDER/two.csv").read()\n',
+            'import annotations\nopen(r"FOLDER/two.csv").close()\n',
             "the lab's given code raised",
         ),
     ],
