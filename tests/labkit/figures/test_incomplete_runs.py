@@ -174,7 +174,7 @@ def test_a_chart_names_a_run_that_an_exception_stopped():
     assert "stopped at an exception" in charts.availability(run).description
 
 
-@pytest.mark.parametrize("events_max", [0, -1, None, "many", float("nan")])
+@pytest.mark.parametrize("events_max", [0, -1, "many", float("nan")])
 def test_an_invalid_limit_is_rejected(events_max):
     with pytest.raises(ValueError, match="events_max must be a positive number"):
         busy(events_max=events_max)

@@ -215,7 +215,11 @@ def test_a_collected_project_is_regraded_with_the_same_points_and_history(graded
 def test_regrading_gives_the_same_points(graded):
     assert grader(["grade", "submitted", "--out", "new", "--budget", "small", "--host", "local"]) == 0
 
-    assert table("new/summary.csv") == table("grades/summary.csv")
+    released = [dict(row) for row in table("grades/summary.csv")]
+    for row in released:
+        if (row["student_id"], row["assignment"]) == ("bob", "29_consensus_from_scratch"):
+            row |= {"score": "3.0", "29.1": "3.0"}  # of 6: a second check now finds its disagreement
+    assert table("new/summary.csv") == [list(row.items()) for row in released]
 
 
 @releases("0e90a72a")

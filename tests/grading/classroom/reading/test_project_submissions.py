@@ -207,6 +207,8 @@ def test_two_versions_of_a_class_are_flagged_but_an_extension_is_not(teacher):
     submit("starter", {NOTEBOOK: notebook(lab, below=[REFERENCE.replace("Server(Node)", "Server(Server)")])})
     results = graded(teacher)
     flag = "class Server has different definitions in the notebook; check that the intended one was graded"
+    flag += "; 91.2: Server is defined twice, and only the last one counts "
+    flag += "(the cell of exercise 91.1, line 37: `class Server(Node):`)."
     assert (results["twice"], results["extends"], results["starter"][0]) == ((5, flag), (10, ""), 10)
 
 
