@@ -309,7 +309,7 @@ def test_the_animation_is_a_current_run_in_which_a_successor_keeps_every_command
     (killed,) = (event.node for event in run.trace.of_kind("crash"))
     first, second = (e.node for e in run.trace.of_kind("fact") if e.data[0][0] == "leader of term")
     assert first == killed != second
-    assert run.observe(killed)["book"] == ("x=1", "y=2", "x=3", "z=4", "y=5", "x=6")
+    assert run.observe(killed)["book"] == ["x=1", "y=2", "x=3", "z=4", "y=5", "x=6"]
     is_current = ANIMATION.read_text(encoding="utf-8") == Animation(run).svg() + "\n"
     assert is_current, "run python -m docs.website.demos.pictures"
     assert ANIMATION.stat().st_size < 1_000_000

@@ -72,7 +72,7 @@ PRIVACY_WARNING = '<p class="detail">This page names students. Do not publish it
 def write(folder: Path) -> None:
     """Grade the class, and write its pages and an index of them to `folder`. This needs the sandbox."""
     with TemporaryDirectory() as temporary:
-        work = Path(temporary)
+        work, real = Path(temporary, "sample"), Path(temporary, "real")
         course = work / "course"
         for name, path in LAB_FILES.items():
             _write(course / path, (HERE / "auction" / name).read_text(encoding="utf-8"))
@@ -84,9 +84,9 @@ def write(folder: Path) -> None:
         for command in COMMANDS.values():
             _grader(work, course, command)
         # The exam is about the real course, whose commands would reject the toy project's settings.
-        _write(work / "real" / "secret", SECRET)
-        _grader(work / "real", ROOT, f"{EXAM} --seed-file secret")
-        for source in work / "grades", work / "real" / "exams" / "midterm":
+        _write(real / "secret", SECRET)
+        _grader(real, ROOT, f"{EXAM} --seed-file secret")
+        for source in work / "grades", real / "exams" / "midterm":
             for file in source.rglob("*.html"):
                 html = file.read_text(encoding="utf-8").replace(PRIVACY_WARNING, "")
                 _write(folder / file.relative_to(source), html)
