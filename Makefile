@@ -109,7 +109,7 @@ $(PY):
 	echo "No Python 3.11 or newer was found on PATH. Install one, or run: make PYTHON=/path/to/python3" >&2; exit 1
 
 $(VENV)/lab: $(SETUP) | $(PY)
-	@echo "Installing the course's dependencies (first run only; this takes about a minute) ..."
+	@echo "Installing the course's dependencies (first run only; this takes a few minutes) ..."
 	$(INSTALL) .
 	@touch $@
 

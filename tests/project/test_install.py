@@ -1,11 +1,10 @@
-"""The Makefile installs a small project with the real uv and pip, from an index on loopback or a folder."""
+"""The Makefile installs a small project with the real pip, from an index on loopback or a folder."""
 
 from __future__ import annotations
 
 import os
 import shutil
 import signal
-import ssl
 import subprocess
 import sys
 import threading
@@ -16,7 +15,6 @@ from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
-from tests.grading.hub.certificates import certificate
 from tests.project.project_metadata import ROOT
 
 pytestmark = pytest.mark.slow
@@ -52,8 +50,6 @@ def write_wheel(folder, name, version, requires=""):
 def packages(tmp_path_factory):
     """A folder for each package, which a plain web server turns into an index."""
     folder = tmp_path_factory.mktemp("packages")
-    download = [sys.executable, "-m", "pip", "download", "--quiet", "-c", "constraints.txt", "uv"]
-    subprocess.run([*download, "--dest", folder / "uv"], cwd=ROOT, check=True)
     (folder / "library").mkdir()
     for version in (1, 2):
         write_wheel(folder / "library", "library", version)
@@ -64,20 +60,16 @@ class IndexHandler(SimpleHTTPRequestHandler):
     def do_GET(self):
         installer = self.headers["User-Agent"].partition("/")[0]
         self.server.installers.add(installer)
-        if self.server.refuses(installer, self.path):
-            self.send_error(404)
-        else:
-            super().do_GET()
+        self.server.on_request()
+        super().do_GET()
 
 
 @contextmanager
-def serve(packages, tls=None):
+def serve(packages):
     with ThreadingHTTPServer(("127.0.0.1", 0), partial(IndexHandler, directory=packages)) as server:
-        if tls:
-            server.socket = tls.wrap_socket(server.socket, server_side=True)
-        server.url = f"{'https' if tls else 'http'}://127.0.0.1:{server.server_port}/"
+        server.url = f"http://127.0.0.1:{server.server_port}/"
         server.installers = set()
-        server.refuses = lambda installer, path: False
+        server.on_request = lambda: None
         threading.Thread(target=server.serve_forever, daemon=True).start()
         yield server
         server.shutdown()
@@ -133,89 +125,32 @@ def clone(tmp_path):
     return Clone(tmp_path / "my course")
 
 
-def test_uv_uses_pips_index_and_none_of_its_own_settings(clone, index):
-    (clone.folder / "uv.toml").write_text("offline = true\n")
-    variables = {"UV_OFFLINE": "1", "PIP_QUIET": "2", "PYTHONDONTWRITEBYTECODE": "1"}
-    assert clone.installer(PIP_INDEX_URL=index.url, **variables) == "uv"
-
-
-@pytest.mark.parametrize(("main_version", "extra_version"), [(1, 2), (2, 1)])
-def test_uv_finds_the_pinned_version_in_either_index(clone, packages, tmp_path, main_version, extra_version):
-    for name, version in (("main", main_version), ("extra", extra_version)):
-        (tmp_path / name / "library").mkdir(parents=True)
-        write_wheel(tmp_path / name / "library", "library", version)
-    (tmp_path / "main" / "uv").symlink_to(packages / "uv")
-    with serve(tmp_path / "main") as main, serve(tmp_path / "extra") as extra:
-        assert clone.installer(PIP_INDEX_URL=main.url, PIP_EXTRA_INDEX_URL=extra.url) == "uv"
-
-
-def test_uv_trusts_the_certificate_that_pip_is_given(clone, packages, tmp_path):
-    certificate(tmp_path)
-    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    tls.load_cert_chain(tmp_path / "cert.pem", tmp_path / "key.pem")
-    with serve(packages, tls) as index:
-        assert clone.make(PIP_INDEX_URL=index.url, PIP_RETRIES="0") != 0
-        assert index.installers == set()
-        assert clone.installer(PIP_INDEX_URL=index.url, PIP_CERT=str(tmp_path / "cert.pem")) == "uv"
-
-
-def test_the_install_section_of_pips_configuration_overrides_the_others(clone, index):
-    file = clone.folder / "pip.conf"
-    file.write_text(
-        f"[install]\nindex_url = {index.url}\n[global]\nindex-url = {index.url}wrong/\nquiet = 1\n"
-        "[download]\nno-binary = :all:\n"
-    )
-    script = "import runpy; print(runpy.run_path('.ci/install.py')['pip_settings']())"
-    printed = subprocess.check_output(
-        [sys.executable, "-c", script], cwd=clone.folder, env={"PIP_CONFIG_FILE": str(file)}, text=True
-    )
-    assert f"'index-url': '{index.url}'" in printed
-    assert "no-binary" not in printed
-
-
-@pytest.mark.parametrize(("names", "installer"), [(["library", "uv"], "uv"), (["library"], "pip")])
-def test_folders_of_wheels_work_with_and_without_uv(clone, packages, index, names, installer):
-    folders = " ".join(str(packages / name) for name in names)
-    assert clone.installer(PIP_NO_INDEX="1", PIP_FIND_LINKS=folders, PIP_INDEX_URL=index.url) == installer
+def test_a_folder_of_wheels_needs_no_index(clone, packages, index):
+    folder = str(packages / "library")
+    assert clone.installer(PIP_NO_INDEX="1", PIP_FIND_LINKS=folder, PIP_INDEX_URL=index.url) == "pip"
     assert index.installers == set()
-
-
-def test_pip_installs_if_uv_would_ignore_a_setting(clone, index):
-    assert clone.installer(PIP_INDEX_URL=index.url, PIP_TRUSTED_HOST="127.0.0.1") == "pip"
-    assert "uv would ignore the setting trusted-host" in clone.output
-    assert index.installers == {"pip"}
-
-
-def test_pip_installs_if_uv_fails(clone, index):
-    index.refuses = lambda installer, path: installer == "uv"
-    assert clone.installer(PIP_INDEX_URL=index.url) == "pip"
-    assert "uv failed" in clone.output
 
 
 def test_a_conflict_with_the_users_constraints_fails_until_it_is_removed(clone, index):
     (clone.folder / "own.txt").write_text("library==2\n")
     assert clone.make(PIP_INDEX_URL=index.url, PIP_CONSTRAINT="own.txt") != 0
     assert "The installation failed" in clone.output
-    assert clone.installer(PIP_INDEX_URL=index.url) == "uv"
+    assert clone.installer(PIP_INDEX_URL=index.url) == "pip"
 
 
-def test_ctrl_c_does_not_start_pip_and_make_resumes(clone, index):
-    def interrupt(installer, path):
-        if installer == "uv":
-            index.refuses = lambda installer, path: False
-            os.killpg(clone.process.pid, signal.SIGINT)
+def test_make_resumes_after_ctrl_c(clone, index):
+    def interrupt():
+        index.on_request = lambda: None
+        os.killpg(clone.process.pid, signal.SIGINT)
 
-    index.refuses = interrupt
+    index.on_request = interrupt
     assert clone.make(PIP_INDEX_URL=index.url) != 0
     assert "The installation was interrupted" in clone.output
-    assert "Installing with pip" not in clone.output
-    assert clone.installer(PIP_INDEX_URL=index.url) == "uv"
+    assert clone.installer(PIP_INDEX_URL=index.url) == "pip"
 
 
-@pytest.mark.parametrize("installer", ["uv", "pip"])
-def test_an_environment_without_pip_and_with_half_a_package_is_completed(clone, packages, index, installer):
+def test_an_environment_without_pip_and_with_half_a_package_is_completed(clone, packages, index):
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", clone.folder / ".venv"], check=True)
     shutil.unpack_archive(packages / "library/library-1-py3-none-any.whl", clone.site_packages, "zip")
     (clone.site_packages / "library.py").unlink()
-    index.refuses = lambda _, path: installer == "pip" and path == "/uv/"
-    assert clone.installer(PIP_INDEX_URL=index.url) == installer
+    assert clone.installer(PIP_INDEX_URL=index.url) == "pip"
