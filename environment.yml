@@ -12,21 +12,22 @@ dependencies:
       - altair>=6,<7
       - anywidget>=0.11,<1
       - argon2-cffi-bindings<26; sys_platform == 'darwin' and platform_machine == 'x86_64'
+      - cloudpickle>=3.1.2,<4
       - cryptography>=50; sys_platform != 'darwin' or platform_machine != 'x86_64'
       - cryptography>=48,<49; sys_platform == 'darwin' and platform_machine == 'x86_64'
       - edn-format>=0.8,<1
       - ipykernel>=7.4,<8
       - ipywidgets>=8.1,<9
       - jupyterlab>=4.6,<5
+      - markdown-it-py>=4.4,<5
       - msgpack>=1.2,<2
       - nbconvert<7.18; sys_platform == 'darwin' and platform_machine == 'x86_64'
       - pandas>=3,<4
-      - psutil>=7,<8; sys_platform == 'win32'
+      - psutil>=7.2,<8
       - pytest>=9.2,<10
       - ray>=2.61,<3; python_version < '3.15' and sys_platform != 'win32' and (sys_platform != 'darwin' or platform_machine != 'x86_64')
       - vl-convert-python>=1.9,<2
       - jinja2>=3.1,<4
-      - mistune>=3,<4
       - nbclient>=0.11,<1
       - nbformat>=5.11,<6
       - nbval>=0.11,<1

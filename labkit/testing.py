@@ -102,6 +102,7 @@ if TYPE_CHECKING:
     from labkit.runs.model_checker.search import Goal as Goal
     from labkit.runs.model_checker.states import Within as Within
     from labkit.runs.model_checker.frozen import NotComparable as NotComparable
+    from labkit.interpreter.garbage_collection import gc_disabled as gc_disabled
     from labkit.judging.seeded_runs.experiments import begin_experiment as begin_experiment
     from labkit.judging.seeded_runs.experiments import numbers_to_run as numbers_to_run
     from labkit.judging.seeded_runs.schedule_failure import fail as fail
@@ -138,7 +139,8 @@ if TYPE_CHECKING:
 
     # Explainers
     from labkit.judging.verdicts.broken_rule import BrokenRule as BrokenRule
-    from labkit.judging.verdicts.cases import RecordedCall as RecordedCall
+    from labkit.recording.run_step import RunStep as RunStep
+    from labkit.judging.verdicts.cases import describe_step as describe_step
     from labkit.reports.formatted_step import FormattedStep as FormattedStep
     from labkit.reports.formatted_step import Results as Results
     from labkit.reports.effect_lines import Describer as Describer

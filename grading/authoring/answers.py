@@ -31,6 +31,7 @@ from typing import Any, TypeVar
 from grading.authoring.edits import EditError, apply_edits, is_edit_list, without_docstrings
 from grading.content.course import CourseLab
 from grading.content.source_cells import exercise_functions
+from labkit.interpreter.decoding import NotUnicode, read_text
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.notebook.course.cell_answers import Definition, parameters
@@ -126,9 +127,11 @@ def read_answers(lab: CourseLab, path: Path) -> list[Answer]:
 def parse_file(path: Path) -> tuple[str, ast.Module]:
     """Return a Python file's text and syntax tree. Raises AnswersError if it cannot be read or parsed."""
     try:
-        text = path.read_text(encoding="utf-8-sig")
+        text = read_text(path)
         return text, _parsed(text)
-    except (OSError, UnicodeDecodeError) as error:
+    except NotUnicode as error:
+        raise AnswersError(str(error)) from None
+    except OSError as error:
         raise AnswersError(f"{path.name} cannot be read: {error}") from error
     except SyntaxError as error:
         raise AnswersError(f"{path.name}:{error.lineno}: {error.msg}") from error

@@ -104,7 +104,6 @@ def _launch(descriptor: int) -> None:
     gc.set_threshold(GC_ALLOCATIONS)
     atexit.register(gc.freeze)  # exit faster by skipping garbage collection at shutdown
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # idle BLAS threads would busy-wait and waste CPU
-    os.environ.setdefault("LABKIT_FORK_SERVER", "1")
     os.set_inheritable(descriptor, False)
     sys.modules["debugpy"] = None  # type: ignore[assignment]  # ipykernel then starts without its debugger
 

@@ -22,6 +22,8 @@ from labkit.interpreter.lazy_exports import exports_of
 from labkit.judging.node_harness import NodeHarness
 
 PUBLIC_MODULES = ("labkit", "labkit.testing", "labkit.figures", "labkit.consistency")
+BUILT_BY_KIT = {"RunStep"}
+"""The classes that authors only read, so that their long constructors are not shown."""
 CONSTRUCTED = {"Link", "Bounds", "Stage", "Walk", "Violation", "System", "Simulation", "Operation", "Nemesis"}
 """The classes that users instantiate directly. A section shows a constructor signature only for these."""
 
@@ -121,8 +123,8 @@ def _docstring(name: str, origin: str) -> str:
 
 
 def _table_cell(markdown: str) -> str:
-    """Return the first line of a text, escaped for a Markdown table."""
-    return markdown.splitlines()[0].replace("|", "\\|")
+    """Return the first paragraph of a text, escaped for a Markdown table."""
+    return markdown.split("\n\n")[0].replace("\n", " ").replace("|", "\\|")
 
 
 def _is_definition(export: Any) -> bool:
@@ -161,7 +163,7 @@ def _signature(export: Any) -> str:
         return ""
     if isinstance(export, type):
         has_constructor = inspect.isfunction(inspect.getattr_static(export, "__init__"))
-        if not has_constructor or Protocol in export.__bases__:
+        if not has_constructor or Protocol in export.__bases__ or export.__name__ in BUILT_BY_KIT:
             return ""
     return _parameters(export)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import json
 import re
 from collections.abc import Iterable, Iterator
 from pathlib import Path
@@ -85,7 +86,7 @@ def _syntax_errors(lab: CourseLab) -> Iterator[str]:
             ast.parse(source_text(path))
         except SyntaxError as error:
             yield f"{path}:{error.lineno}: {error.msg}"
-        if path.read_text(encoding="utf-8").startswith("\ufeff"):  # students' kits cannot load such a module
+        if json.detect_encoding(path.read_bytes()) != "utf-8":  # students' kits cannot load such a module
             yield f"{path}:1: the file begins with a byte-order mark; save it as UTF-8 without one"
 
 

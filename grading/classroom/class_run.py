@@ -34,18 +34,21 @@ from grading.classroom.records.page_files import delete_pages
 from grading.classroom.records.record import (
     Record,
     checks_were_run,
+    has_grade,
     is_waived,
     lab_of,
     without_policy,
 )
-from grading.classroom.records.record_text import summary
+from grading.classroom.records.record_text import label, printable, summary
 from grading.classroom.records.store import Key, Store
+from grading.classroom.records.tables import UndecodedTable
 from grading.classroom.report import open_tables
 from grading.classroom.staleness import Staleness, settings_digest
 from grading.classroom.workers import Worker, in_processes
 from grading.content.course import open_lab
 from grading.untrusted.process_pool import WorkerLost
 from labkit.notebook.course.errors import CourseError
+from labkit.notebook.program.projects.student_files import ascii_outline
 
 BAR = "{n} of {total} |{bar}| {elapsed} elapsed, {remaining} left"
 
@@ -128,6 +131,16 @@ class ClassRun:
                 "Restore the secret file, or grade into a new --out folder."
             )
 
+    def require_decoded_sheets(self) -> None:
+        """Raise CourseError if a mark sheet is not UTF-8, because its stored marks would be dropped."""
+        problems = [
+            f"{self._settings.marks_folder / sheet.parent}: {error}"
+            for sheet, error in self.sheets.unread.items()
+            if isinstance(error, UndecodedTable)
+        ]
+        if problems:
+            raise CourseError("\n".join([*map(printable, problems), "Nothing was changed."]))
+
     def require_same_budget(self, students: Collection[str]) -> None:
         """Raise CourseError if a lab that `students` submitted already has grades with another budget."""
         budget = self._worker.grading.budget
@@ -188,8 +201,8 @@ class ClassRun:
     def _note_folders(self, locations: Iterable[Location]) -> None:
         for location in locations:
             if not location.problem:
-                label = f"{location.student}/{location.assignment}"
-                self._details.folders[label] = str(location.folder.resolve())
+                name = f"{location.student}/{location.assignment}"
+                self._details.folders[name] = str(location.folder.resolve())
 
     def _locations_of(self, students: Collection[str]) -> dict[Key, Location]:
         """Return the submissions of `students`, or all submissions if the collection is empty."""
@@ -219,19 +232,38 @@ class ClassRun:
         """Store and print a new record, with the digests that will show when it is out of date."""
         key = record["student"], record["assignment"]
         location = self._locations[key]
+        previous = self.store.last_graded(key)
+        self.outcome.left -= 1
+        if "undecoded" in record and previous and _is_graded_version(previous, record, digests.files):
+            self.outcome.unchanged += 1
+            self.outcome.failed += 1
+            tqdm.write(printable(f"{label(record)}: the stored grade was kept   ! {record['undecoded']}"))
+            return
+
         record["inputs"] = digests.combined
         record["files_digest"] = digests.files
         record["scale"] = self._settings.scale(location.lab)
         record["checks_digest"] = digests.checks
         record["settings_digest"] = settings_digest(self._settings)
-        record = self._rescorer.apply_policy_and_marks(record, self.store.last_graded(key))
+        record = self._rescorer.apply_policy_and_marks(record, previous)
         self.store.add(record)
 
         self._regraded.add(key)
         self.outcome.graded += 1
-        self.outcome.left -= 1
         tqdm.write(summary(record))
         sys.stdout.flush()
+
+
+def _is_graded_version(stored: Record, undecoded: Record, files_digest: str) -> bool:
+    """Whether `stored` is a grade of the same work, from a release that still read legacy encodings."""
+
+    def outline(record: Record) -> list[str]:
+        return [ascii_outline(cell["source"]) for cell in record.get("code", ())]
+
+    has_same_files = stored.get("files_digest") in (None, files_digest)  # early releases stored no digest
+    if not checks_were_run(stored):  # an unreadable notebook may have been given manual points
+        return has_same_files and has_grade(stored)
+    return has_same_files or outline(stored) == outline(undecoded)
 
 
 def _all_students(store: Store, locations: Iterable[Location]) -> Directory:

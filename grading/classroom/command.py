@@ -95,6 +95,7 @@ def _grade(args: argparse.Namespace) -> int:
         run = ClassRun(_worker(args, settings), locations)
         students = {one_student(run.students, text) for text in args.student}
         run.require_secret()
+        run.require_decoded_sheets()
         if not args.budget:
             run.require_same_budget(students)
         for text in args.forget:

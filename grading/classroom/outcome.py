@@ -19,7 +19,7 @@ class Outcome:
     gradable: int = 0
     """The number of submissions that have a readable notebook."""
     failed: int = 0
-    """The number of submissions on which the grader itself failed."""
+    """The number of submissions on which the grader itself failed, or which it cannot decode."""
     rows: int = 0
     """The number of rows in ``summary.csv``."""
     flagged: int = 0

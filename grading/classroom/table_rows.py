@@ -13,10 +13,9 @@ from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.records.record import (
     EXCUSED,
     Record,
-    awaits_python,
     checks_of,
     earned_score,
-    final_score,
+    has_grade,
     lab_of,
     question_points,
     shown_score,
@@ -73,9 +72,9 @@ def nbgrader_row(record: Record, due: str) -> dict[str, Any]:
         "last_name": last_name,
         "first_name": first_name,
         "email": origin.get("email", ""),
-        "raw_score": None if awaits_python(record) else round(raw_score, 6),
+        "raw_score": round(raw_score, 6) if has_grade(record) else None,
         "late_submission_penalty": penalty,
-        "score": None if awaits_python(record) else final_score(record),
+        "score": shown_score(record),
         "max_score": record["max_score"],
     }
 

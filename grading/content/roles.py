@@ -8,9 +8,10 @@ The grader uses the roles to decide which reference solutions complete the class
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from types import CodeType, FunctionType, ModuleType
+from types import FunctionType, ModuleType
 from typing import Any
 
+from labkit.interpreter.code_objects import nested_code
 from labkit.judging.verdicts.check_types import Check
 from labkit.nodes.node import Node
 from labkit.nodes.system import System
@@ -41,7 +42,7 @@ def _mentioned_by(value: Any) -> Iterator[Any]:
     """Yield the values that a function or a container refers to directly."""
     if isinstance(value, FunctionType) and value.__module__.startswith("labkit_"):  # defined by a lab
         yield from (value.__defaults__, value.__kwdefaults__)
-        for code in _code_objects(value.__code__):
+        for code in nested_code(value.__code__):
             yield code.co_consts
             for name in code.co_names:
                 yield value.__globals__.get(name)
@@ -51,11 +52,3 @@ def _mentioned_by(value: Any) -> Iterator[Any]:
         yield from value.values()
     elif isinstance(value, tuple | list | frozenset):
         yield from value
-
-
-def _code_objects(code: CodeType) -> Iterator[CodeType]:
-    """Yield a code object, and those of the functions that are nested in it."""
-    yield code
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from _code_objects(constant)

@@ -27,6 +27,7 @@ from itertools import pairwise
 from pathlib import Path
 
 from grading.content.source_cells import Claim, Part, SourceCell, milestone_ids
+from labkit.interpreter.decoding import NotUnicode, read_text
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.program.reference_solutions import REFERENCE_PROGRAM
 
@@ -60,10 +61,9 @@ def read_source(paths: Iterable[Path]) -> list[Part]:
 def source_text(path: Path) -> str:
     """Read an author's file, without any byte-order mark. Raises CourseError if it is not UTF-8."""
     try:
-        return path.read_text(encoding="utf-8-sig")
-    except UnicodeDecodeError as error:
-        line = error.object.count(b"\n", 0, error.start) + 1
-        raise CourseError(f"{path}:{line}: the file is not UTF-8; save it with that encoding") from None
+        return read_text(path)
+    except NotUnicode as error:
+        raise CourseError(f"{path.parent}: {error}") from None
 
 
 def numbered_lines(path: Path) -> Iterator[tuple[SourceCell, int, str]]:

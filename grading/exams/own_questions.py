@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from grading.questions.drafting import choice, subset
+from labkit.interpreter.decoding import read_text
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.study.question_format import Block, Listing, Part, Question
 
@@ -23,11 +24,11 @@ DESCRIPTIONS = {
 def read_questions(path: Path) -> list[Question]:
     """Return the questions in a file. Raise CourseError, naming the place, if anything in it is wrong."""
     try:
-        content = tomllib.loads(path.read_text(encoding="utf-8-sig"))
+        content = tomllib.loads(read_text(path))
     except OSError as error:
         raise CourseError(f"{path} cannot be read: {error.strerror}") from None
     except ValueError as error:
-        raise CourseError(f"{path} is not valid TOML in UTF-8: {error}") from None
+        raise CourseError(f"{path} is not valid TOML: {error}") from None
     _check_table(content, str(path), required={"question": list}, optional={})
     return [_question(table, f"{path}, question {n}") for n, table in enumerate(content["question"], 1)]
 

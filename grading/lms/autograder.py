@@ -45,7 +45,8 @@ def run(id: str, base: Path, timeout: float = TIMEOUT) -> int:
     info = _SubmissionInfo(json.loads((base / "submission_metadata.json").read_bytes()))
     settings = _gradescope_settings(id, info, timeout)
     record = _grade(lab, settings, base, submitted_at=info.raw["created_at"])
-    if record.get("failed"):  # the grader failed, not the student's code
+    if record.get("failed"):  # the student's code was not judged
+        print(summary(record))
         return 1
 
     policy = Policy(settings, Directory([(STUDENT, [])]))

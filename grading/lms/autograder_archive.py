@@ -26,13 +26,14 @@ from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.records.safe_output import require_replaceable
 from grading.content.course import GRADING, CourseLab, open_lab
 from labkit.command.update.course_files import learners_files
+from labkit.interpreter.decoding import read_text
 from labkit.loading.environment import sandbox_rules
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.location import PACKED
 from labkit.notebook.program.answers import earlier_labs
 from labkit.notebook.program.reference_solutions import REFERENCE_PROGRAM
 
-PACKAGES = (*sandbox_rules.PACKAGES.values(), "nbformat", "pyyaml", "tzdata")
+PACKAGES = (*sandbox_rules.PACKAGES.values(), "markdown-it-py", "nbformat", "psutil", "pyyaml", "tzdata")
 """The packages that a program may import, and those that only the grader needs."""
 GRADER_PACKAGES = ("classroom", "content", "lms", "untrusted")
 """The parts of ``grading`` that the autograder imports. Others have the exam bank, or are tools."""
@@ -144,7 +145,7 @@ def _with_bases(lab: CourseLab) -> Iterator[CourseLab]:
 
 def _lab_settings(lab_id: str, settings: Settings, file: Path) -> str:
     """Return a ``course.toml`` with the settings that apply to every student in this lab."""
-    raw = tomllib.loads(file.read_text(encoding="utf-8-sig")) if file.exists() else {}
+    raw = tomllib.loads(read_text(file)) if file.exists() else {}
     lab_table = {int(key): table for key, table in raw.get("labs", {}).items()}.get(int(lab_id), {})
     weights = settings.weights(lab_id)
     tables = {

@@ -95,6 +95,8 @@ class JudgedLab(pytest.Collector):
 
     def setup(self) -> None:
         self.record = self.judge.grade(self.work.submission)
+        if "undecoded" in self.record:
+            pytest.fail(printable(f"No total: {self.record['undecoded']}"), pytrace=False)
         if self.record.get("failed"):
             pytest.fail("The grader failed on this submission. Run the command again.", pytrace=False)
         if version := self.record.get("needs_python"):

@@ -58,7 +58,7 @@ def result_of(item: pytest.Item, report: pytest.TestReport) -> AwardedPoints | N
     if (
         isinstance(item, JudgedQuestion)
         and has_error
-        and "needs_python" in getattr(item.judged, "record", ())
+        and not {"needs_python", "undecoded"}.isdisjoint(getattr(item.judged, "record", ()))
     ):
         return AwardedPoints(item.judged.record["student"], flags=item.judged.record["flags"])
     if isinstance(item, LabCell) and has_error:

@@ -21,6 +21,7 @@ from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.configuration.settings import named_secret, read_settings, settings_file
 from grading.classroom.records.store import STORE
 from grading.content.course import GRADING, sources_of
+from labkit.interpreter.decoding import read_text
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.location import PACKED
 
@@ -124,4 +125,4 @@ def default_settings() -> str:
 
 def _text_with_local_secret(file: Path) -> str:
     """Return the text of a settings file, with the path of its secret replaced by "course-secret"."""
-    return SECRET_LINE.sub(r'\1 "course-secret"', file.read_text(encoding="utf-8-sig"))
+    return SECRET_LINE.sub(r'\1 "course-secret"', read_text(file))

@@ -26,6 +26,7 @@ from grading.classroom.records.record_text import printable
 from grading.classroom.records.safe_output import replacing
 from grading.classroom.results import one_student, read_results, students_of
 from grading.content.course import open_lab
+from grading.content.source import source_text
 from grading.lms.rosters.roster import Roster
 from grading.teaching import feedback, marker_folders
 from grading.teaching.class_folder import initialise, initialise_here
@@ -192,7 +193,7 @@ def _marks(arguments: argparse.Namespace) -> int:
         print(printable(line))
 
     rubric_file = lab.own / "rubric.md"
-    rubric = rubric_file.read_text(encoding="utf-8") if rubric_file.is_file() else ""
+    rubric = source_text(rubric_file) if rubric_file.is_file() else ""
     marker_folders.write_pages(settings, lab.id, records, names, rubric)
     for line in copy_oral_sheets(settings, lab.id, arguments.grades):
         print(printable(line))

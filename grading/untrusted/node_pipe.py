@@ -14,7 +14,7 @@ from grading.untrusted import wire
 from grading.untrusted.limits import RUNNING, Meter, usage_of
 
 CALL_S = 10.0
-"""The wall-clock limit for one reply. It applies if a process's state cannot be read from ``/proc``."""
+"""The wall-clock limit for one reply. It applies if a process's state is unknown, as on macOS."""
 COMPUTED_S = 3.0
 """The CPU time after which the judge kills a node that has not replied.
 

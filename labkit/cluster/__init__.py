@@ -6,7 +6,7 @@ and the other basic terms.
 
 Reading order:
 
-1. ``cluster`` is the public API, supported by ``links``, ``waiting`` and ``program_source``.
+1. ``cluster`` is the public API, supported by ``links``, ``waiting``, ``live_program`` and ``pickling``.
 2. ``fleet`` and ``members`` control the processes, which the package ``processes`` starts and cleans up.
 3. The package ``host`` runs inside each member's process.
 4. ``watch`` follows the logs, ``merge`` combines them, and ``invariants`` checks the result.

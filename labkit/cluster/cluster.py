@@ -28,17 +28,17 @@ from typing import Any, NamedTuple
 from labkit.cluster.fleet import Fleet
 from labkit.cluster.host.codec import pack
 from labkit.cluster.host.lag import lag_ms
-from labkit.cluster.invariants import FAILURE_KINDS
 from labkit.cluster.links import Links
-from labkit.cluster.merge import ENDS, Decoder, history_of
+from labkit.cluster.live_program import ClusterProgram, from_classes, from_source
+from labkit.cluster.merge import ENDS, Arrival, Decoder, history_of
 from labkit.cluster.processes.process import ClusterError
-from labkit.cluster.program_source import program_of
 from labkit.cluster.recording import Recording
 from labkit.cluster.waiting import text_of, waiting
 from labkit.cluster.watch import Watch
 from labkit.loading.bundle import Bundle
 from labkit.nodes import network_change, stops
-from labkit.nodes.facts import Violation
+from labkit.nodes.facts import RAISED, UNWRITTEN, Violation
+from labkit.nodes.fault_names import fault_counts
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
 from labkit.nodes.network_change import NetworkChange
@@ -66,17 +66,19 @@ class _ScheduledAction(NamedTuple):
 class Cluster:
     """A running `system`, with one real process for each node and client.
 
-    - `program` is a ``Bundle`` of source code, or a node class from a module whose source is available.
-    - `link` sets the latency and fault rates of all links. By default, none are injected.
+    - `program` is a ``Bundle`` of source code, or a node class, which is sent as it is now.
+    - `link` sets the latency and fault rates of all links. ``Cluster`` injects none by default, but
+      ``start_cluster`` adds 1 to 10 ms to each message, as ``simulate`` does.
     - `derive` lists functions that extract additional facts from events.
     - Each millisecond of scenario time (timers, delays and ``now_ms``) lasts `time_scale` real milliseconds.
     - `classes` gives the message classes used to decode the trace, by default those of the program.
     - `address` connects to an existing Ray cluster instead of starting one.
+    - After `end_ms`, no handler but ``on_start`` begins, and no operation counts.
     """
 
     def __init__(
         self,
-        program: Bundle | type[Node],
+        program: Bundle | type[Node] | ClusterProgram,
         system: System,
         *,
         launcher: str = "ray",
@@ -86,11 +88,18 @@ class Cluster:
         time_scale: float = 1.0,
         classes: Mapping[str, type] | None = None,
         address: str | None = None,
+        end_ms: float = math.inf,
     ) -> None:
-        self.bundle, program_classes = program_of(program, system)
+        if isinstance(program, Bundle):
+            program = from_source(program, system)
+        elif isinstance(program, type):
+            program = from_classes([program], system, given=Bundle())
+        self.program = program.local
+        self.bundle = program.recorded
         self.system = system
         self.time_scale = time_scale
         self.seed = seed
+        self._link = link or Link(delay_ms=(0, 0))
         self._derive = tuple(derive)
         self._is_muted = stops.is_muted.get()  # a check reports failures itself, perhaps in another thread
         self._has_warned = False
@@ -99,16 +108,17 @@ class Cluster:
         self._sequence_numbers = itertools.count()
 
         if classes is None:
-            classes = program_classes
+            classes = self.program.classes
         self._fleet = Fleet(
-            self.bundle,
+            program.sent,
             system,
             launcher,
             address,
             classes=classes,
             seed=str(seed),
-            link=link or Link(delay_ms=(0, 0)),
+            link=self._link,
             time_scale=time_scale,
+            end_us=float(end_ms * 1000 * time_scale),
         )
         self._watch = Watch(self._fleet, system, Decoder(classes), self._derive)
         self.facts = self._watch.invariants.facts
@@ -120,8 +130,13 @@ class Cluster:
 
     @property
     def now_ms(self) -> float:
-        """Scenario time since the nodes first started, in milliseconds."""
-        return self._fleet.clock.now_us() / 1000 / self.time_scale
+        """Scenario time since the nodes first started, in milliseconds. It stops at ``close``."""
+        return self.now_us / 1000 / self.time_scale
+
+    @property
+    def now_us(self) -> int:
+        """The time on the trace's clock, in real microseconds. It stops at ``close``."""
+        return self._fleet.now_us()
 
     @property
     def trace(self) -> Trace:
@@ -222,11 +237,10 @@ class Cluster:
 
     def recording(self) -> Recording:
         """Return a recording of the run so far."""
-        observations = self.observations()
+        now_us, observations = self.now_us, self.observations()
         client_events = self._watch.client_events()
-        return Recording(
-            self.bundle, self.system, self.trace, client_events, observations, self.lag_ms, self._derive
-        )
+        parts = self.bundle, self.system, self.trace, client_events, observations, self.lag_ms, self._derive
+        return Recording(*parts, now_us=now_us, program=self.program)
 
     def save_recording(self, path: str | Path) -> None:
         """Save the run so far to a file that ``load_recording`` can read."""
@@ -380,8 +394,10 @@ class Cluster:
         self.faults["clock"] += 1
 
     def invoke(self, client: NodeId, f: str, key: Any = None, value: Any = None) -> None:
-        """Queue the operation `f`, such as "read", for a client, to run after its earlier operations."""
-        self._use_fleet().call(client, "invoke", pack((f, key, value)))
+        """Queue the operation `f`, such as "read", after a client's earlier ones. Latency counts from now."""
+        call, arrived_us = pack((f, key, value)), self.now_us
+        self._use_fleet().call(client, "invoke", call, arrived_us)
+        self._watch.arrivals.append(Arrival(client, call, arrived_us))
 
     # -- shutdown -------------------------------------------------------------------------------
 
@@ -415,7 +431,7 @@ class Cluster:
         self._watch.poll()
         if self._failure is None or stops.is_muted.get():
             return
-        stops.report_failure(self._failure.what, is_error=self._failure.rule in FAILURE_KINDS.values())
+        stops.report_failure(self._failure.what, is_error=self._failure.rule in (RAISED, UNWRITTEN))
         if stops.cell is None and not self._has_warned:
             stops.notice(f"This cluster has failed: {self._failure.what}")
         self._has_warned = True
@@ -424,7 +440,11 @@ class Cluster:
         state = "closed" if self.is_closed else "running"
         runtime = "Ray" if self.is_on_ray else "plain processes"
         outcomes = [operation.outcome for operation in self.history]
-        text = f"A {state} cluster on {runtime}. Faults: {self.faults.total():,}."
+        least_ms, most_ms = self._link.delay_ms
+        delay = f"{most_ms:g}" if least_ms == most_ms else f"{least_ms:g} to {most_ms:g}"
+        amount = f"{delay} ms of" if most_ms else "no"
+        text = f"A {state} cluster on {runtime}, with {amount} added link delay."
+        text += f" Faults: {fault_counts(self.faults) or 'none'}."
         if outcomes:
             text += f" Operations completed: {outcomes.count('ok'):,} of {len(outcomes):,} invoked."
         if violation := self.violation:

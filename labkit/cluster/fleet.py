@@ -23,6 +23,7 @@ Every call to a process has a timeout.
 
 from __future__ import annotations
 
+import math
 import secrets
 import weakref
 from collections.abc import Callable, Iterable, Mapping
@@ -54,7 +55,6 @@ from labkit.cluster.processes.process import (
 from labkit.cluster.processes.session import session
 from labkit.interpreter.loading_guard import refuse_while_loading
 from labkit.loading.bundle import Bundle
-from labkit.nodes import stops
 from labkit.nodes.message import NodeId
 from labkit.nodes.system import Members, System
 from labkit.nodes.trace import KIND
@@ -76,7 +76,7 @@ class Fleet:
 
     def __init__(
         self,
-        bundle: Bundle,
+        program: Bundle | bytes,
         system: System,
         launcher: str,
         address: str | None,
@@ -85,6 +85,7 @@ class Fleet:
         link: Link,
         time_scale: float,
         classes: Mapping[str, type],
+        end_us: float = math.inf,
     ) -> None:
         refuse_while_loading()
         self.network = Network(link=link, fifo=system.fifo)
@@ -94,14 +95,16 @@ class Fleet:
         self._launcher = launcher_with_room(launcher, address, nodes=len(system.members))
         self._shares_our_limits = not self.is_on_ray or is_local_ray(self._launcher)
         self._classes = classes
-        self._noticed_imports: set[str] = set()
         self._folder = str(session().cluster_folder())
 
         self.clock = Clock(monotonic_ns() // 1000)
+        self.end_us = end_us
+        """When the run ends: at the planned time, or earlier if the fleet is closed."""
         self.skew_us = 0
         """An upper bound on the difference between ``clock`` and the clock of any member."""
 
-        self._settings = BootSettings(bundle.encoded(), system.encoded(), link, seed, time_scale)
+        encoded = program.encoded() if isinstance(program, Bundle) else program
+        self._settings = BootSettings(encoded, system.encoded(), link, seed, time_scale, end_us)
 
         self._unreaped_processes: dict[NodeId, Process] = {}
 
@@ -111,7 +114,6 @@ class Fleet:
         )
         try:
             self.members = self._assign_machines(system)
-            self._launcher.preload(self._settings.encoded_bundle)
             self._boot(self.members.values())
         except BaseException:
             self._finalizer()
@@ -134,6 +136,10 @@ class Fleet:
     def is_on_ray(self) -> bool:
         """Whether the processes are Ray actors."""
         return type(self._launcher).__module__.endswith("launch_ray")  # importing that module would load Ray
+
+    def now_us(self) -> int:
+        """Return the time since the members first started, which stops when the fleet is closed."""
+        return self.clock.now_us() if self._finalizer.alive else round(self.end_us)
 
     def host_of(self, member_id: NodeId) -> str:
         """Return the IP address of the machine that runs member `member_id`."""
@@ -204,18 +210,8 @@ class Fleet:
             for member_id, member in members.items()
         }
         responses = wait_for_responses(requests, BOOT_TIMEOUT_S, "prepare", SLOW_START)
-        for member_id, (address, failed_imports) in responses.items():
+        for member_id, address in responses.items():
             members[member_id].address = tuple(address)
-            for statement in failed_imports:
-                self._notice_failed_import(member_id, statement)
-
-    def _notice_failed_import(self, member_id: NodeId, statement: str) -> None:
-        if statement not in self._noticed_imports:
-            self._noticed_imports.add(statement)
-            stops.notice(
-                f"`{statement}` fails in {member_id}'s process, so using that name raises NameError. "
-                "Install that package, or add the folder that contains it to PYTHONPATH."
-            )
 
     def _load_program_if_it_fits(
         self, members: Mapping[NodeId, LiveMember], machine_names: Mapping[NodeId, str]
@@ -312,6 +308,7 @@ class Fleet:
 
     def close(self) -> list[Row]:
         """Stop all processes, and return their unread log rows."""
+        self.end_us = min(self.end_us, self.clock.now_us())
         for process in self._unreaped_processes.values():
             process.end()
 
@@ -423,11 +420,12 @@ def _clean_up(
 class BootSettings:
     """The settings that are the same for all processes of a cluster."""
 
-    encoded_bundle: dict[str, Any]  # the program's source code
+    program: dict[str, Any] | bytes = field(repr=False)  # an encoded bundle, or a pickle
     encoded_system: dict[str, Any]  # the members, and the clients' workloads
     link: Link  # the initial latency and faults of every link
     seed: str
     time_scale: float
+    end_us: float
     secret: bytes = field(default_factory=lambda: secrets.token_bytes(SECRET_BYTES), repr=False)
     """The key with which the members authenticate each other."""
 
@@ -446,9 +444,10 @@ class BootSettings:
             clock=member.clock,
             time_scale=self.time_scale,
             sent=sum(row[KIND] == "send" for row in member.rows),  # so that message numbers are not reused
+            end_us=self.end_us,
         )
         return PrepareRequest(
-            bundle=self.encoded_bundle,
+            program=self.program,
             system=self.encoded_system,
             link=asdict(self.link),
             changes=changes,

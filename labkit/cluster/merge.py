@@ -15,15 +15,15 @@ logged before its message leaves.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import Any
+from typing import Any, NamedTuple
 
 from labkit.cluster.host.codec import unpack
-from labkit.cluster.host.record import MACHINE_NS, TRACE_FIELDS, Row
+from labkit.cluster.host.record import ARRIVED_US, MACHINE_NS, TRACE_FIELDS, Row
 from labkit.cluster.invariants import FAILURE_KINDS
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
 from labkit.nodes.network_change import NetworkChange
-from labkit.nodes.trace import ID, KIND, TIME, Trace
+from labkit.nodes.trace import ID, KIND, NODE, TIME, Trace
 
 ENDS = ("ok", "fail", "info")
 """The outcomes that end a client operation, as in Jepsen: it succeeded, it failed, or it is unknown."""
@@ -32,7 +32,17 @@ ClientEvent = list[Any]
 """The invocation or the completion of a client operation, in the form that recordings store as JSON.
 
 Either ``["invoke", client, function, key, value, time_us]`` or ``[outcome, operation id, result, time_us]``.
+An invocation from ``Cluster.invoke`` ends with the time of that call. If such a request never started, it is
+``["waiting", client, function, key, value, time_us]``.
 """
+
+
+class Arrival(NamedTuple):
+    """A call of ``Cluster.invoke``. `call` is the packed (function, key, value)."""
+
+    client: NodeId
+    call: bytes
+    time_us: int
 
 
 class Decoder:
@@ -63,8 +73,10 @@ def trace_of(nodes: Iterable[NodeId], rows: list[Row], decoder: Decoder) -> Trac
     return Trace(nodes, [event_of(row, decoder, operation_ids) for row in rows])
 
 
-def client_events_in(rows: list[Row], decoder: Decoder) -> list[ClientEvent]:
-    """Return the client events in real-time order.
+def client_events_in(
+    rows: list[Row], decoder: Decoder, arrivals: Iterable[Arrival] = ()
+) -> list[ClientEvent]:
+    """Return the client events in real-time order, and then the `arrivals` that have not started.
 
     An invocation sorts before a response with the same timestamp, so the two operations count as concurrent.
     """
@@ -78,10 +90,15 @@ def client_events_in(rows: list[Row], decoder: Decoder) -> list[ClientEvent]:
     for row in client_rows:
         time_us, kind, node, _, data, logged_id = row[:TRACE_FIELDS]
         if kind == "invoke":
-            events.append([kind, node, *decoder(data), time_us])
+            events.append([kind, node, *decoder(data), time_us, *row[ARRIVED_US:]])
         elif logged_id in operation_ids and logged_id not in completed:
             completed.add(logged_id)
             events.append([kind, operation_ids[logged_id], decoder(data), time_us])
+
+    started = {(row[NODE], row[ARRIVED_US]) for row in client_rows if len(row) > ARRIVED_US}
+    for client, call, time_us in arrivals:
+        if (client, time_us) not in started:
+            events.append(["waiting", client, *decoder(call), time_us])
     return events
 
 
@@ -92,6 +109,12 @@ def history_of(events: Iterable[ClientEvent], unwritten: str = "") -> History:
         match event:
             case ["invoke", client, function, key, value, time_us]:
                 history.invoke(client, function, key, value, time_us=time_us)
+            case ["invoke", client, function, key, value, time_us, arrived_us]:
+                arrived_us = min(arrived_us, time_us)  # two machines' clocks may differ
+                history.arrive(client, function, key, value, time_us=arrived_us)
+                history.invoke(client, function, key, value, time_us=time_us, has_arrived=True)
+            case ["waiting", client, function, key, value, time_us]:
+                history.arrive(client, function, key, value, time_us=time_us)
             case ["ok", operation_id, result, time_us]:
                 history.ok(operation_id, result, time_us=time_us)
             case [outcome, operation_id, *_, time_us]:  # "fail" and "info" have no result

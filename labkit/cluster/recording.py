@@ -17,6 +17,7 @@ from typing import Any
 
 from labkit.cluster.invariants import check_invariants
 from labkit.cluster.merge import ClientEvent, history_of
+from labkit.interpreter.decoding import read_text
 from labkit.loading.bundle import Bundle
 from labkit.loading.renamed import with_current_imports
 from labkit.nodes import stops
@@ -36,7 +37,7 @@ class Recording:
     """The record of a run on real processes, which can be inspected, checked and replayed."""
 
     bundle: Bundle
-    """The program's source code."""
+    """The program's source code. For classes that were pickled, only the given code and their messages."""
     system: System
     trace: Trace
     """The events of all nodes and clients."""
@@ -53,6 +54,10 @@ class Recording:
     """Functions that extract facts from events."""
     snapshots: list[dict[str, Any]] = field(default_factory=list)
     """What a tour (a guided demo) displayed before its first step and after each step."""
+    now_us: int | None = None
+    """When the recording ended, which may be long after its last event. Older files do not say."""
+    program: LocalProgram | None = field(default=None, compare=False)
+    """The cluster's classes, with which figures display a node's state. It is not saved."""
     history: History = field(init=False)
     facts: FactBook = field(init=False)
     violation: Violation | None = field(init=False)
@@ -77,7 +82,7 @@ class Recording:
         return values
 
     def save(self, path: str | Path) -> None:
-        """Save the recording, including its program, as one JSON file."""
+        """Save the recording, including its bundle, as one JSON file."""
         states = {node_id: flatten_state(state) for node_id, state in self.observations.items()}
         document = {
             "bundle": self.bundle.encoded(),
@@ -90,6 +95,7 @@ class Recording:
             "observations": {node_id: encode(pairs) for node_id, (pairs, _) in states.items()},
             "shapes": {node_id: shapes for node_id, (_, shapes) in states.items() if shapes},
             "lag_ms": self.lag_ms,
+            "now_us": self.now_us,
         }
         if self.snapshots:
             document["snapshots"] = self.snapshots
@@ -107,7 +113,7 @@ def load_recording(
     The file does not store the ``derive`` functions. The loaded recording therefore has no derived facts, and
     reports no violation that depends on them.
     """
-    document = json.loads(Path(path).read_text(encoding="utf-8"))
+    document = json.loads(read_text(Path(path)))
     bundle = _with_migrated_given_code(Bundle.from_encoded(document["bundle"]))
     if classes is None:
         classes = {**(others or {}), **LocalProgram(bundle.load().namespace).classes}
@@ -133,6 +139,7 @@ def load_recording(
         observations,
         document["lag_ms"],
         snapshots=document.get("snapshots", []),
+        now_us=document.get("now_us"),
     )
 
 

@@ -18,7 +18,17 @@ from labkit.cluster.processes.settings import default_address, default_launcher,
 from labkit.command.machines import MACHINES, PROCESSES, RAY, Machine, this_machine
 from labkit.notebook.course.location import PACKED, course_around
 
-PACKAGES = ("altair", "anywidget", "ipywidgets", "jupyterlab", "msgpack", "pandas", "vl_convert")
+PACKAGES = (
+    "altair",
+    "anywidget",
+    "ipywidgets",
+    "jupyterlab",
+    "markdown_it",
+    "msgpack",
+    "pandas",
+    "psutil",
+    "vl_convert",
+)
 OPTIONAL_TOOLS = {
     "bwrap": "the grader's sandbox needs bubblewrap 0.8 or newer",
     "chromium": "the browser tests are skipped without it",

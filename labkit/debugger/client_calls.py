@@ -23,6 +23,6 @@ def select_call(client: Member, call: Call) -> None:
     past = client.calls[: client.waiting]
     remaining = client.calls[client.waiting :]
     if call not in remaining:
-        client.calls = (*past, call, *remaining)
+        client.calls = [*past, call, *remaining]
     # Jump to this operation, since a rerun on edited code may have skipped earlier ones.
     client.waiting = client.calls.index(call, client.waiting)

@@ -4,7 +4,7 @@ Each step has a column, and each node has a horizontal *lane*. The *window* is t
 drawn. Horizontal positions are step indexes, and may lie between two columns.
 
 This module builds a ``Scene``: a ``SceneEvent`` for each step, an ``Arrow`` for each message, and a ``Span``
-for each outage or period as leader. The base class ``ScenePicture`` draws it as SVG.
+for each outage or period as leader. The base class ``MessageDiagram`` draws it as SVG.
 """
 
 from __future__ import annotations
@@ -14,57 +14,61 @@ from itertools import groupby
 
 from labkit.debugger.steps import Step
 from labkit.debugger.timeline import Timeline
-from labkit.figures.diagrams.picture import ScenePicture
-from labkit.figures.diagrams.picture_geometry import TOP, WIDTH
-from labkit.figures.diagrams.scene import Arrow, Scene, SceneEvent, Span
-from labkit.figures.svg import rect, text_at
+from labkit.figures.diagrams.message_diagram import NOTE_MARGIN, Frame, MessageDiagram
+from labkit.figures.diagrams.picture_geometry import WIDTH
+from labkit.figures.diagrams.reading import CAPTION_MAX, operation_caption
+from labkit.figures.diagrams.scene import NO_MOMENT, Arrow, Scene, SceneEvent, Span, arrow_type, label_of
+from labkit.figures.svg import rect
 from labkit.figures.theme import HIGHLIGHT
 from labkit.nodes.message import NodeId
-from labkit.nodes.trace import Event
+from labkit.nodes.trace import ENDS, Event
 from labkit.state.text import brief
 
+TOP = 70
+HEADROOM = 42
+"""The y coordinate of the first lane, and the room for labels above it, in pixels."""
 COLUMNS = 12
 MAX_LANES = 9
-EVENT_MARKS = {"timer": "t", "invoke": "i", "crash": "C", "save": "s", "error": "E"}
-EVENT_MARKS |= {"ok": "o", "fail": "x", "info": "u"}
-"""The code of the marker that is drawn for each kind of event. "info" is an operation's unknown outcome."""
+EVENT_MARKS = {"timer": "t", "crash": "C", "save": "s", "error": "E"}
+"""The code of the marker that is drawn for each kind of event."""
 NO_LANE = -1
-NO_MOMENT = -1
-"""Marks an end of an arrow that is not linked to an event in ``Scene.moments``."""
 HALF_COLUMN = 0.5
 EDGE_OFFSET = 0.6
 """Arrows and spans are clipped this far before the window's ``start`` and ``stop``."""
 
 
-class Diagram(ScenePicture):
+class Diagram(MessageDiagram):
     """A diagram that highlights the step at `position`. ``window`` holds the indexes of the steps drawn."""
 
     def __init__(self, timeline: Timeline, position: int) -> None:
         first = max(0, min(position - COLUMNS // 2, len(timeline.steps) - COLUMNS))
         self.window = range(first, min(first + COLUMNS, len(timeline.steps)))
-        self._steps = timeline.steps
         self._position = position
         scene = _scene(timeline, self.window)
-        super().__init__(scene, whole=scene)
+        # The columns and the axis stay in place from one step to the next, whatever arrows the window has.
+        edges = self.window.start - HALF_COLUMN, self.window.stop - HALF_COLUMN
+        frame = Frame.of(scene)._replace(width=WIDTH, top=TOP, headroom=HEADROOM, columns=edges)
+        super().__init__(scene, frame)
+        self.bottom = max(self.bottom, round(self._last_lane) + NOTE_MARGIN + 4)
 
     def columns(self) -> list[tuple[int, float, float]]:
         """Return (step index, left edge, width) per column, measured in fractions of the diagram's width."""
-        width = (self._x(1) - self._x(0)) / WIDTH
-        return [(index, self._x(index - HALF_COLUMN) / WIDTH, width) for index in self.window]
+        return [(index, self._left_of(index) / WIDTH, self._column_width / WIDTH) for index in self.window]
 
-    def _axis(self) -> list[str]:
-        """Return the SVG elements of the step numbers, and of the band behind the current step."""
-        left = self._x(self._position - HALF_COLUMN)
-        width = self._x(1) - self._x(0)
-        band = rect(left, TOP - 4, width, self.bottom - TOP + 22, HIGHLIGHT)
+    def parts(self) -> list[str]:
+        """Put a band behind the current step and its number."""
+        top = TOP - HEADROOM
+        band = rect(self._left_of(self._position), top, self._column_width, self.bottom + 20 - top, HIGHLIGHT)
+        parts = super().parts()
+        parts.insert(len(self.geometry.bands), band)  # in front of the shadings of cut links
+        return parts
 
-        baseline = self.bottom + 13
-        elements = [band, text_at(8, baseline, "step")]
-        for index in self.window:
-            elements.append(
-                text_at(self._x(index), baseline, str(self._steps[index].number), anchor="middle")
-            )
-        return elements
+    def _left_of(self, index: int) -> float:
+        return self._x(index - HALF_COLUMN)
+
+    @property
+    def _column_width(self) -> float:
+        return self._left_of(self.window.start + 1) - self._left_of(self.window.start)
 
 
 def _scene(timeline: Timeline, window: range) -> Scene:
@@ -77,7 +81,13 @@ def _scene(timeline: Timeline, window: range) -> Scene:
         marks = _marks(step)
         if index == timeline.failed_at:
             marks += "V"  # a violation
-        scene.moments.append(SceneEvent(at=index, node=lane, kind=step.event.kind, text="", marks=marks))
+        operations = (event for event in step.events if event.kind in ("invoke", *ENDS))
+        caption = (
+            "\n".join(operation_caption(event, brief) for event in operations) if lane != NO_LANE else ""
+        )
+        scene.moments.append(SceneEvent(index, lane, step.event.kind, text="", marks=marks, caption=caption))
+        scene.ticks.append((index, str(step.number)))
+    scene.axis_caption = "step"
     scene.arrows += _arrows(timeline, window, lanes)
     scene.spans += _spans(timeline, window, lanes)
     scene.leaders += _leaders(timeline, window, lanes)
@@ -98,15 +108,17 @@ def _arrows(timeline: Timeline, window: range, lanes: dict[str, int]) -> Iterato
     """Yield an arrow per message that arrives or is lost in the window, or is sent and stays in flight."""
 
     def arrow(source: str | None, to: str | None, event: Event, sent: float, end: float, fate: str) -> Arrow:
+        text = brief(event.data)
         return Arrow(
-            start=NO_MOMENT,
+            start=NO_MOMENT if sent < window.start else int(sent) - window.start,
             end=NO_MOMENT,
             source=lanes.get(source or "", 0),
             destination=lanes.get(to or "", 0),
             sent=sent,
             received=end,
-            type=type(event.data).__name__,
-            text=brief(event.data),
+            type=arrow_type(event.data),
+            text=text,
+            label=label_of(event.data) or (text if len(text) <= CAPTION_MAX else ""),
             fate=fate,
         )
 
@@ -117,11 +129,14 @@ def _arrows(timeline: Timeline, window: range, lanes: dict[str, int]) -> Iterato
                 sent = send.step_index if send else index - HALF_COLUMN
                 fate = "arrived" if event.kind == "deliver" else "lost"
                 clipped_start = max(sent, window.start - EDGE_OFFSET)
-                yield arrow(event.peer, event.node, event, sent=clipped_start, end=index, fate=fate)
+                end = index + HALF_COLUMN if sent == index else index  # it is lost as soon as it is sent
+                yield arrow(event.peer, event.node, event, sent=clipped_start, end=end, fate=fate)
             elif event.kind == "send":
                 arrivals = timeline.arrivals.get((event.node, event.id))
                 if not arrivals or arrivals[0].step_index >= window.stop:
-                    yield arrow(event.node, event.peer, event, sent=index, end=index, fate="open")
+                    yield arrow(
+                        event.node, event.peer, event, sent=index, end=index + HALF_COLUMN, fate="open"
+                    )
 
 
 def _spans(timeline: Timeline, window: range, lanes: dict[str, int]) -> Iterator[Span]:

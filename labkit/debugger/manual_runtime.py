@@ -50,7 +50,7 @@ class ManualRuntime(Runtime):
         self.members = self._members
         for node, member in self.members.items():
             member.timer_bits = Stream(setup.seed, f"timers of {node}").bits
-            member.calls = calls[node]
+            member.calls = list(calls[node])
 
         # The clock
         self._time_us = 0  # orders the pending events

@@ -17,6 +17,7 @@ from labkit.debugger.stepper import Stepper
 from labkit.debugger.steps import DebuggerError, Step
 from labkit.debugger.timeline import Timeline, numbered_sends
 from labkit.interpreter.garbage_collection import gc_disabled
+from labkit.nodes.history import judging_first_steps
 from labkit.nodes.trace import Event
 from labkit.state.text import UNLIMITED, text
 from labkit.state.values import is_same
@@ -69,7 +70,8 @@ def timeline_of(stepper: Stepper, steps: list[Step], prefix: Timeline | None = N
     at_rest = stepper.setup.at_rest if stepper.setup.at_rest and runtime.is_at_rest else None
     for final_test in filter(None, (at_rest, stepper.setup.judge)):
         try:
-            violation = violation or final_test(runtime)
+            with judging_first_steps():
+                violation = violation or final_test(runtime)
             is_judged = True
         except Exception as error:  # the assertions may crash on a run that is incomplete
             note = f"The check's final test could not be applied here ({type(error).__name__}: {error})."

@@ -14,7 +14,6 @@ Some state cannot be saved, such as an iterator's position or a file. Code that 
 
 from __future__ import annotations
 
-import dis
 import gc
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
@@ -34,6 +33,7 @@ from types import (
 )
 from typing import Any, NamedTuple
 
+from labkit.interpreter.code_objects import instructions_in
 from labkit.nodes.capture.given_code import is_given_code
 from labkit.nodes.tracebacks import NON_LEARNER_PREFIXES, is_library
 from labkit.state.values.copying import SCALARS, attributes_of, is_frozen, plain_dict
@@ -239,7 +239,7 @@ def _scopes_of(value: Any) -> Iterator[_Scope]:
 def _globals_used_by(function: CodeType) -> frozenset[str]:
     """Return the names of the globals that a function reads. Raise CannotSave if it may use other state."""
     names = set()
-    for instruction in _instructions_in(function):
+    for instruction in instructions_in(function):
         name = instruction.argval
         match instruction.opname:
             case "STORE_GLOBAL" | "DELETE_GLOBAL":
@@ -257,14 +257,6 @@ def _globals_used_by(function: CodeType) -> frozenset[str]:
                     raise CannotSave(name)
                 names.add(name)
     return frozenset(names)
-
-
-def _instructions_in(code: CodeType) -> Iterator[dis.Instruction]:
-    """Yield the bytecode of a function and its nested functions."""
-    yield from dis.get_instructions(code)
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from _instructions_in(constant)
 
 
 def _globals(namespace: dict[str, Any], names: frozenset[str]) -> _Scope:

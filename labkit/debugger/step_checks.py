@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from typing import Any, Protocol
 
 from labkit.debugger.numbering import Numbering
 from labkit.debugger.steps import NodeState, Step
@@ -14,31 +13,14 @@ from labkit.debugger.trace_steps import split, with_logged_states
 from labkit.nodes.facts import Violation
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
-from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.trace import HANDLERS, Trace
-from labkit.state.declaration import Snapshot
+from labkit.recording.run_step import RunStep
 
 READ_ONLY = "This check injects the messages itself, so you cannot branch off this run."
 
 
-class InjectedCall(Protocol):
-    """A handler call that a check made. ``labkit.judging``, which this package may not import, records it."""
-
-    @property
-    def step(self) -> ScheduleStep:
-        """The handler's input."""
-
-    @property
-    def state(self) -> Snapshot:
-        """The node's state after the call."""
-
-    @property
-    def storage_after(self) -> Mapping[str, Any]:
-        """The node's storage after the call."""
-
-
 def record_step_check(
-    trace: Trace, history: History, taken: Sequence[InjectedCall], violation: Violation | None
+    trace: Trace, history: History, taken: Sequence[RunStep], violation: Violation | None
 ) -> Timeline:
     """Build the timeline of a step check's `trace`. `taken` has its handler calls, in order."""
     bare_steps, _ = split(trace, fault_details={})
@@ -47,7 +29,7 @@ def record_step_check(
     return Timeline(trace.nodes, steps, history, violation=violation, note=READ_ONLY)
 
 
-def _with_recorded_states(steps: Sequence[Step], calls: Sequence[InjectedCall]) -> Iterator[Step]:
+def _with_recorded_states(steps: Sequence[Step], calls: Sequence[RunStep]) -> Iterator[Step]:
     """Add the attributes, which a trace lacks, and number the steps as the check's report does."""
     remaining_calls = deque(calls)
     numbering = Numbering()
@@ -56,16 +38,11 @@ def _with_recorded_states(steps: Sequence[Step], calls: Sequence[InjectedCall]) 
         before = states.get(step.node, NodeState())
         if step.event.kind in HANDLERS:
             call = remaining_calls.popleft()
-            attributes, display = call.state
+            attributes, display = call.state_after
             after = step.after._replace(attributes=attributes, storage=call.storage_after, display=display)
-            is_numbered = not _is_boot_from_scratch(call.step)
+            is_numbered = not call.is_blank_boot
         else:  # a crash
             after = before._replace(status="down", timers={})
             is_numbered = False
         states[step.node] = after
         yield replace(step, number=numbering.count(is_numbered), before=before, after=after)
-
-
-def _is_boot_from_scratch(handler_input: ScheduleStep) -> bool:
-    """Whether a node first boots with empty storage. `data` is the storage, or None for a restart."""
-    return handler_input.kind == "start" and handler_input.data == ()

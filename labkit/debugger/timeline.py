@@ -14,14 +14,14 @@ from typing import NamedTuple
 
 from labkit.debugger.run_setup import Setup
 from labkit.debugger.steps import DebuggerError, NodeState, Step
-from labkit.diagnosis.steps.given_log import hide_given_log
-from labkit.diagnosis.steps.step_notes import timing_notes
-from labkit.diagnosis.steps.step_recorder import linked_steps, mark_late
 from labkit.nodes.facts import Violation
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
 from labkit.nodes.network_change import LinkEnds
 from labkit.nodes.trace import HANDLERS, Event, Trace
+from labkit.recording.given_log import hide_given_log
+from labkit.recording.linking import linked_steps, mark_late
+from labkit.recording.step_notes import timing_notes
 from labkit.reports.background import Background, background_of
 from labkit.state.conflicts import ConflictEvidence, LazyMoment, evidence_for
 from labkit.state.values import MISSING, Path, is_unchanged, lookup
@@ -152,7 +152,7 @@ class Timeline:
         if background := background_of(self.trace):
             # Besides hiding the log's events, this lists each step's log entries in ``applied``, and links
             # them to their submissions. The notes need those links, but no node states.
-            hide_given_log(run_steps, background, entry_states={})
+            hide_given_log(run_steps, background)
         return {
             step.number: list(timing_notes(step, limit=len(step.applied)))
             for step in run_steps

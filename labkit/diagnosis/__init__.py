@@ -5,9 +5,9 @@
 - A *stall* is a run that stopped making progress.
 - A *message storm* is a run in which messages keep causing further messages, without end.
 
-``labkit.nodes``, ``runs`` and ``reports`` define the other terms.
+``labkit.nodes``, ``runs``, ``reports`` and ``recording`` define the other terms.
 
-Read ``steps/``, which links a run's steps by cause, and then ``ranking/``, which chooses an excerpt.
+Read ``ranking/``, which chooses an excerpt of a run's steps.
 ``fault_list`` and ``summary`` describe the run. ``stalls/``, ``storm`` and ``storm_state`` explain stalls and
 storms. ``labkit.judging.seeded_runs.timed_report`` assembles the results into a report.
 """

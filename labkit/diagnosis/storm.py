@@ -13,11 +13,11 @@ from dataclasses import replace
 from itertools import islice, takewhile
 from typing import NamedTuple
 
-from labkit.diagnosis.steps.run_step import RunStep
-from labkit.diagnosis.steps.step_recorder import linked_steps
 from labkit.nodes.facts import Violation
 from labkit.nodes.plain_data.plain import is_message
 from labkit.nodes.trace import Trace
+from labkit.recording.linking import linked_steps
+from labkit.recording.run_step import RunStep
 from labkit.state.values import fields_of
 
 LAST_STEPS = 300

@@ -15,7 +15,7 @@ from collections.abc import Sequence
 from itertools import chain
 
 from labkit.diagnosis.ranking.excerpt import Excerpt
-from labkit.diagnosis.steps.run_step import RunStep, State
+from labkit.recording.run_step import RunStep, State
 from labkit.state.declaration import Snapshot
 from labkit.state.text import SHORT_MAX, brief
 from labkit.state.values import is_same, public

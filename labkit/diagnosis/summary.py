@@ -12,9 +12,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from labkit.diagnosis.ranking.excerpt import Excerpt
-from labkit.diagnosis.steps.run_step import State
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.nodes.views import view
+from labkit.recording.run_step import State
 from labkit.runs.simulator.scripted import ScriptedSimulation
 from labkit.state.declaration import Snapshot
 from labkit.state.text import brief

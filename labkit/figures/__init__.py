@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from labkit.figures.plots.trade_off_charts import sweep as sweep
     from labkit.figures.plots.load import load_chart as load_chart
     from labkit.figures.plots.load import Rows as Rows
+    from labkit.figures.plots.measurement import measured_interval as measured_interval
     from labkit.figures.vega import enable as enable
     from labkit.figures.vega import chart_of as chart_of
     from labkit.figures.vega import finished as finished

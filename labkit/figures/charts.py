@@ -13,6 +13,7 @@ from __future__ import annotations
 from labkit.figures.plots.chart_parts import instead
 from labkit.figures.plots.log_chart import Views, log_table
 from labkit.figures.plots.message_chart import message_counts
+from labkit.figures.plots.throughput_charts import throughput, throughput_latency
 from labkit.figures.plots.time_charts import Sides, availability, latency, percentile, staleness
 from labkit.figures.plots.trade_off_charts import pacelc, quorum_grid, sweep
 from labkit.figures.vega import LINES, enable, finished
@@ -33,4 +34,6 @@ __all__ = [
     "quorum_grid",
     "staleness",
     "sweep",
+    "throughput",
+    "throughput_latency",
 ]

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import re
+import sys
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
 from pathlib import Path
@@ -93,7 +94,8 @@ def rendered(
 
     JupyterLab hangs on the legend of an empty data set, so Vega-Lite is omitted for such a chart.
     """
-    spec = json.loads(json.dumps(spec, default=str))  # a run's frames hold messages and sets
+    # A run's frames hold messages and sets. JSON has neither those nor NaN.
+    spec = json.loads(json.dumps(spec, default=str), parse_constant=lambda _: None)
     bundle: dict[str, Any] = {}
     # Matches inline data, 'values': [], and a named data set, such as 'data-4f53': [].
     has_empty_data = re.search(r"'(values|data-\w+)': \[\]", str(spec))
@@ -109,6 +111,11 @@ def rendered(
 
 def _svg(spec: dict[str, Any]) -> str:
     """Return the chart as an SVG image, or "" if it cannot be drawn here."""
+    if sys.platform == "linux":
+        import resource
+
+        if resource.getrlimit(resource.RLIMIT_AS)[0] != resource.RLIM_INFINITY:
+            return ""  # vl-convert reserves over 32 GB of address space, and aborts the process if it cannot
     try:
         import vl_convert
 
@@ -162,9 +169,9 @@ def finished(chart: Any, rows: Sequence[Record], title: str, **size: Any) -> Any
 def _table(rows: Sequence[Record]) -> str:
     """Format the first rows as aligned columns, below the fields' names."""
     names = list(rows[0]) if rows else []
-    cells = [names]
+    cells = [list(map(str, names))]
     for row in rows[:TABLE_ROWS]:
-        cells.append([_cell(row[name]) for name in names])
+        cells.append([_cell(row.get(name)) for name in names])
 
     widths = [max(map(len, column)) for column in zip(*cells, strict=True)]
     lines = ["  ".join(map(str.ljust, line, widths)).rstrip() for line in cells]
@@ -177,12 +184,13 @@ def _cell(value: Any) -> str:
     return f"{value:.4g}" if isinstance(value, float) else str(value)
 
 
-def tooltip(rows: Sequence[Record]) -> list[str]:
+def tooltip(rows: Sequence[Record]) -> list[dict[str, str]]:
     """Return a tooltip encoding that lists every field of the rows."""
-    first = rows[0] if rows else {}
-    return [f"{name}:{_field_type(first[name])}" for name in first]
-
-
-def _field_type(value: object) -> str:
-    """Return Altair's code for the type of a value: quantitative or nominal."""
-    return "Q" if isinstance(value, int | float) else "N"
+    return [
+        {
+            "field": re.sub(r"""[.\[\]'"\\]""", r"\\\g<0>", str(name)),  # these would mean nested fields
+            "type": "quantitative" if isinstance(value, int | float) else "nominal",
+            "title": re.sub(r'["\\]', "'", str(name)),  # Vega-Lite does not escape it in its expression
+        }
+        for name, value in (rows[0] if rows else {}).items()
+    ]

@@ -3,8 +3,8 @@
 The modules are largely independent, so read each one when you meet it:
 
 - Stopping a learner's code: ``alarms``, ``idleness``, ``interrupts`` and ``breakpoints``.
-- Tracking that code: ``running``, ``loading_guard``, ``namespaces`` and ``source_files``.
+- Tracking that code: ``running``, ``loading_guard``, ``namespaces``, ``code_objects`` and ``source_files``.
 - Speed: ``frozen_dataclass``, ``fast_init``, ``garbage_collection`` and ``lazy_exports``.
 - The same random numbers in every version of Python: ``portable_random``.
-- Writing files: ``atomic_file``.
+- Reading and writing files: ``decoding`` and ``atomic_file``.
 """

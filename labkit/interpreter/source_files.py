@@ -7,6 +7,7 @@ brackets.
 
 from __future__ import annotations
 
+import linecache
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -34,6 +35,12 @@ def file_name(label: str) -> str:
     name = str(folder / label) if os.path.isfile(folder / label) else f"<{label}>"
     _labels[name] = label
     return name
+
+
+def set_source(name: str, label: str, lines: list[str]) -> None:
+    """Give tracebacks the label and the lines of code that another process compiled under `name`."""
+    _labels[name] = label
+    linecache.cache[name] = (len(lines), None, lines, name)  # without a time, no file is looked for
 
 
 def label_of(name: str) -> str:

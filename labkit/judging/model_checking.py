@@ -143,7 +143,8 @@ def _search(
         current.evidence.append(search_skipped(reason))
         return
     except LookupError as reason:
-        if _has_test(experiment) and isinstance(reason, KeyError | IndexError):  # a mistake in that function
+        is_failed_lookup = isinstance(reason, KeyError | IndexError)
+        if is_failed_lookup and _has_test(experiment):  # a mistake in the judge or in a condition
             raise
         # A stage's goal is unreachable. This deliberately includes PredicateError: goals such as
         # ``views["n1"]["promised"]`` read attributes that a correct answer need not expose.
@@ -151,7 +152,7 @@ def _search(
         if must_reach_goals:
             raise CheckViolation(f"the scenario cannot make progress: {reason}") from reason
         current.caveats.append(search_skipped(reason))
-        was_searched = not isinstance(reason, PredicateError | KeyError | IndexError)
+        was_searched = not is_failed_lookup and not isinstance(reason, PredicateError)
         current.evidence.append(unreached if unreached and was_searched else search_skipped(reason))
         return
     if result.violation:
@@ -164,7 +165,8 @@ def _search(
     _note_limits(result, experiment.system)
     _continue_undecided(experiment, result)
     has_reached_limit = not result.is_complete
-    if result.has_drawn or random.getstate() != random_state:
+    has_used_random_module = random.getstate() != random_state
+    if result.has_drawn or has_used_random_module:
         source = "self.random" if result.has_drawn else "the random module"
         current.caveats.append(f"the choices of {source} were sampled, not enumerated. {SAMPLING_ADVICE}")
         if _has_test(experiment):

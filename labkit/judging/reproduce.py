@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from labkit.judging.node_harness import HarnessTrace
 from labkit.judging.saved_runs import NotReproducible, replay_without_check
 from labkit.judging.verdict import run_trial
-from labkit.judging.verdicts.cases import HarnessStep, last_case_steps
+from labkit.judging.verdicts.cases import RecordedCall, last_case_calls
 from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.judging.verdicts.replayed import Replayed, base_seed_of
 from labkit.judging.verdicts.trials import Trial
@@ -28,6 +28,7 @@ from labkit.nodes.history import History
 from labkit.nodes.program import Program
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.trace import HANDLERS, KIND, Trace
+from labkit.recording.run_step import RunStep
 from labkit.reports.counterexample import Counterexample
 from labkit.runs.runtime import Runtime
 from labkit.runs.schedules.experiment import Experiment, schedule_of
@@ -51,7 +52,7 @@ class FailingRun:
     experiment: Experiment | None = None
     run: Runtime | None = None
     rerun: Callable[[Program], Runtime] | None = None
-    harness_steps: tuple[HarnessStep, ...] = ()
+    harness_steps: tuple[RunStep, ...] = ()
 
     @property
     def schedule(self) -> tuple[ScheduleStep, ...]:
@@ -74,8 +75,8 @@ def reproduce(check: Check | None, program: Program, example: Counterexample) ->
     verdict = run_trial(current, program)
     if current.replayed is not None:
         return _failing_run(current.replayed, verdict, verdict.counterexample or example)
-    if steps := last_case_steps(current.taken):
-        return _unit_test_run(steps, verdict)
+    if calls := last_case_calls(current.taken):
+        return _unit_test_run(calls, verdict)
     raise NotReproducible(verdict.what or "no node took a step when this counterexample was replayed")
 
 
@@ -134,9 +135,9 @@ def _focus(run: Runtime, example: Counterexample) -> int:
     return max((index for index in step_indexes if index <= end), default=0)
 
 
-def _unit_test_run(steps: Sequence[HarnessStep], verdict: Verdict) -> FailingRun:
+def _unit_test_run(calls: Sequence[RecordedCall], verdict: Verdict) -> FailingRun:
     """Build a trace and a history from the recorded steps of a ``node_harness`` unit test."""
-    converted = HarnessTrace(steps)
+    converted = HarnessTrace(calls)
     violation = Violation(verdict.check.title, verdict.what) if verdict.status == "failed" else None
     return FailingRun(
         kind="by hand",
@@ -145,5 +146,5 @@ def _unit_test_run(steps: Sequence[HarnessStep], verdict: Verdict) -> FailingRun
         trace=converted.trace,
         history=converted.history,
         focus=converted.last_step_index,
-        harness_steps=tuple(steps),
+        harness_steps=tuple(call.step for call in calls),
     )

@@ -12,9 +12,8 @@ from labkit.consistency.models import Model
 from labkit.judging.verdicts.check_types import Undecided
 from labkit.judging.verdicts.judges import subjects_of as subjects_of
 from labkit.judging.verdicts.judges import violation_in
-from labkit.nodes import stops
 from labkit.nodes.facts import Violation
-from labkit.nodes.history import History
+from labkit.nodes.history import History, judging_first_steps
 
 
 def linearizable(
@@ -36,7 +35,7 @@ def linearizable(
         )
 
     def judge(run: Any) -> Violation | None:
-        with stops.muted():  # a judge also sees a run's first steps, in which no operation has succeeded
+        with judging_first_steps():
             violation = violation_in(check_linearizable(of(run) if of else run.history, model))
         if not violation and (stopped := getattr(getattr(run, "history", None), "stopped", "")):
             raise Undecided(f"no verdict, because the run stopped early: {stopped}")  # `of` has hidden that

@@ -7,5 +7,4 @@
 
 Read ``sections``, ``bundle`` (the entry point), ``loaded``, ``cell_loading`` and ``own_modules``. Then
 ``analysis`` decides which statements run, and ``environment`` provides the module that they run in.
-``differences`` compares a loaded program with the classes that a notebook has now.
 """

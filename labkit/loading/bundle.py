@@ -1,7 +1,7 @@
 """Bundles: a learner's program serialized as source code, and the loader that runs it.
 
-The notebook, the grader, real clusters and replays all load the same bundle into a fresh module; learner code
-is never pickled. For example:
+Checks, the grader, tours and replays all load the same bundle into a fresh module, and never a pickle. For
+example:
 
 >>> cell = Section("cell 1", "from given import NODES\\nQUORUM = NODES // 2 + 1")
 >>> Bundle(given="NODES = 5", sections=(cell,)).load().namespace["QUORUM"]

@@ -1,4 +1,4 @@
-"""``NodeCode``: the functions and variables that a node class can reach, outside libraries and the kit."""
+"""Find the functions and variables that a node class can reach, outside libraries and the kit."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from functools import cached_property, lru_cache, singledispatchmethod
 from types import BuiltinFunctionType, CodeType, FunctionType, ModuleType
 from typing import Any, NamedTuple
 
+from labkit.interpreter.code_objects import names_in
 from labkit.interpreter.frozen_dataclass import functions_in
 from labkit.mistakes.nondeterminism import CLOCK, CLOCKS, message_about, output_lines
 from labkit.mistakes.shared import ProgramVariable, defaults_and_closure
@@ -40,7 +41,7 @@ class _Use(NamedTuple):
 
 
 class NodeCode:
-    """What the code of `role` refers to, directly or through other classes, functions and modules."""
+    """The functions and variables that the class `role` refers to, directly or through others."""
 
     def __init__(self, role: type) -> None:
         self.functions: list[FunctionType] = []
@@ -82,7 +83,7 @@ class NodeCode:
 
     @cached_property
     def _names(self) -> set[str]:
-        return {name for function in self.functions for name in _names_in(function.__code__)}
+        return {name for function in self.functions for name in names_in(function.__code__)}
 
     def _visit(self, value: Any) -> None:
         if type(value) in SCALARS or id(value) in self._visited:
@@ -147,14 +148,6 @@ def _is_dunder(name: str) -> bool:
 def _clock_name(value: Any) -> str:
     """Return the name of `value` if it is a function that reads the wall clock, or else ""."""
     return _CLOCK_NAMES.get(value, "") if isinstance(value, BuiltinFunctionType) else ""
-
-
-def _names_in(code: CodeType) -> Iterator[str]:
-    """Yield the global and attribute names in a function and in its nested functions."""
-    yield from code.co_names
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from _names_in(constant)
 
 
 @lru_cache(maxsize=1024)

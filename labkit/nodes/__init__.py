@@ -21,6 +21,6 @@ Read ``node``, ``message``, ``handle``, ``system``, ``trace`` and ``facts`` firs
 - Using a learner's code: ``program``, ``node_class_rules`` and ``stops``.
 - Reading a node's state: ``views`` for a lab's check; otherwise ``observation``, ``node_copy`` and
   ``attribute_reads``, or ``containers`` on a cluster.
-- Text: ``wording``, ``phrases``, ``tracebacks``, ``exception_text`` and ``object_text``.
+- Text: ``wording``, ``phrases``, ``fault_names``, ``tracebacks``, ``exception_text`` and ``object_text``.
 - ``plain_data`` implements ``@message``, and ``capture`` observes a running node.
 """

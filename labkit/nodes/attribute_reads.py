@@ -5,12 +5,12 @@
 
 from __future__ import annotations
 
-import dis
 import inspect
 from collections import defaultdict
 from collections.abc import Iterator
-from types import CodeType, FunctionType
+from types import FunctionType
 
+from labkit.interpreter.code_objects import instructions_in
 from labkit.nodes.node import Client, Node
 from labkit.nodes.tracebacks import is_library, similar_name
 
@@ -47,7 +47,7 @@ def _attribute_names(role: type) -> Iterator[str]:
             if inspect.isfunction(member):
                 yield from _assigned_by(inspect.unwrap(member), visited)
             if inspect.isfunction(member) and name == "observe":
-                for instruction in _instructions(member.__code__):
+                for instruction in instructions_in(member.__code__):
                     if instruction.opname == "LOAD_CONST":
                         yield from _strings_in(instruction.argval)
 
@@ -55,21 +55,13 @@ def _attribute_names(role: type) -> Iterator[str]:
 def _assigned_by(function: FunctionType, visited: set[FunctionType]) -> Iterator[str]:
     """Yield the attributes that `function` assigns, itself or in the global functions that it names."""
     visited.add(function)
-    for instruction in _instructions(function.__code__):
+    for instruction in instructions_in(function.__code__):
         if instruction.opname == "STORE_ATTR":
             yield instruction.argval
         elif instruction.opname == "LOAD_GLOBAL":
             helper = function.__globals__.get(instruction.argval)
             if inspect.isfunction(helper) and helper not in visited and not is_library(helper.__module__):
                 yield from _assigned_by(helper, visited)
-
-
-def _instructions(code: CodeType) -> Iterator[dis.Instruction]:
-    """Yield the instructions of `code`, and of the functions that it defines."""
-    yield from dis.get_instructions(code)
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from _instructions(constant)
 
 
 def _strings_in(constant: object) -> list[str]:

@@ -13,7 +13,10 @@ An operation has one of three outcomes, named as in Jepsen:
 from __future__ import annotations
 
 import json
+from collections import deque
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import dataclass, field, fields, replace
 from enum import Enum
 from typing import Any, Literal
@@ -34,7 +37,7 @@ class Operation:
 
     ``invoked`` and ``returned`` are positions in the history, not times; ``returned`` is None if there
     was no response. ``invoked_us`` and ``returned_us`` are times in microseconds, which are only used
-    for figures and latency.
+    for figures and latency. So is ``arrived_us``, which is set if the request had to wait for its client.
     """
 
     id: int
@@ -49,6 +52,18 @@ class Operation:
     returned: int | None = None
     invoked_us: int | None = None
     returned_us: int | None = None
+    arrived_us: int | None = field(default=None, repr=False, compare=False)
+
+    @property
+    def requested_us(self) -> int | None:
+        """The time from which latency counts: the arrival if the request waited, or else the invocation."""
+        return self.invoked_us if self.arrived_us is None else self.arrived_us
+
+    @property
+    def latency_us(self) -> int | None:
+        """The time from the request to the operation's end, or None if it has not ended."""
+        start_us = self.requested_us
+        return None if start_us is None or self.returned_us is None else self.returned_us - start_us
 
     def __str__(self) -> str:
         call = f"{self.process}: {call_text(self)}"
@@ -99,6 +114,22 @@ class History:
     """Whether the run stopped at its limit of events. If so, figures say that it is incomplete."""
     stopped: str = field(default="", repr=False, compare=False)
     """The failure that ended the run early, outside a check. If set, checkers do not report a pass."""
+    _queues: dict[str, deque[Operation]] = field(default_factory=dict, repr=False, compare=False)
+
+    @property
+    def waiting(self) -> list[Operation]:
+        """The requests that have arrived but not started. Charts count them, and checkers never see them."""
+        requests = (request for queue in self._queues.values() for request in queue)
+        return sorted(requests, key=lambda request: request.arrived_us or 0)
+
+    def arrive(self, client: str, f: str, key: Any = None, value: Any = None, *, time_us: int) -> None:
+        """Record a request that waits for its client, until `invoke` is called with `has_arrived`."""
+        request = Operation(-1, client, client, f, key, value, arrived_us=time_us)
+        self._queues.setdefault(client, deque()).append(request)
+
+    def dequeue(self, client: str) -> Operation:
+        """Remove and return the oldest request that waits for `client`."""
+        return self._queues[client].popleft()
 
     def invoke(
         self,
@@ -109,6 +140,7 @@ class History:
         *,
         process: Any = None,
         time_us: int | None = None,
+        has_arrived: bool = False,
     ) -> Operation:
         """Record an invocation. Pass the returned operation's ``id`` to `ok`, `fail` or `info`."""
         if process is None:
@@ -116,10 +148,11 @@ class History:
             process = client if incarnation == 1 else f"{client}/{incarnation}"
 
         position = self._next_position()
-        operation_id = len(self.operations)
+        arrived_us = self.dequeue(client).arrived_us if has_arrived else None
         operation = Operation(
-            operation_id, client, process, f, key, value, invoked=position, invoked_us=time_us
-        )
+            len(self.operations), client, process, f, key, value,
+            invoked=position, invoked_us=time_us, arrived_us=None if arrived_us == time_us else arrived_us,
+        )  # fmt: skip
         self.operations.append(operation)
         return operation
 
@@ -165,27 +198,27 @@ class History:
         printer.text("\n".join(lines))
 
     def to_frame(self) -> Any:
-        """Return a pandas DataFrame with one row per operation. Successful ones have a ``latency_ms``."""
+        """Return a pandas DataFrame with one row per request. Successful ones have a ``latency_ms``.
+
+        Latency counts from ``arrived_ms``. A request that never started has the outcome "waiting".
+        """
         import pandas
 
-        rows = [
-            {
-                "client": op.client,
-                "process": op.process,
-                "f": op.f,
-                "key": op.key,
-                "value": op.value,
-                "result": op.result,
-                "outcome": op.outcome,
-                "invoked_ms": None if op.invoked_us is None else op.invoked_us / 1000,
-                "returned_ms": None if op.returned_us is None else op.returned_us / 1000,
-            }
-            for op in self.operations
-        ]
-        columns = ["client", "process", "f", "key", "value", "result", "outcome", "invoked_ms", "returned_ms"]
-        frame = pandas.DataFrame(rows, columns=columns)
-        waited_ms = frame.returned_ms.astype(float) - frame.invoked_ms.astype(float)
-        return frame.assign(latency_ms=waited_ms.round(3).where(frame.outcome == "ok"))
+        requests = [*self.operations, *self.waiting]
+
+        def column(attribute: str, dtype: type | None = None) -> Any:
+            return pandas.Series([getattr(request, attribute) for request in requests], dtype=dtype)
+
+        frame = pandas.DataFrame({name: column(name) for name in ("client", "process", "f")})
+        for name in ("key", "value", "result"):
+            frame[name] = column(name, object)  # next to None, pandas would round integers to floats
+        frame["outcome"] = column("outcome").where(frame.index < len(self), "waiting")
+        return frame.assign(
+            arrived_ms=column("requested_us", float) / 1000,
+            invoked_ms=column("invoked_us", float) / 1000,
+            returned_ms=column("returned_us", float) / 1000,
+            latency_ms=column("latency_us", float).where(frame.outcome == "ok") / 1000,
+        )
 
     def to_lines(self) -> str:
         """Return the history as JSON Lines, with one event per line, for ``labkit check-history``."""
@@ -209,7 +242,7 @@ class History:
         # Positional arguments are much faster than `dataclasses.replace`.
         self.operations[id] = Operation(
             id, op.client, op.process, op.f, op.key, op.value, result, outcome,
-            op.invoked, position, op.invoked_us, time_us,
+            op.invoked, position, op.invoked_us, time_us, op.arrived_us,
         )  # fmt: skip
 
     def _in_flight(self, id: int) -> Operation:
@@ -258,3 +291,19 @@ def _grouped(
     for operation in operations:
         groups.setdefault(group_of(operation), []).append(operation)
     return groups
+
+
+judges_first_steps = ContextVar("judges_first_steps", default=False)
+
+
+@contextmanager
+def judging_first_steps() -> Iterator[None]:
+    """Accept histories without a successful operation, for a caller that also judges the start of a run.
+
+    That caller must require successful operations of its runs as a whole.
+    """
+    token = judges_first_steps.set(True)
+    try:
+        yield
+    finally:
+        judges_first_steps.reset(token)

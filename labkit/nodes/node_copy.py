@@ -7,6 +7,7 @@ is shared.
 from __future__ import annotations
 
 from collections import Counter, OrderedDict, defaultdict, deque
+from contextlib import suppress
 from copy import deepcopy
 from typing import Any
 
@@ -21,6 +22,8 @@ SHARED_TYPES = frozenset({type(None), bool, int, float, str, bytes, Operation, o
 """The types whose values need no copy. A bare ``object`` is a sentinel, which must keep its identity."""
 _DICTS = frozenset({dict, defaultdict, Counter, OrderedDict})
 _COLLECTIONS = frozenset({list, set, deque})
+_PEERS_SLOT = vars(Node)["peers"]
+"""A subclass may compute ``peers`` in a property, which copying must not call."""
 
 _SPARE_RANDOM = NodeRandom("copy")
 """The generator of all copies. A model checker keeps many copies, and a generator takes 2.5 kB."""
@@ -30,7 +33,9 @@ def copy_of_node(node: Node) -> Node:
     """Return a node with copies of the attributes and storage of `node`. Its effects are never applied."""
     twin = object.__new__(type(node))
     twin.id = node.id
-    twin.peers = node.peers if type(node.peers) is tuple else copy_of(node.peers, {})
+    with suppress(AttributeError):  # the slot is empty if a property keeps the peers elsewhere
+        peers = _PEERS_SLOT.__get__(node)
+        _PEERS_SLOT.__set__(twin, peers if type(peers) is tuple else copy_of(peers, {}))
     twin.random = _SPARE_RANDOM
     twin._system = node._system
     twin._now_us = node._now_us

@@ -83,6 +83,12 @@ def explain(error: BaseException) -> str:
     return "\n".join([headline, *lines])
 
 
+def report_label(file: str) -> str:
+    """Return the name of a cell or a given file, or else the label of `file`."""
+    path = Path(file)
+    return path.name if is_given(path.stem) else _cell_name(file) or label_of(file)
+
+
 def _cell_name(file: str) -> str:
     """Return a name such as "Cell In[3]" if `file` is a kernel's temporary file for a cell, or else ""."""
     shell = sys.modules["IPython"].get_ipython() if "IPython" in sys.modules else None
@@ -147,6 +153,8 @@ def similar_name(name: str, known: Iterable[str]) -> str:
 
 def is_library(module_name: str) -> bool:
     """Whether a module belongs to Python, an installed package or the kit."""
+    if module_name == "__main__":  # the learner's script, even if a tool such as cProfile runs it
+        return False
     file = getattr(sys.modules.get(module_name), "__file__", None) or ""
     return module_name in sys.builtin_module_names or file.startswith(NON_LEARNER_PREFIXES)
 

@@ -15,7 +15,7 @@ from labkit.judging.seeded_runs.coverage import requiring_coverage
 from labkit.judging.verdicts.trials import is_checking, trial
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
-from labkit.notebook.simulate import assemble, node_and_nodes
+from labkit.notebook.simulate import assemble, node_and_nodes, refuse_measurement
 
 SETUP = signature(assemble).parameters
 FAULT_EXAMPLES = {
@@ -77,6 +77,7 @@ def _accepting_classes(explore: Callable[..., None]) -> Callable[..., Any]:
 
 
 def _check_options(explore: Callable[..., None], options: dict[str, Any]) -> None:
+    refuse_measurement(options)
     if options.get("judge") is linearizable:
         raise TypeError("linearizable needs a model, as in judge=linearizable(Register())")
     if "at_rest" in options and explore is simulation_testing.scenarios:

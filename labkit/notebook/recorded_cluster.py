@@ -40,6 +40,7 @@ class Recorded:
         self.trace = recording.trace
         self.history = recording.history
         self.violation = recording.violation
+        self.now_us = recording.now_us
         self.finished = True
 
         # The control panel reads these.

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import fields
+from dataclasses import fields, replace
 from math import inf
 from numbers import Real
 from typing import Any, Self
@@ -20,6 +20,7 @@ from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.runs.network import Link
 from labkit.runs.simulator.event_loop import PATIENCE_MS
+from labkit.runs.simulator.queueing import QueueingSimulation
 from labkit.runs.simulator.simulation import Simulation
 
 
@@ -73,19 +74,25 @@ class NotebookSimulation(Simulation):
         print(f"This run is incomplete: it {reason}. {advice}.", file=sys.stderr)
 
 
+class MeasuredSimulation(NotebookSimulation, QueueingSimulation):
+    """The run of a ``simulate`` call that has `service_ms` or `rate_per_s`."""
+
+
 def simulate(
     node: type[Node] | Mapping[str, type[Node]],
     nodes: int | Mapping[str, str | type[Node]] = 3,
     *,
     client: type[Client] | None = None,
     workload: Mapping[str, Sequence[Sequence[Any]]] | None = None,
-    gap_ms: float = 5,
+    gap_ms: float | None = None,
     seed: int = 0,
     until_ms: float | None = None,
     partition_ms: tuple[float, float] | None = None,
     script: Callable[[Simulation], None] | None = None,
     fifo: bool = False,
     events_max: int | None = None,
+    service_ms: float | Mapping[str, float] | None = None,
+    rate_per_s: float | None = None,
     **link: Any,
 ) -> Simulation:
     """Simulate `nodes` instances of the class `node` in virtual time, and return the run.
@@ -95,14 +102,19 @@ def simulate(
     - The nodes are called n1, n2 and so on. For several roles, pass a dictionary in place of both arguments:
       ``simulate({"n1": Primary, "n2": Backup})``.
     - `workload` lists each client's operations as (f, key, value): ``{"c1": [("write", "x", 1)]}``.
-      `client` is the class of those clients. Each waits `gap_ms` between its operations.
+      `client` is the class of those clients. Each waits `gap_ms` (by default 5) between its operations.
+    - With `rate_per_s`, the operations arrive at that total rate instead, at random times (a Poisson
+      process). The clients take turns. A request waits if its client is busy, and latency counts the wait.
+    - With ``service_ms=0.5``, each server takes that long for each message, while the others queue. A
+      dictionary gives the times of the nodes or clients that it names. Timers and sends take no time, and
+      timers do not queue. A pause keeps the queue, and a crash loses it.
     - `link` configures every link: ``loss=0.2``, ``delay_ms=(1, 10)``, ``duplication=0.1``.
     - With `fifo`, each link delivers its messages in order and at most once, like TCP.
     - ``partition_ms=(300, 800)`` isolates the first node during that interval, and then heals all links.
     - `script` is called with the run before it starts, to schedule other faults:
       ``lambda run: run.at(50, run.crash, "n1")``.
     - After `events_max` events (handler calls), the run stops early and says so. The default is 30,000, and
-      grows if the workload prolongs the run.
+      grows if the workload prolongs the run. With `service_ms` or `rate_per_s`, it is 30,000 per 100 ms.
 
     The same `seed` always gives the same run. An exception in a handler, or a conflict between
     ``Node.facts``, stops it with a notice, and is kept in ``run.violation``. So is a node's use of the wall
@@ -111,10 +123,24 @@ def simulate(
     """
     if events_max is not None and not (isinstance(events_max, Real) and events_max >= 1):
         raise ValueError(f"events_max must be a positive number, such as 100_000, not {events_max!r}")
+    if gap_ms and rate_per_s is not None:
+        raise TypeError("rate_per_s and gap_ms both say when operations start. Remove one of them")
+    if gap_ms is None:
+        gap_ms = 5 if rate_per_s is None else 0
     role, nodes = node_and_nodes(node, nodes, default=3)
     classes, system = assemble(role, nodes, client=client, workload=workload, gap_ms=gap_ms, fifo=fifo)
     program = LocalProgram.of(*classes)
-    run = NotebookSimulation(program, system, seed=seed, link=link_of(link))
+    options = {"seed": seed, "link": link_of(link)}
+    last_arrival_ms = 0.0
+    if service_ms is None and rate_per_s is None:
+        run = NotebookSimulation(program, system, **options)
+    else:
+        initial = system if rate_per_s is None else replace(system, workload=())
+        run = MeasuredSimulation(program, initial, service_ms=service_ms, **options)
+        if events_max is None:
+            run.renew_event_limit(run.events_max)
+        if rate_per_s is not None:
+            last_arrival_ms = run.offer(dict(system.workload), rate_per_s, until_ms or 0)
     run.events_max = events_max or run.events_max
     run.track_leaders()
     schedule_faults(run, inf if until_ms is None else until_ms, partition_ms, script)
@@ -123,6 +149,8 @@ def simulate(
             return run.run(until_ms)
         if partition_ms and partition_ms[0] >= PATIENCE_MS:  # the run would otherwise end before it
             run.run(partition_ms[1])
+        if last_arrival_ms:
+            run.run(last_arrival_ms)
         return run.run_workload(extends_limit=events_max is None)
 
 
@@ -132,10 +160,18 @@ def link_of(options: Mapping[str, Any]) -> Link:
         raise TypeError("one run takes no judge. Check its result, as in check_linearizable(run, Register())")
     if options.keys() & {"invariant", "at_rest"}:
         raise TypeError("one run takes no invariant or at_rest. Pass them to model_check or walks")
+    refuse_measurement(options)
     known = [field.name for field in fields(Link)]
     if unknown := [name for name in options if name not in known]:
         raise TypeError(f"there is no argument {unknown[0]}. The network's arguments are {', '.join(known)}")
     return Link(**options)
+
+
+def refuse_measurement(options: Mapping[str, Any]) -> None:
+    """Raise TypeError if another function has received an argument that only ``simulate`` implements."""
+    for name in ("service_ms", "rate_per_s"):
+        if name in options:
+            raise TypeError(f"only simulate takes {name}. Remove it here, or measure with simulate")
 
 
 def node_and_nodes(node: Any, nodes: Any, *, default: int) -> tuple[Any, Any]:

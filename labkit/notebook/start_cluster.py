@@ -9,12 +9,13 @@ A lab's author creates that recording by running the cell with LABKIT_RECORD=1.
 from __future__ import annotations
 
 import json
+import math
 import os
 import sys
 import time
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from labkit.cluster.processes.interrupts import interruptible
 from labkit.loading.bundle import Bundle
@@ -24,10 +25,12 @@ from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import current_lab_id, load_lab
-from labkit.notebook.program.current import current_bundle
-from labkit.notebook.program.projects.project_code import ProjectError
+from labkit.notebook.program import answers
 from labkit.notebook.recorded_cluster import Recorded
 from labkit.notebook.simulate import assemble, link_of, node_and_nodes, schedule_faults
+
+if TYPE_CHECKING:
+    from labkit.cluster.live_program import ClusterProgram
 
 DEFAULT_UNTIL_MS = 2_000
 
@@ -57,8 +60,11 @@ def start_cluster(
     cluster for `until_ms` (by default 2,000) or until the first violation, and then closes it. Otherwise the
     cluster runs until you ``close`` it or start another one.
 
-    The processes load the source of your classes, with the current values of their constants. A notice names
-    the code and values that differ there.
+    As in ``simulate``, each message gets an added delay of 1 to 10 ms. To measure the real latency, pass
+    ``delay_ms=(0, 0)``.
+
+    The processes get your classes as they are now, with the functions and values that they use. If one of
+    those cannot be pickled, ClusterError names it, and nothing is started.
 
     `recorded` names a recording, which is shown if processes are not available.
     ``launcher="subprocess"`` starts the processes without Ray. `address`, as in ``"10.0.0.1:6379"``, spreads
@@ -71,23 +77,23 @@ def start_cluster(
     recording_path = Path("recorded") / f"{recorded}.json"
     if not has_processes():
         return _load_recorded_cluster(recording_path, classes)
-    from labkit.notebook.program.live_program import live_program
+    from labkit.cluster.live_program import from_classes
 
-    bundle, message_classes = live_program(classes, system, _lab_program())
+    is_scripted = (until_ms, partition_ms, script) != (None, None, None)
+    end_ms = DEFAULT_UNTIL_MS if until_ms is None else until_ms
     cluster = replace_cluster(
-        bundle,
+        from_classes(classes, system, _given_code()),
         system,
-        classes=message_classes,
         seed=seed,
         time_scale=time_scale,
         link=link_of(link),
         launcher=launcher or "either",
         address=address,
+        end_ms=end_ms if is_scripted else math.inf,
     )
     if recorded and os.environ.get("LABKIT_RECORD") == "1":
         _save_at_end(cluster, recording_path)
-    if (until_ms, partition_ms, script) != (None, None, None):
-        end_ms = DEFAULT_UNTIL_MS if until_ms is None else until_ms
+    if is_scripted:
         with cluster:
             schedule_faults(cluster, end_ms, partition_ms, script)
             for delay_s in cluster._steps(end_ms):
@@ -106,7 +112,7 @@ _closers: list[Callable[[], None]] = []
 """The functions to call before the next cluster starts."""
 
 
-def replace_cluster(program: Bundle | type[Node], system: System, **options: Any) -> Any:
+def replace_cluster(program: Bundle | ClusterProgram, system: System, **options: Any) -> Any:
     """Close the previous cluster, and start a new one. A notebook runs only one, to save resources."""
     from labkit.cluster import Cluster
 
@@ -128,14 +134,13 @@ def close_cluster() -> None:
             _closers.pop()()
 
 
-def _lab_program() -> Bundle | None:
-    """Return the notebook's current program or, outside a lab, None."""
+def _given_code() -> Bundle:
+    """Return the code that the notebook's lab provides, for recordings. Outside a lab, there is none."""
     try:
-        return current_bundle(load_lab(current_lab_id()))
-    except ProjectError:
-        raise
+        lab = load_lab(current_lab_id())
+        return Bundle(lab.given_source, bases=answers.bases(lab.given_source, lab.root)).without_answers()
     except CourseError:
-        return None
+        return Bundle()
 
 
 def _save_at_end(cluster: Any, path: Path) -> None:

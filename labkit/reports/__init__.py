@@ -14,7 +14,7 @@ Reading order:
 
 1. The stored data: ``counterexample``, ``formatted_step``, ``run_summary``.
 2. From a trace to steps: ``steps``, ``background``.
-3. The text of a step or fault: ``effect_lines``, ``saved_fields``, ``formatting``, ``fault_names``.
+3. The text of a step or fault: ``effect_lines``, ``saved_fields``, ``formatting``.
 4. Lists of steps: ``step_listing``, ``counterexample_summary``.
 5. Texts that earlier versions saved: ``legacy_text``.
 """

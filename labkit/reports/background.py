@@ -48,7 +48,7 @@ class Foreground(NamedTuple):
 class Background:
     """Identifies the messages, timers and saved values of the replicated log that a lab provides.
 
-    ``diagnosis.steps.given_log`` reads `snapshot` and `position`, which this module does not need.
+    ``recording.given_log`` reads `snapshot` and `position`, which this module does not need.
     """
 
     log: type

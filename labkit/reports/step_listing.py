@@ -72,13 +72,18 @@ def brief_listing(steps: Numbered) -> list[str]:
     """Like ``listing``, in about two lines for each step: its main effect shares a line with its state."""
     lines = []
     for number, formatted in steps:
-        head = formatted.text(brief(formatted.step.message, VALUE_MAX))
-        effects = [_without_long_message(effect) for effect in shortened(formatted.effects, limit=1)]
-        results = [formatted.missing_effects_note, *effects, formatted.state_text(limit=1), formatted.note]
-        summary = "; ".join(text for text in results if text)
-        lines += _results_below(f"{number:>5}  {head}", [summary])
+        head, results = brief_texts(formatted)
+        lines += _results_below(f"{number:>5}  {head}", ["; ".join(results)])
         lines += [f"{MARGIN}printed: {line}" for line in formatted.printed]
     return lines
+
+
+def brief_texts(formatted: FormattedStep, changes: int = 1) -> tuple[str, list[str]]:
+    """Return a step's input, and its results: its main effect, its first `changes` and its note."""
+    head = formatted.text(brief(formatted.step.message, VALUE_MAX))
+    effects = [_without_long_message(effect) for effect in shortened(formatted.effects, limit=1)]
+    results = [formatted.missing_effects_note, *effects, formatted.state_text(changes), formatted.note]
+    return head, [text for text in results if text]
 
 
 def _without_long_message(effect: EffectLine) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from math import inf
 from typing import Any
 
 from labkit.nodes.handle import Handle
@@ -18,9 +19,9 @@ class Member:
     """The runtime's state for one member."""
 
     __slots__ = (
-        "backlog", "busy", "calls", "crash_after", "disk", "drift_ppm", "handle", "id", "incarnation",
-        "is_on_time", "observation", "paused", "queued_timers", "skew_us", "timer_bits", "timer_serial",
-        "timers", "up", "waiting",
+        "backlog", "busy", "calls", "crash_after", "disk", "drift_ppm", "first_arrival", "handle", "id",
+        "incarnation", "is_on_time", "observation", "paused", "queued_timers", "skew_us", "timer_bits",
+        "timer_serial", "timers", "up", "waiting",
     )  # fmt: skip
 
     def __init__(self, id: NodeId, handle: Handle, calls: tuple[Call, ...]) -> None:
@@ -49,8 +50,9 @@ class Member:
         self.is_on_time = True  # it has neither skew nor drift
 
         # A client's workload
-        self.calls = calls
+        self.calls = list(calls)
         self.waiting = 0  # the index in ``calls`` of the next operation
+        self.first_arrival = inf  # the calls from this index on were added by ``Simulation.invoke``
         self.busy = False  # an operation is in flight
 
     def clock_us(self, now_us: int) -> int:

@@ -25,6 +25,7 @@ from labkit.nodes import stops
 from labkit.nodes.capture.node_display import display_of
 from labkit.nodes.events import Effect, Kind, row_of
 from labkit.nodes.facts import RAISED, STORM, UNWRITTEN, FactBook, Violation
+from labkit.nodes.fault_names import fault_counts
 from labkit.nodes.handle import Handle
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
@@ -78,8 +79,6 @@ class Runtime:
         """Details by trace index: disk damage for a crash; cut links and clock skews for other faults."""
         self.violation: Violation | None = None
         self.events = 0  # the number of handler calls so far
-        self.interrupted: list[Effect] = []
-        """All effects of the latest handler in which a node crashed, including those that never happened."""
 
         self.invariant: Condition | None = None
         """Tested after every handler and crash of a timed run, once all members have started."""
@@ -114,7 +113,8 @@ class Runtime:
 
     def __str__(self) -> str:
         duration = "" if self.now_us is None else f" in {self.now_us / 1000:,.0f} ms"
-        text = f"A run of {counted(self.events, 'handler call')}{duration}. Faults: {self.faults.total():,}."
+        text = f"A run of {counted(self.events, 'handler call')}{duration}."
+        text += f" Faults: {fault_counts(+self.faults) or 'none'}."
         if planned := sum(len(member.calls) for member in self._members.values()):
             completed = sum(operation.outcome == "ok" for operation in self.history)
             text += f" Operations completed: {completed:,} of {planned:,}."
@@ -201,7 +201,12 @@ class Runtime:
     def _invoke(self, member: Member) -> None:
         """Start a client's next operation."""
         function, key, value = member.calls[member.waiting]  # ``waiting`` is the index of its next call
-        operation = self.history.invoke(member.id, function, key, value, time_us=self.now_us)
+        has_arrived = member.waiting >= member.first_arrival
+        operation = self.history.invoke(
+            member.id, function, key, value, time_us=self.now_us, has_arrived=has_arrived
+        )
+        if operation.arrived_us is not None:  # a client sees the same operation as in a replay
+            operation = replace(operation, arrived_us=None)
         member.waiting += 1
         member.busy = True
         self._log("invoke", member.id, (function, key, value), id=operation.id)
@@ -219,7 +224,6 @@ class Runtime:
         crash_after = member.crash_after
         if crash_after is not None:
             member.crash_after = None
-            self.interrupted = effects
             effects = before_crash(effects, crash_after)
 
         for effect in effects:

@@ -108,7 +108,7 @@ def first_repeat(ids):
 def steps_that_made(id):
     """Yield (how many steps the check had taken, the node) for each step that replied with `id`."""
     for count, taken in enumerate(trial().taken, 1):
-        if ("send", "c1", NewIdReply(id)) in taken.record.effects:
+        if ("send", "c1", NewIdReply(id)) in taken.step.requested_effects:
             yield count, taken.node.id
 
 

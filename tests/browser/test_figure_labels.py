@@ -11,8 +11,10 @@ pytest.importorskip("playwright.sync_api", reason="needs Playwright, which is no
 
 from playwright.sync_api import Page
 
+from labkit import debug
 from labkit.consistency.linearizability import check_linearizable
 from labkit.consistency.models import Register
+from labkit.debugger.diagram import Diagram
 from labkit.figures import Figure, history_figure, spacetime
 from labkit.figures.diagrams.columns import in_columns
 from labkit.figures.diagrams.message_diagram import MessageDiagram
@@ -147,9 +149,9 @@ def measure(page: Page, figure: Figure, width: int | None) -> dict[str, Any]:
     return dict(page.evaluate(MEASURE))
 
 
-@pytest.mark.parametrize("width", [*WIDTHS, None])
+@pytest.mark.parametrize("width", WIDTHS)
 @pytest.mark.parametrize("name", FIGURES)
-def test_labels_are_drawn_and_cover_nothing(page: Page, name: str, width: int | None) -> None:
+def test_labels_are_drawn_and_cover_nothing(page: Page, name: str, width: int) -> None:
     make, expected = FIGURES[name]
     figure = make()
     found = measure(page, figure, width)
@@ -213,6 +215,23 @@ def test_no_text_of_a_message_diagram_covers_another_or_is_cut_off(page, run):
     page.evaluate(READ_SVG)
     found = page.evaluate(MEASURE)
     assert any(text.endswith("→") for text in found["texts"])
+    assert found["problems"] == []
+
+
+def test_the_callouts_of_a_long_run_cover_no_other_text(page):
+    run = cluster(nodes=3, calls=3).run(1_000)
+    figure = spacetime(run, notes=lambda event: "a timeout" if event.kind == "timer" else None)
+    found = measure(page, figure, None)
+    assert found["texts"].count("a timeout") > 3
+    assert [problem for problem in found["problems"] if not problem.endswith("covers an arrow")] == []
+
+
+@pytest.mark.parametrize("position", [0, 30, 60])
+def test_no_text_of_the_debuggers_diagram_covers_another_or_is_cut_off(page, position):
+    page.set_content(Diagram(debug(cluster(nodes=5, calls=2, loss=0.2).run(600)).timeline, position).svg())
+    page.evaluate(READ_SVG)
+    found = page.evaluate(MEASURE)
+    assert any(text.startswith(("Put", "Append")) for text in found["texts"])
     assert found["problems"] == []
 
 

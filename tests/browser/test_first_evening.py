@@ -19,7 +19,7 @@ RUN = """([index, command]) => {
 }"""
 
 
-def test_a_new_kernel_names_every_answer_to_run_and_the_menu_command(tmp_path):
+def test_a_new_kernel_checks_saved_answers_and_says_how_to_run_the_cells_above(tmp_path):
     labs = copy_course(tmp_path)
     name = f"{LAB}/{LAB}.ipynb"
     saved = nbformat.read(labs / name, 4)
@@ -43,13 +43,13 @@ def test_a_new_kernel_names_every_answer_to_run_and_the_menu_command(tmp_path):
         run('@exercise("1.1"')
         expect(notebook.page.locator(".jp-Cell.jp-mod-active .cm-lineNumbers")).to_be_visible()
         expect(output('check("1.1")')).to_contain_text("replace the raise line")
-        part = output('check("1.A")')
-        expect(part).to_contain_text("1.3, 1.4, 1.5, 1.6 and 1.7")
-        expect(part).to_contain_text("Run > Run All Above Selected Cell")
+        expect(output('check("1.A")')).to_contain_text("all 2 checks passed")  # 1.3 to 1.7 are only saved
 
         reveal = 'report_tab(run, "naive_tab")'
         index = run(reveal)
-        assert "A cell above defines `run`" in str(notebook.cells()[index]["outputs"])
+        advice = str(notebook.cells()[index]["outputs"])
+        assert "A cell above defines `run`" in advice
+        assert "Run > Run All Above Selected Cell" in advice
         run(reveal, "notebook:run-all-above")
         output(reveal)
         expect(notebook.page.locator(".lk-outcome")).to_contain_text("Outcome: one order twice")

@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from labkit.cluster import Cluster, load_recording
+from labkit.nodes.capture.print_capture import output_by_step
 from labkit.nodes.containers import flatten_state, rebuild_state
 from labkit.nodes.facts import Violation
 from labkit.nodes.history import History
@@ -159,6 +160,7 @@ def test_prints_are_traced_in_order_with_other_effects() -> None:
     with running(scenario, "subprocess") as cluster:
         asyncio.run(cluster.until(lambda: cluster.trace.of_kind("save"), 20))
         told = [(e.kind, e.data) for e in cluster.trace if e.node == "n1"]
-    run = Simulation(LocalProgram(cluster.bundle.load().namespace), scenario.system).run(100)
+    with output_by_step():
+        run = Simulation(cluster.program, scenario.system).run(100)
     assert told == [(e.kind, e.data) for e in run.trace if e.node == "n1"]
     assert [data for kind, data in told if kind == "print"] == ["one", "two 2"]

@@ -110,11 +110,7 @@ def test_a_value_that_cannot_cross_is_refused_alike_with_a_remedy(
 
 @pytest.mark.slow
 @pytest.mark.parametrize("variant", VARIANTS, ids=map(str, range(len(VARIANTS))))
-def test_a_correct_program_passes_on_a_cluster(
-    variant: Variant, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    if variant is not VARIANTS[0]:  # forking is much cheaper than starting an interpreter for each node
-        monkeypatch.setenv("LABKIT_FORK_SERVER", "1")
+def test_a_correct_program_passes_on_a_cluster(variant: Variant, tmp_path: Path) -> None:
     on_cluster(variant, "subprocess", tmp_path)
 
 

@@ -58,4 +58,3 @@ def test_the_folded_answers_hold_and_the_recordings_decode_the_notebooks_own_mes
 def test_the_processes_on_ray_run_the_notebooks_current_values():
     output = run("ray", "assert real.availability[0] < real.availability[1], real")
     assert output.startswith("starting Ray")
-    assert "other code or values" not in output

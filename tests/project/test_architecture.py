@@ -33,12 +33,14 @@ PACKAGES = {
     "cluster": ("runs", "loading", "nodes", "interpreter"),
     "consistency": ("nodes", "interpreter"),
     "reports": ("nodes", "state", "interpreter"),
-    "shrinking": ("reports", "runs", "nodes", "state", "interpreter"),
-    "diagnosis": ("reports", "runs", "nodes", "state", "interpreter"),
+    "recording": ("reports", "nodes", "state"),
+    "shrinking": ("recording", "reports", "runs", "nodes", "state", "interpreter"),
+    "diagnosis": ("recording", "reports", "runs", "nodes", "state", "interpreter"),
     "figures": ("reports", "nodes", "state", "interpreter"),
     "judging": (
         "diagnosis",
         "shrinking",
+        "recording",
         "reports",
         "consistency",
         "cluster",
@@ -49,7 +51,7 @@ PACKAGES = {
         "state",
         "interpreter",
     ),
-    "debugger": ("figures", "diagnosis", "shrinking", "reports", "runs", "nodes", "state", "interpreter"),
+    "debugger": ("figures", "shrinking", "recording", "reports", "runs", "nodes", "state", "interpreter"),
     "notebook": (
         "debugger",
         "judging",
@@ -101,7 +103,7 @@ PLOTTING = {"altair", "vl_convert", "anywidget", "traitlets"}
 LAZY_EVERYWHERE = {"pandas"}  # the to_frame() methods
 LAZY_IN_CONSISTENCY = {"edn_format"}
 LAZY_IN_CLUSTER = {"msgpack", "psutil", "ray"}
-LAZY_IN_NOTEBOOK = {"IPython", "ipywidgets", "nbformat"}
+LAZY_IN_NOTEBOOK = {"IPython", "ipywidgets", "markdown_it", "nbformat"}
 LAZY_IN_COMMAND = {"jupyter_core", "jupyterhub", "jupyterlab"}
 THREADS = {"threading", "_thread", "concurrent", "multiprocessing"}
 
@@ -204,6 +206,8 @@ def _allowed(module: str) -> tuple[set[str], set[str]]:
         return {"jupyter_core", "jupyter_server", "jupyterlab_server", "tornado"}, set()
     if module == "command.private_kernels":  # loaded only by a Jupyter server
         return {"jupyter_server", "traitlets"}, set()
+    if module == "cluster.pickling":  # it extends cloudpickle's class
+        return {"cloudpickle"}, set()
     if module == "command.pytest_entry":
         return {"pytest"}, set()
     if package == "command":
@@ -296,6 +300,21 @@ def test_a_grader_package_imports_only_from_those_below_it(package: str) -> None
 
 def test_the_grader_has_no_import_cycle() -> None:
     TopologicalSorter({module: grader_imports(module) - {"grading"} for module in GRADER}).prepare()
+
+
+@pytest.mark.parametrize("lab", sorted(ROOT.glob("labs/[0-9]*/")), ids=lambda lab: lab.name)
+def test_a_lab_has_no_import_cycle(lab: Path) -> None:
+    """Imports inside functions, and those only for type checking, count too."""
+    paths = {
+        ".".join(path.relative_to(lab).with_suffix("").parts).removesuffix(".__init__"): path
+        for path in lab.rglob("*.py")
+    }
+    below = {}
+    for module, path in paths.items():
+        imports = _walk(ast.parse(path.read_bytes()), package=list(path.relative_to(lab).parent.parts))
+        targets = {one.name if one.name in paths else one.name.rpartition(".")[0] for one in imports}
+        below[module] = targets & paths.keys() - {module}
+    TopologicalSorter(below).prepare()
 
 
 FILES = {f"labkit.{name}".rstrip("."): path for name, path in MODULES.items()} | GRADER

@@ -50,7 +50,8 @@ def test_the_example_imports_nothing_from_inside_the_package():
 def test_the_planted_bug_is_found_with_the_output_on_the_page(tmp_path):
     output = run(tmp_path, *PYTEST)
     (shown,) = re.findall(r"(?s)```text\n(.*?)```", PAGE)
-    assert "1 failed, 2 passed" in output
+    assert "2 failed, 1 passed" in output
+    assert "check: inconclusive" in output  # the search, whose client chooses at random
     assert [line for line in shown.splitlines() if line != "..." and line not in output] == []
 
 

@@ -22,10 +22,9 @@ from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
 from labkit.command.server import SETTINGS
-from tests.project.project_metadata import PROJECT, ROOT
+from tests.project.project_metadata import PACKAGE_NAME, PROJECT, ROOT, transitive_dependencies
 
 CONSTRAINTS = (ROOT / "constraints.txt").read_text()
-PACKAGE_NAME = "labkit"
 HAS_SITE_EXTRA = find_spec("myst_nb") is not None
 """``make test`` does not install the website's generator, but ``make check-all`` does."""
 
@@ -66,23 +65,6 @@ def test_ray_is_required_only_on_supported_platforms(machine: dict[str, str], ha
     (ray,) = (one for one in map(Requirement, PROJECT["dependencies"]) if one.name == "ray")
     assert ray.marker is not None
     assert ray.marker.evaluate(machine) == has_ray
-
-
-def transitive_dependencies(wanted: list[Requirement]) -> set[str]:
-    """Return the packages in `wanted` and their transitive dependencies on this machine."""
-    found: set[str] = set()
-    waiting = [(item, extra) for item in wanted for extra in item.extras | {""}]
-    while waiting:
-        item, extra = waiting.pop()
-        name = canonicalize_name(item.name)
-        if name == PACKAGE_NAME or (name in found and not extra):
-            continue
-        found.add(name)
-        for line in distribution(name).requires or []:
-            below = Requirement(line)
-            if below.marker is None or below.marker.evaluate({"extra": extra}):
-                waiting += [(below, other) for other in below.extras | {""}]
-    return found
 
 
 @pytest.mark.slow

@@ -50,7 +50,9 @@ class Instructor:
         return {row["student_id"]: row for row in csv.DictReader(lines("grades/grades.csv"))}
 
     def scores(self):
-        return {student: float(row["score"]) for student, row in self.table().items()}
+        return {
+            student: float(row["score"]) if row["score"] else None for student, row in self.table().items()
+        }
 
 
 @pytest.fixture

@@ -30,7 +30,7 @@ from grading.classroom.examining.work import Work
 from grading.classroom.reading.local_results import LocalResults, read_local_results
 from grading.classroom.reading.submissions import Submission
 from grading.classroom.reading.timestamps import lacks_time_zone
-from grading.classroom.records.record import QuestionResult, Record, checks_of
+from grading.classroom.records.record import UNDECODED, QuestionResult, Record, checks_of
 from grading.content.course import CourseLab
 from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import LabJudge, judging
@@ -68,6 +68,8 @@ class Grading:
         is_lab_waived = "weights" in record and not record["max_score"]  # the settings leave it no points
         if is_lab_waived:
             return record | {"digest": answers_digest(submission)}
+        if submission.lab and submission.undecoded:
+            return _undecoded_record(record, submission, submission.lab)
         if submission.lab is None or submission.problem:
             return record | {"flags": [*filter(None, [submission.problem, submission.doubt])]}
 
@@ -185,6 +187,18 @@ class Grading:
     def _seed(self, check: Check) -> str:
         """Return the check's seed. All students share it, so identical answers get identical grades."""
         return self.settings.seed(check.exercise, check.name)
+
+
+def _undecoded_record(record: Record, submission: Submission, lab: CourseLab) -> Record:
+    """Return a copy of the empty `record` that has no total, but shows the work to a marker."""
+    record = _with_document(record, Document(own_prose(submission, lab)))
+    flags = dict.fromkeys(filter(None, [submission.doubt, submission.undecoded]))
+    return record | {
+        "failed": True,
+        "undecoded": submission.undecoded,
+        "code": list(own_code(submission, lab)),
+        "flags": [*flags, UNDECODED],
+    }
 
 
 def _mark_not_loaded(questions: Iterable[QuestionResult]) -> None:

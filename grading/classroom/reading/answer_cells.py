@@ -45,6 +45,8 @@ class Repaired:
     flags: tuple[str, ...]
     program: tuple[tuple[str, str], ...] = ()
     """(question id, source) pairs that ``with_project_file`` adds for a project."""
+    undecoded: str = ""
+    """The message about a project's files that are not UTF-8. Such a program must not be graded."""
 
     @property
     def written(self) -> dict[tuple[str, str], str]:

@@ -31,6 +31,7 @@ KIT_PACKAGES = (
     "mistakes",
     "nodes",
     "notebook",
+    "recording",
     "reports",
     "runs",
     "shrinking",

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from labkit.notebook.program.projects.missing_program import CANDIDATES_MAX, may_be_program, programs_in
 from labkit.notebook.program.projects.project import Project
-from labkit.notebook.program.projects.student_files import FILE_BYTES_MAX, read_file
+from labkit.notebook.program.projects.student_files import FILE_BYTES_MAX, read_for_comparison
 
 
 class ProgramFile(NamedTuple):
@@ -40,7 +40,7 @@ def _read_program(project: Project, path: Path) -> ProgramFile:
     if path.is_symlink():
         return ProgramFile(path.name, error=f"{path.name} is not a regular file")
     try:
-        source = read_file(path)
+        source = read_for_comparison(path)
         return ProgramFile(path.name, source if project.is_started(source) else "")
     except ValueError as error:
         return ProgramFile(path.name, error=str(error))

@@ -30,7 +30,15 @@ from labkit.notebook.program.projects.embedding import (
 )
 from labkit.notebook.program.projects.project import Project
 from labkit.notebook.program.projects.project_code import ProjectCode
-from labkit.notebook.program.projects.student_files import FILE_BYTES_MAX, ModuleFiles
+from labkit.notebook.program.projects.student_files import (
+    FILE_BYTES_MAX,
+    ModuleFiles,
+    encoding_problem,
+    read_for_comparison,
+)
+
+EMBEDDED = "the embedded copy"
+NO_FILE = ProgramFile("")
 
 
 def with_project_file(
@@ -40,36 +48,48 @@ def with_project_file(
 
     `folder` holds the submitted files, and `lab_folder` holds the lab's own.
     """
-    files = ModuleFiles(folder, lab_folder or folder, embedded_modules(content.cells), prefers_embedded=True)
-    file_source, file_flags = _choose_file(project, content.cells, folder, files)
+    embedded = embedded_modules(content.cells)
+    files = ModuleFiles(
+        folder, lab_folder or folder, embedded, prefers_embedded=True, read_source=read_for_comparison
+    )
+    main, file_flags = _choose_file(project, content.cells, folder, files)
     flags = [*content.flags, *file_flags]
-    if project.is_in_both(content.cells, file_source):  # the cells take precedence over any file
+    if project.is_in_both(content.cells, main.source):  # the cells take precedence over any file
         flags.append(
             f"the notebook's cells and {project.file} have different programs; the cells were graded"
         )
-        file_source = ""
+        main = NO_FILE
 
     # Replace the embedded copies with the chosen files, so that grading needs only the notebook's cells.
     cells = [replace(cell, source="") if is_embedded(cell) else cell for cell in content.cells]
-    code = project.code(cells, file_source, files.read)
+    code = project.code(cells, main.source, files.read)
     flags += _code_problems(project, code, earlier_flags=flags)
     flags += _ungraded_modules(code, files)
 
     program = _source_by_milestone(project, code)
-    return Repaired((*cells, *embedded_cells(project, file_source, code.modules)), tuple(flags), program)
+    cells += embedded_cells(project, main.source, code.modules)
+    undecoded = "; ".join(_encoding_problems(main, code, files))
+    return Repaired(tuple(cells), tuple(flags), program, undecoded=undecoded)
+
+
+def _encoding_problems(main: ProgramFile, code: ProjectCode, files: ModuleFiles) -> Iterator[str]:
+    """Yield a message for each file of the chosen program that is not UTF-8. Other files do not matter."""
+    names = [main.name] if main.source and main.name != EMBEDDED else []
+    names += [module.name for module in code.modules if module.name not in files.embedded]
+    return filter(None, (encoding_problem(files.folder / name) for name in names))
 
 
 def _choose_file(
     project: Project, cells: Sequence[Cell], folder: Path, files: ModuleFiles
-) -> tuple[str, list[str]]:
-    """Return the source of the embedded file, or else of the first program in `folder`, and the flags."""
+) -> tuple[ProgramFile, list[str]]:
+    """Return the embedded file, or else the first program in `folder`, and the flags."""
     flags = []
     embedded = embedded_in(cells)
     chosen = None
     if len(embedded) > FILE_BYTES_MAX:
         flags.append(f"the embedded {project.file} was not read: it has over {FILE_BYTES_MAX:,} characters")
     elif project.is_started(embedded):
-        chosen = ProgramFile("the embedded copy", embedded)
+        chosen = ProgramFile(EMBEDDED, embedded)
 
     # A module may define a required class. It must not be taken for a competing program.
     main_source = chosen.source if chosen else named_program(project, folder)
@@ -84,9 +104,11 @@ def _choose_file(
             chosen = file
             if file.name != project.file:
                 flags.append(f"{file.name} was read as {project.file}")
+        elif problem := encoding_problem(folder / file.name):
+            flags.append(f"{file.name} was not graded: {problem}")
         elif file.source.strip() != chosen.source.strip():
             flags.append(f"{file.name} was not graded: it differs from {chosen.name}, which takes precedence")
-    return (chosen.source if chosen else ""), flags
+    return chosen or NO_FILE, flags
 
 
 def _code_problems(project: Project, code: ProjectCode, earlier_flags: Sequence[str]) -> list[str]:

@@ -13,11 +13,12 @@ from pathlib import Path
 
 from grading.classroom.people.identity import Origin, read_origin
 from grading.classroom.reading.earlier_attempts import Timing, counted_timing
-from grading.classroom.reading.notebooks import choose, lab_of_folder
+from grading.classroom.reading.notebooks import choose, lab_of_folder, unanswered_flags
 from grading.classroom.reading.submitted_notebook import Notebook
 from grading.classroom.reading.timestamps import submission_time
 from grading.classroom.reading.unread_files import NAMES_SHOWN, unread_flag
 from grading.content.course import CourseLab
+from labkit.interpreter.decoding import NOT_UTF8
 from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.errors import CourseError
 
@@ -39,6 +40,22 @@ class Submission:
     doubt: str = ""
     notebooks: tuple[Notebook, ...] = ()
     origin: Origin = field(default_factory=Origin)
+
+    @property
+    def undecoded(self) -> str:
+        """The message about the files that may have answers but are not UTF-8, or ""."""
+        programs = "; ".join(filter(None, (notebook.content.undecoded for notebook in self.notebooks)))
+        if programs or not self.lab:
+            return programs
+        # Such a notebook was rejected here or by ``collect``, so only its message is left.
+        rejection = next((text for text in (self.problem, self.doubt) if NOT_UTF8 in text), "")
+        if not rejection or self.problem:
+            return rejection
+        if self.lab.project:
+            lacks_answers = not any(notebook.content.written for notebook in self.notebooks)
+        else:
+            lacks_answers = any(unanswered_flags(self.lab, self.notebooks))
+        return rejection if lacks_answers else ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -18,6 +18,8 @@ from functools import lru_cache
 from pathlib import Path
 from zoneinfo import ZoneInfo
 
+from labkit.interpreter.decoding import NotUnicode, decode
+
 SUMMER_HOURS = {"WEST": 1, "CEST": 2, "EEST": 3, "EDT": -4, "CDT": -5, "MDT": -6, "PDT": -7, "PST": -8}
 """UTC offsets in hours for abbreviations that ``zoneinfo`` lacks. Despite the name, this includes PST."""
 DATES = ("%A %d %B %Y", "%A %B %d %Y", "%d %B %Y", "%d %b %Y", "%B %d %Y", "%b %d %Y", "%d.%m.%Y", "%Y-%m-%d")
@@ -62,30 +64,33 @@ def submission_time(folder: Path, zone: tzinfo | None = None) -> tuple[datetime 
     A missing time zone gets no warning here, because ``grade`` reports it once for the whole class.
     """
     try:
-        return parse_time(_timestamp_text(folder), zone or UTC)
+        return parse_time(timestamp_text(folder), zone or UTC)
     except FileNotFoundError:
         return None, ""
-    except (OSError, UnicodeDecodeError):
+    except NotUnicode:
+        return None, f"timestamp.txt cannot be read, {NO_PENALTY}; save it as UTF-8"
+    except OSError:
         return None, f"timestamp.txt cannot be read, {NO_PENALTY}"
 
 
 def lacks_time_zone(folder: Path) -> bool:
     """Whether a folder's ``timestamp.txt`` has a time with neither a zone nor an offset."""
     try:
-        when = written_time(_timestamp_text(folder))
-    except (OSError, UnicodeDecodeError):
+        when = written_time(timestamp_text(folder))
+    except (OSError, NotUnicode):
         return False
     return when is not None and when.tzinfo is None
 
 
-def _timestamp_text(folder: Path) -> str:
+def timestamp_text(folder: Path) -> str:
+    """Return the start of a folder's ``timestamp.txt``. Raises OSError or NotUnicode."""
     path = folder / "timestamp.txt"
     # Read only a regular file: a symlink could expose the instructor's files, and a FIFO would block.
     if not stat.S_ISREG(path.lstat().st_mode):
         raise OSError("not a regular file")
-    with path.open(encoding="utf-8-sig") as file:
+    with path.open("rb") as file:
         # Limit the text, because the file may be huge and a warning may quote it.
-        return file.read(1000).strip()[:100]
+        return decode(file.read(1000), path.name).strip()[:100]
 
 
 def parse_time(text: str, zone: tzinfo | None = None) -> tuple[datetime | None, str]:

@@ -19,7 +19,8 @@ GRADER_FAILED = "The grader could not finish this submission. Your instructor wi
 def for_student(record: Record) -> Record:
     """Return a copy of `record` without grader errors, instructor-only flags or local directory names."""
     # The policy's flags, about due dates and manual points, are only for the instructor.
-    flags = [GRADER_FAILED] if record.get("failed") else without_policy(record)["flags"]
+    has_grader_error = record.get("failed") and "undecoded" not in record
+    flags = [GRADER_FAILED] if has_grader_error else without_policy(record)["flags"]
     # Remove the warnings from ``collect``, because they may name other students.
     if warnings := "; ".join(Origin(**record.get("origin", {})).doubts):
         shortened = [flag.removeprefix(warnings).removeprefix("; ") for flag in flags]

@@ -9,6 +9,7 @@ from labkit.notebook.course.document import DocumentFigure
 
 EXCUSED = "EX"
 """The mark of an excused student: in a mark sheet, in ``summary.csv``, and in Canvas."""
+UNDECODED = "there is no total until the submission is converted to UTF-8 and graded again"
 
 
 class CheckResult(TypedDict):
@@ -167,7 +168,9 @@ class Record(PolicyFields):
     excused: NotRequired[bool]
     """Present if the record comes from `item_record`, and the student is excused from that item."""
     failed: NotRequired[bool]
-    """True if the grader itself failed."""
+    """True if the grader itself failed, or the work is `undecoded`. The next run tries again."""
+    undecoded: NotRequired[str]
+    """The message about the submitted files that are not UTF-8."""
     has_unreadable_time: NotRequired[bool]
     has_assumed_zone: NotRequired[bool]
     """True if the time was read as UTC, because neither it nor the settings name a time zone."""
@@ -274,6 +277,7 @@ def item_record(record: Record, name: str) -> Record:
     result.update({"assignment": f"{record['assignment']}-{name}", "item": item["title"], "timestamp": None})
     result.update({"questions": {}, "score": 0.0, "max_score": item["max"], "flags": [], "failed": False})
     result.pop("needs_python", None)
+    result.pop("undecoded", None)
     if "points" in item:
         result["adjustment"] = item["points"]
     if "excused" in item:

@@ -23,6 +23,7 @@ from grading.lms.attribution.submitted_folder import Parts, SubmittedFolder, fol
 from grading.lms.attribution.uploads import Upload, has_copies, listed
 from grading.lms.downloads.archives import ARCHIVE_SUFFIX
 from grading.lms.downloads.files import File
+from labkit.interpreter.decoding import decode
 
 LAYOUT = "files and folders named after students"
 """The name of this naming scheme in the output of ``collect``."""
@@ -151,7 +152,7 @@ def _time_in(file: File) -> str:
     """Return the text of a timestamp file. An empty or unreadable one gives "?", which ``grade`` flags."""
     truncate = True  # not every reader takes keywords
     try:
-        return file.read(TIMESTAMP_BYTES_MAX, truncate).decode("utf-8-sig").strip() or "?"
+        return decode(file.read(TIMESTAMP_BYTES_MAX, truncate), file.path).strip() or "?"
     except ValueError:
         return "?"
 

@@ -39,7 +39,7 @@ from labkit.notebook.course.notebook_file import read_notebook
 from labkit.notebook.program.projects.embedding import embedded_modules, is_embedded
 from labkit.notebook.program.projects.import_statements import imports_in
 from labkit.notebook.program.projects.project import Project
-from labkit.notebook.program.projects.student_files import read_file
+from labkit.notebook.program.projects.student_files import read_for_comparison
 
 
 def choose_submission(
@@ -239,7 +239,7 @@ def _is_main_file(upload: Upload, lab_folder: str, project: Project) -> bool:
     if path is None or not is_python_file(upload, lab_folder):
         return False
     try:
-        return original_name(upload) == project.file or project.has_class_header(read_file(path))
+        return original_name(upload) == project.file or project.has_class_header(read_for_comparison(path))
     except ValueError:  # the file is unusable, so a similar name is the only evidence
         return original_name(upload).lower().startswith(project.file.removesuffix(".py"))
 
@@ -319,7 +319,7 @@ def is_python_file(upload: Upload, lab_folder: str) -> bool:
 def python_source(upload: Upload) -> str:
     """Return the text of a Python file, or "" if it is unusable. Grading reports such a file."""
     try:
-        return read_file(Path(str(content(upload).program)))
+        return read_for_comparison(Path(str(content(upload).program)))
     except ValueError:
         return ""
 

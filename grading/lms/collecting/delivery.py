@@ -27,6 +27,7 @@ from __future__ import annotations
 
 import shutil
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime, tzinfo
 from pathlib import Path
@@ -36,6 +37,7 @@ from grading.classroom.reading import fingerprints
 from grading.classroom.reading.earlier_attempts import Timing, counted_timing
 from grading.classroom.reading.local_results import manifests_in, save_manifest
 from grading.classroom.reading.notebooks import notebook_files
+from grading.classroom.reading.program_files import python_files
 from grading.classroom.reading.submissions import Submission
 from grading.classroom.reading.submitted_notebook import Notebook
 from grading.classroom.reading.timestamps import is_whole_day
@@ -50,6 +52,12 @@ from grading.lms.collecting.resubmission import (
     merged_origin,
     replacement_warnings,
     uploaded_files,
+)
+from labkit.notebook.program.projects.student_files import (
+    ascii_outline,
+    encoding_problem,
+    read_file,
+    read_for_comparison,
 )
 
 
@@ -79,6 +87,7 @@ class Delivery:
 
         Raises ValueError if the existing submission is newer.
         """
+        self._reuse_conversions()
         if not self.folder.exists():
             if self.last_collected:
                 new = self._read(self.staged)
@@ -126,6 +135,7 @@ class Delivery:
 
     def store_as_earlier(self) -> None:
         """Store the staged submission as an earlier attempt, unless it is stored already."""
+        self._reuse_conversions()
         new = self._read(self.staged)
         stored = (backup for backup in self._replaced() if not backup.origin.is_superseded)
         copies = [backup for backup in stored if self._is_same_upload(backup, new)]
@@ -134,6 +144,16 @@ class Delivery:
         for copy in copies:
             write_origin(copy.folder, replace(copy.origin, is_superseded=True))
         self.history.store(self.staged, new.origin)
+
+    def _reuse_conversions(self) -> None:
+        """Replace each staged file that is not UTF-8 with its stored conversion, which is the same work."""
+        for path in filter(encoding_problem, python_files(self.staged)):
+            outline = ascii_outline(read_for_comparison(path))
+            for folder in [*self.history.backups(), self.folder]:
+                stored = folder / path.name
+                with suppress(ValueError):  # it is missing, or has not been converted
+                    if not stored.is_symlink() and ascii_outline(read_file(stored)) == outline:
+                        shutil.copyfile(stored, path)
 
     def _add_earlier(self, current: Submission, earlier: Submission) -> str:
         """Store an attempt that was collected out of order. Raises ValueError unless it adds a notebook."""

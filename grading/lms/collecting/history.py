@@ -15,12 +15,13 @@ from itertools import count, pairwise
 from pathlib import Path
 
 from grading.classroom.people.identity import EarlierAttempt, Origin, origin_path, read_origin
-from grading.classroom.reading import fingerprints
 from grading.classroom.reading.submissions import Location, Submission, read_attempt
 from grading.classroom.reading.submitted_notebook import Notebook
+from grading.classroom.reading.timestamps import timestamp_text
 from grading.classroom.records.safe_output import replacing
 from grading.content.course import CourseLab
 from grading.lms.collecting.resubmission import changed_notebooks, uploaded_files
+from labkit.interpreter.decoding import NotUnicode
 
 PREVIOUS = ".previous"
 """The subfolder of a student's folder that holds the backups."""
@@ -99,10 +100,9 @@ class History:
                 submitted = work if has_known_order else {}
 
             changed = changed_notebooks(self.lab, work.values(), current.notebooks).union(origin.untimed)
-            time = fingerprints.content_of(version.folder / TIME).decode("utf-8-sig", errors="replace")
             yield EarlierAttempt(
                 folder=f"{PREVIOUS}/{version.folder.name}",
-                time=time.strip()[:100],
+                time=_written_time(version.folder),
                 changed=tuple(sorted(changed)),
                 marked_late=origin.marked_late if origin.service == "canvas" else None,
                 time_notes=origin.time_notes,
@@ -110,6 +110,13 @@ class History:
                 time_source=origin.time_source,
                 changed_after=origin.changed_after,
             )
+
+
+def _written_time(folder: Path) -> str:
+    try:
+        return timestamp_text(folder)
+    except (OSError, NotUnicode):
+        return ""
 
 
 def _may_be_attempt(superseded: Submission) -> bool:

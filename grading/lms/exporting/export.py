@@ -135,7 +135,9 @@ class Export:
         """Return the records that can be exported, and report the others."""
         usable = []
         for record in records:
-            if record.get("failed"):
+            if "undecoded" in record:
+                self.problems.append(f"{label(record)}: no total; {record['undecoded']}")
+            elif record.get("failed"):
                 self.problems.append(f"{label(record)}: the grader failed; run grade again")
             elif awaits_python(record):
                 self.problems.append(

@@ -19,8 +19,9 @@ from __future__ import annotations
 
 from collections.abc import Container, Sequence
 
-from grading.oral.changes.observation import HandlerCall, Observation
+from grading.oral.changes.observation import Observation
 from labkit.nodes.trace import events_of
+from labkit.recording.run_step import RunStep
 from labkit.reports.background import Background
 
 ENTERS = "labkit-function"
@@ -38,19 +39,24 @@ RECEIVED_MAX = 160
 """The most characters for a printed argument."""
 
 
+def printed_lines(call: RunStep) -> list[str]:
+    """Return all that a handler printed."""
+    return [effect[1].strip() for effect in call.requested_effects if effect[0] == "print"]
+
+
 def affected_calls(announced: Observation) -> list[int]:
     """Return the indexes of the handler calls of a recorded run in which the change takes effect."""
-    return [index for index, call in enumerate(announced.calls) if TAKES_EFFECT in call.printed_lines]
+    return [index for index, call in enumerate(announced.calls) if TAKES_EFFECT in printed_lines(call)]
 
 
-def affected_entries(call: HandlerCall, background: Background) -> dict[int, object]:
+def affected_entries(call: RunStep, background: Background) -> dict[int, object]:
     """Return the log entries in whose application the change takes effect, by their index in the call.
 
     This is for programs that run on a replicated log from the lab, which `background` describes.
     """
     applied: list[object] = []
     affected = {}
-    for effect in background.foreground(call.event, events_of(call.output, call.event.node)).effects:
+    for effect in background.foreground(call.event, events_of(call.requested_effects, call.node)).effects:
         if effect.kind == "apply":
             applied += effect.data
         elif applied and effect.kind == "print" and effect.data.strip() == TAKES_EFFECT:

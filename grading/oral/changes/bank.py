@@ -24,6 +24,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from grading.content.course import CourseLab
+from labkit.interpreter.decoding import read_text
 from labkit.notebook.course.errors import CourseError
 
 FILE = "oral.toml"
@@ -98,7 +99,7 @@ def read_bank(lab: CourseLab) -> Bank:
             f"Lab {lab.id} has no oral checks. They need a project with a question bank, {path}."
         )
     try:
-        return _parse_bank(tomllib.loads(path.read_text(encoding="utf-8-sig")), lab)
+        return _parse_bank(tomllib.loads(read_text(path)), lab)
     except ValueError as error:
         raise CourseError(f"{path} is invalid: {error}") from None
 

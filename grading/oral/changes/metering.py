@@ -12,10 +12,10 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from contextlib import closing, contextmanager, suppress
-from dataclasses import dataclass, field, replace
-from typing import Any
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Any, cast
 
-from grading.oral.changes.observation import HandlerCall
 from grading.oral.changes.probes import MARK
 from grading.oral.changes.runs import EventBudget, Scenario, ScenarioResult
 from grading.untrusted.affinity import on_one_core
@@ -26,13 +26,12 @@ from grading.untrusted.remote import RemoteProgram
 from labkit.judging.verdict import run_trial
 from labkit.judging.verdicts.trials import Trial
 from labkit.loading.bundle import Bundle
-from labkit.nodes.capture.node_state import snapshot_of
 from labkit.nodes.events import Effect
 from labkit.nodes.handle import Handle
-from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
-from labkit.nodes.trace import Event
-from labkit.state.declaration import Snapshot
+from labkit.nodes.program import Program
+from labkit.recording.recorder import RecordingProgram
+from labkit.recording.run_step import RunStep
 
 LOAD_EVENTS = 2_000
 """The cost of loading a program, counted in events."""
@@ -71,8 +70,7 @@ class Loader:
                 self._classes = remote.classes
             remote.classes = self._classes
             remote.codec = Codec(remote.classes)
-            recorder = None if state_indexes is None else CallRecorder(state_indexes)
-            yield MeteredProgram(remote, self.budget, recorder)
+            yield MeteredProgram(remote, self.budget, state_indexes)
 
 
 class MeteredProgram:
@@ -81,18 +79,22 @@ class MeteredProgram:
     Checks use it like any other program, through ``classes``, ``handle`` and ``call``.
     """
 
-    def __init__(self, remote: RemoteProgram, budget: EventBudget, recorder: CallRecorder | None) -> None:
+    def __init__(
+        self, remote: RemoteProgram, budget: EventBudget, state_indexes: Container[int] | None
+    ) -> None:
         self._remote = remote
         self._budget = budget
         self.classes = remote.classes
         self._event_meter = EventMeter(budget)
-        self._recorder = recorder
-        remote.records_state = False  # checks need not record states: `recorder` takes its own snapshots
+        self._recorder: MeteredRecorder | None = None
+        if state_indexes is not None:
+            self._recorder = MeteredRecorder(remote, state_indexes, self._event_meter)
+        remote.records_state = False  # checks need not record states: the recorder takes its own snapshots
 
     @property
-    def calls(self) -> list[HandlerCall]:
+    def calls(self) -> list[RunStep]:
         """The recorded handler calls of the latest run."""
-        return self._recorder.calls if self._recorder else []
+        return self._recorder.steps if self._recorder else []
 
     @contextmanager
     def stopping_at_limit(self, events_max: int) -> Iterator[None]:
@@ -103,7 +105,7 @@ class MeteredProgram:
         time_meter.start_check()
         self._event_meter.start_run(events_max)
         if self._recorder:
-            self._recorder.calls = []
+            self._recorder.steps = []
         try:
             with suppress(OutOfEvents, LimitExceeded), on_one_core(self._remote.process_ids()):
                 yield
@@ -147,9 +149,8 @@ class MeteredProgram:
         self, role: str, id: NodeId, peers: Iterable[NodeId], system: Iterable[NodeId], seed: str
     ) -> Handle:
         """Return a handle whose calls are counted."""
-        return MeteredHandle(
-            self._remote.handle(role, id, peers, system, seed), id, self._event_meter, self._recorder
-        )
+        program = self._recorder or self._remote
+        return cast(Handle, MeteredHandle(program.handle(role, id, peers, system, seed), self._event_meter))
 
     def call(self, function: str, *arguments: Any) -> Any:
         """Call one of the program's top-level functions."""
@@ -188,87 +189,45 @@ class EventMeter:
         self._spent_max += STATE_EVENTS
         self.charge(STATE_EVENTS)
 
-    def count_and_remove_probes(self, effects: list[Effect]) -> list[Effect]:
-        """Count the probes' prints, whose text is MARK and the probe's name. Return the other effects."""
-        others = []
-        for effect in effects:
-            match effect:
-                case ("print", text) if text.startswith(MARK):
-                    self.probes[text.removeprefix(MARK).strip()] += 1
-                case _:
-                    others.append(effect)
+    def run_handler(self, events: int, handler: Callable[..., list[Effect]], *arguments: Any) -> list[Effect]:
+        """Charge `events` for a handler call, and return its effects without the prints.
+
+        The probes' prints are counted. Their text is MARK and the probe's name.
+        """
+        self.charge(events)
+        others: list[Effect] = []
+        for effect in handler(*arguments):
+            if effect[0] != "print":
+                others.append(effect)
+            elif effect[1].startswith(MARK):
+                self.probes[effect[1].removeprefix(MARK).strip()] += 1
         return others
 
 
-@dataclass
-class CallRecorder:
-    """Collects the handler calls of all nodes in a run."""
+class MeteredRecorder(RecordingProgram):
+    """Records the states after the calls at `state_indexes` only, and charges for each."""
 
-    state_indexes: Container[int]
-    """The indexes of the calls after which the node's state is recorded too."""
-    calls: list[HandlerCall] = field(default_factory=list)
+    def __init__(self, program: Program, state_indexes: Container[int], meter: EventMeter) -> None:
+        super().__init__(program, with_states=True)
+        self._state_indexes = state_indexes
+        self._meter = meter
 
     def wants_state(self) -> bool:
-        """Return whether the next call is to be recorded with its state."""
-        return len(self.calls) in self.state_indexes
-
-    def record(self, event: Event, output: list[Effect], before: Snapshot, after: Snapshot) -> list[Effect]:
-        """Record a call, and return its output without the prints."""
-        printed_lines = []
-        effects: list[Effect] = []
-        for effect in output:
-            match effect:
-                case ("print", text):
-                    printed_lines.append(text.strip())
-                case _:
-                    effects.append(effect)
-        self.calls.append(
-            HandlerCall(event, event.time_us, effects, printed_lines, before, after, output=output)
-        )
-        return effects
+        is_wanted = len(self.steps) in self._state_indexes
+        if is_wanted:
+            self._meter.charge_for_state()
+        return is_wanted
 
 
 class MeteredHandle:
-    """Wraps the handle through which a check calls a node, to count and record the handler calls."""
+    """Wraps the handle through which a check calls a node, to count the handler calls."""
 
-    def __init__(
-        self, handle: Handle, node_id: NodeId, meter: EventMeter, recorder: CallRecorder | None
-    ) -> None:
+    def __init__(self, handle: Handle, meter: EventMeter) -> None:
         self._handle = handle
-        self._node_id = node_id
-        self._meter = meter
-        self._recorder = recorder
-        self._state = Snapshot()
-
-    def start(self, storage: Mapping[str, Any], incarnation: int, now_us: int | None) -> list[Effect]:
-        self._meter.charge(START_EVENTS - 1)  # ``_call`` charges the last one
-        event = Event(now_us, "start", self._node_id, id=incarnation)
-        return self._call(event, self._handle.start, storage, incarnation)
-
-    def deliver(self, source: NodeId, message: Any, now_us: int | None) -> list[Effect]:
-        event = Event(now_us, "deliver", self._node_id, peer=source, data=message)
-        return self._call(event, self._handle.deliver, source, message)
-
-    def fire(self, timer: Any, now_us: int | None) -> list[Effect]:
-        return self._call(Event(now_us, "timer", self._node_id, data=timer), self._handle.fire, timer)
-
-    def invoke(self, operation: Operation, now_us: int | None) -> list[Effect]:
-        event = Event(now_us, "invoke", self._node_id, data=(operation.f, operation.key, operation.value))
-        return self._call(event, self._handle.invoke, operation)
+        self.start = partial(meter.run_handler, START_EVENTS, handle.start)
+        self.deliver = partial(meter.run_handler, 1, handle.deliver)
+        self.fire = partial(meter.run_handler, 1, handle.fire)
+        self.invoke = partial(meter.run_handler, 1, handle.invoke)
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._handle, name)  # the other methods run no handler
-
-    def _call(self, event: Event, handler: Callable[..., list[Effect]], *arguments: Any) -> list[Effect]:
-        self._meter.charge(1)
-        output = self._meter.count_and_remove_probes(handler(*arguments, event.time_us))
-        if self._recorder is None:
-            return output
-
-        before = self._state
-        if self._recorder.wants_state():
-            self._meter.charge_for_state()
-            self._state = snapshot_of(self._handle, before)
-        else:
-            self._state = Snapshot()
-        return self._recorder.record(event, output, before, self._state)

@@ -10,41 +10,10 @@ from dataclasses import dataclass
 from enum import Enum, auto
 
 from grading.oral.changes.harm import Harm
-from labkit.nodes.events import Effect
-from labkit.nodes.trace import Event
+from labkit.recording.run_step import RunStep
 from labkit.reports.background import Background, background_of
 from labkit.reports.steps import steps_in
 from labkit.runs.runtime import Runtime
-from labkit.state.declaration import Snapshot
-
-
-@dataclass(slots=True)
-class HandlerCall:
-    """One recorded handler call."""
-
-    event: Event
-    clock_us: int | None
-    effects: list[Effect]
-    """The sends, saves and so on that the handler requested, even those that a crash prevented."""
-    printed_lines: list[str]
-    """The lines that the handler printed. They are not among its `effects`."""
-    before: Snapshot
-    state: Snapshot
-    """The node's state after the call. Like the one `before`, it is empty unless it was requested."""
-    crash_after_effects: int | None = None
-    """If the node crashed in this call, the number of effects that took place."""
-    output: Sequence[Effect] = ()
-    """The effects together with the prints, in order."""
-
-    @property
-    def crashes(self) -> bool:
-        """Whether the node crashed in this call."""
-        return self.crash_after_effects is not None
-
-    @property
-    def completed_effects(self) -> list[Effect]:
-        """The effects that took place."""
-        return self.effects[: self.crash_after_effects]
 
 
 class RerunResult(Enum):
@@ -59,7 +28,8 @@ class RerunResult(Enum):
 class Observation:
     """A recorded repetition of a failed run, with some version of the program."""
 
-    calls: list[HandlerCall]
+    calls: list[RunStep]
+    """The steps as the nodes saw them, so that those of two versions can be compared."""
     simulation: Runtime | None = None
     """None for a test of one node."""
     result: RerunResult = RerunResult.INCONCLUSIVE
@@ -81,7 +51,7 @@ class Observation:
         return background_of(self.simulation.trace) if self.simulation else None
 
 
-def mark_crashes(calls: Sequence[HandlerCall], simulation: Runtime) -> None:
+def mark_crashes(calls: Sequence[RunStep], simulation: Runtime) -> None:
     """Copy the crashes within handlers from the trace to the calls. Only the simulator knows of them."""
     if not calls:
         return

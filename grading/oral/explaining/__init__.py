@@ -9,6 +9,6 @@
 
 1. Finding the decisive step: ``cause``, ``bisection``.
 2. The contrast: ``contrast``, ``state_contrast``.
-3. The story: ``story``, ``timeline``, ``relevance``, ``write_tracking``, ``faults``, ``story_rows``.
+3. The story: ``story``, ``faults``, ``story_rows``.
 4. Wording for both: ``wording``, ``effect_wording``.
 """

@@ -72,7 +72,7 @@ def _switch_points(run: Observation, indexes: Sequence[int]) -> dict[_CallIdenti
     points: dict[_CallIdentity, int] = {}
     for index in indexes:
         call = run.calls[index]
-        identity = _CallIdentity(call.event.node, call.clock_us or 0, arguments_text(call.event))
+        identity = _CallIdentity(call.node, call.time_us, arguments_text(call.event))
         points.setdefault(identity, index)
     return points
 

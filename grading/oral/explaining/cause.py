@@ -15,13 +15,20 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from grading.oral.changes.announcements import RECEIVED_MAX, affected_calls, affected_entries, values_read
+from grading.oral.changes.announcements import (
+    RECEIVED_MAX,
+    affected_calls,
+    affected_entries,
+    printed_lines,
+    values_read,
+)
 from grading.oral.changes.candidates import Candidate
-from grading.oral.changes.observation import HandlerCall, Observation
+from grading.oral.changes.observation import Observation
 from grading.oral.explaining.bisection import NO_STATES, Bisection, Observe
 from grading.oral.explaining.contrast import CallComparison, Contrast
 from grading.oral.explaining.wording import SheetWording
 from labkit.loading.bundle import Bundle
+from labkit.recording.run_step import RunStep
 from labkit.state.declaration import Snapshot
 from labkit.state.text import readable
 
@@ -104,7 +111,7 @@ def _run_with_prints(
 def _behaviour(run: Observation) -> tuple[object, ...]:
     """Summarize a run without its prints, for a comparison."""
     harm_text = run.harm.text if run.harm else None  # the failure that a client saw, such as a lost write
-    calls = [(call.event, call.effects) for call in run.calls]
+    calls = [(call.event, call.counted_effects) for call in run.calls]
     return run.fails, harm_text, calls
 
 
@@ -137,8 +144,8 @@ def _first_difference(
             run=changed_run,
             place=index,
             contrast=contrast,
-            values=values_read(call.printed_lines, already_shown),
-            submitted_state=submitted.state,
+            values=values_read(printed_lines(call), already_shown),
+            submitted_state=submitted.state_after,
             first_affected_index=affected[0],
             is_decisive=submitted_run.passes,
             entries=list(entries),
@@ -146,7 +153,7 @@ def _first_difference(
     return None
 
 
-def _input_texts(call: HandlerCall, entries: Sequence[object]) -> set[str]:
+def _input_texts(call: RunStep, entries: Sequence[object]) -> set[str]:
     """Return the texts of the step's input, which the sheet need not repeat as a function's arguments.
 
     With several log entries, return nothing: only the arguments show which entry is meant.

@@ -18,12 +18,12 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple, TypedDict
 
-from grading.oral.changes.observation import HandlerCall
 from grading.oral.explaining.effect_wording import ranked_lines
 from grading.oral.explaining.state_contrast import describe_final_state, state_differences
 from grading.oral.explaining.wording import SheetWording, is_action, joined
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.nodes.trace import Event, events_of
+from labkit.recording.run_step import RunStep
 from labkit.reports.background import Background, Foreground, without_repeated_input
 from labkit.reports.effect_lines import shortened
 from labkit.reports.formatting import as_words, changes
@@ -66,7 +66,7 @@ class CallComparison:
     """If the lab provides a replicated log, this recognizes the log's internals, which a sheet omits."""
 
     def contrast(
-        self, changed: HandlerCall, submitted: HandlerCall, earlier: Iterable[HandlerCall] = ()
+        self, changed: RunStep, submitted: RunStep, earlier: Iterable[RunStep] = ()
     ) -> Contrast | None:
         """Compare two calls that have the same input and the same state before. Return None if they agree.
 
@@ -98,7 +98,7 @@ class CallComparison:
             later="",
         )
 
-    def later_difference(self, changed: Sequence[HandlerCall], submitted: Sequence[HandlerCall]) -> str:
+    def later_difference(self, changed: Sequence[RunStep], submitted: Sequence[RunStep]) -> str:
         """Describe the first call in which two runs send different messages, or return "".
 
         A removed save, for example, shows only in what the node sends after a restart. Both runs start at the
@@ -123,8 +123,8 @@ class CallComparison:
 
     def _endings(
         self,
-        changed: HandlerCall,
-        submitted: HandlerCall,
+        changed: RunStep,
+        submitted: RunStep,
         shared_effects: list[str],
         differences: Sequence[StateChange],
     ) -> _Endings:
@@ -147,17 +147,17 @@ class CallComparison:
             shared=[],
         )
 
-    def _describe_input(self, call: HandlerCall) -> str:
+    def _describe_input(self, call: RunStep) -> str:
         return self.wording.input(self._foreground(call).input, self.background)
 
-    def _foreground(self, call: HandlerCall, log_saves: Sequence[str] = ()) -> Foreground:
+    def _foreground(self, call: RunStep, log_saves: Sequence[str] = ()) -> Foreground:
         """Return a call's input and effects without the log's internals, except its saves of `log_saves`."""
         effects = events_of(call.completed_effects, call.event.node)
         if self.background:
             return self.background.foreground(call.event, effects, log_saves)
         return Foreground(call.event, effects, hidden=0)
 
-    def _effects(self, call: HandlerCall, log_saves: Sequence[str] = ()) -> list[Event]:
+    def _effects(self, call: RunStep, log_saves: Sequence[str] = ()) -> list[Event]:
         """Return the effects that a sheet lists for a call.
 
         It omits prints, crashes, reports of the node's state, and an "apply" that only repeats the input.
@@ -165,7 +165,7 @@ class CallComparison:
         foreground = self._foreground(call, log_saves)
         return list(filter(is_action, without_repeated_input(foreground.input, foreground.effects)))
 
-    def _crash_texts(self, call: HandlerCall) -> list[str]:
+    def _crash_texts(self, call: RunStep) -> list[str]:
         """Describe the crash within a call, if there is one, with the effects that it prevents."""
         if not call.crashes:
             return []
@@ -188,7 +188,7 @@ def _are_equivalent(changed: list[Event], submitted: list[Event], storage: Mappi
     return without_repeated_saves(changed, storage) == without_repeated_saves(submitted, storage)
 
 
-def _with_same_crash(submitted: HandlerCall, changed: HandlerCall) -> HandlerCall:
+def _with_same_crash(submitted: RunStep, changed: RunStep) -> RunStep:
     """Return the submitted call, crashing before the same effects as the changed call if that is possible.
 
     The simulator crashes a node after a number of effects. Suppose that it does so after one::
@@ -200,9 +200,10 @@ def _with_same_crash(submitted: HandlerCall, changed: HandlerCall) -> HandlerCal
     """
     if changed.crash_after_effects is None:
         return submitted
-    skipped = changed.effects[changed.crash_after_effects :]
-    cut = len(submitted.effects) - len(skipped)
-    return replace(submitted, crash_after_effects=cut) if submitted.effects[cut:] == skipped else submitted
+    skipped = changed.counted_effects[changed.crash_after_effects :]
+    effects = submitted.counted_effects
+    cut = len(effects) - len(skipped)
+    return replace(submitted, crash_after_effects=cut) if effects[cut:] == skipped else submitted
 
 
 # -- Comparing the effects -------------------------------------------------------------------------
@@ -372,7 +373,7 @@ def saved_fields(effects: Iterable[Event]) -> dict[str, Any]:
     return fields
 
 
-def storage_of(node: str, calls: Iterable[HandlerCall]) -> dict[str, Any]:
+def storage_of(node: str, calls: Iterable[RunStep]) -> dict[str, Any]:
     """Return the contents of a node's storage after `calls`, if it was empty before."""
     storage: dict[str, Any] = {}
     for call in calls:
@@ -386,7 +387,7 @@ def updated_names(fields: Mapping[str, Any], storage: Mapping[str, Any]) -> list
     return [name for name, value in fields.items() if not is_same(storage.get(name, MISSING), value)]
 
 
-def saved_differently(call: HandlerCall, other: HandlerCall) -> list[str]:
+def saved_differently(call: RunStep, other: RunStep) -> list[str]:
     """Return the names that `call` saves, and that `other` does not save with the same value."""
     node = call.event.node
     return updated_names(storage_of(node, [call]), storage_of(node, [other]))

@@ -6,17 +6,20 @@ Faults are crashes, restarts, pauses and changes to the network. Simultaneous on
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from itertools import groupby
+from itertools import groupby, islice
 
 from grading.oral.changes.continuation import REPAIRED
 from grading.oral.explaining.wording import joined
 from labkit.nodes.network_change import NetworkChange
-from labkit.nodes.trace import Event
+from labkit.nodes.trace import Event, Trace
+from labkit.recording.run_step import RunStep
 
 FAULT_MAX = 150
 """The number of characters for one row's faults."""
+EARLIER_FAULTS_MAX = 3
+"""How many groups of faults before the decisive step are considered."""
 FAULT_KINDS = ("crash", "pause", "resume", "net", "note")
 """Kinds of trace event. A "net" event has a NetworkChange as its data, and a "note" has a text."""
 REPAIR_ACTIONS = ("heal", "lift", "reliable")  # "lift" stops dropping or holding back selected messages
@@ -44,7 +47,30 @@ class FaultGroup:
         return all(is_repair(event) for event in self.events)
 
 
-def fault_groups(events: Mapping[int, Event], split_at: int) -> list[FaultGroup]:
+def ranked_faults(trace: Trace, outline: Sequence[RunStep], end: int | None) -> list[FaultGroup]:
+    """Return the faults before the row `end`, most relevant first. `outline` starts with the decisive step.
+
+    Crashes and restarts of the outline's nodes, and the faults just before and after the decisive step, come
+    first. Repairs of the network come last. A restart that the outline shows is left out.
+    """
+    decisive_row = outline[0].row
+    shown = {step.row for step in outline}
+    events = {row: event for row, event in islice(enumerate(trace), end) if row not in shown}
+    groups = _fault_groups(events, split_at=decisive_row)
+    earlier = [group for group in groups if group.row < decisive_row]
+    later = groups[len(earlier) :]
+    adjacent = earlier[-1:] + later[:1]
+    outline_nodes = {step.node for step in outline}
+
+    def irrelevance(group: FaultGroup) -> tuple[int, ...]:
+        is_related = group in adjacent or bool(group.outages & outline_nodes)
+        distance = abs(group.row - decisive_row)
+        return group.only_repairs, not is_related, not group.outages, distance
+
+    return sorted(earlier[-EARLIER_FAULTS_MAX:] + later, key=irrelevance)
+
+
+def _fault_groups(events: Mapping[int, Event], split_at: int) -> list[FaultGroup]:
     """Group the faults among `events`, which are keyed by trace row. No group spans the row `split_at`."""
     fault_rows = [row for row, event in events.items() if is_fault(event)]
     groups = []

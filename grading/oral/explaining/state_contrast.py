@@ -13,9 +13,9 @@ from collections import Counter
 from collections.abc import Sequence
 from itertools import chain
 
-from grading.oral.changes.observation import HandlerCall
 from grading.oral.explaining.wording import SheetWording
 from labkit.nodes.plain_data.plain_text import counted
+from labkit.recording.run_step import RunStep
 from labkit.reports.background import Background
 from labkit.state.declaration import Snapshot
 from labkit.state.diff import differences
@@ -28,7 +28,7 @@ DIFFERENCES_MAX = 3
 
 
 def state_differences(
-    changed: HandlerCall, submitted: HandlerCall, wording: SheetWording, background: Background | None
+    changed: RunStep, submitted: RunStep, wording: SheetWording, background: Background | None
 ) -> list[StateChange]:
     """Return how the states after two handler calls differ. The new values are those of `changed`.
 
@@ -37,9 +37,9 @@ def state_differences(
     """
     if changed.crashes:  # the crash discards the state
         return []
-    attributes = changed.state.attributes
+    attributes = changed.state_after.attributes
     visible = []
-    for difference in differences(submitted.state, changed.state):
+    for difference in differences(submitted.state_after, changed.state_after):
         is_in_log = background and background.owns_path(attributes, difference.path)
         if not is_in_log and not is_private(attributes, difference.path):
             visible.append(difference)

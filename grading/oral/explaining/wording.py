@@ -21,7 +21,6 @@ from labkit.nodes.plain_data.plain_text import counted
 from labkit.nodes.trace import Event
 from labkit.nodes.wording import Wording, is_report
 from labkit.reports.background import Background
-from labkit.state.state_change import StateChange
 from labkit.state.text import readable
 
 MESSAGE_MAX = 90
@@ -47,10 +46,6 @@ class SheetWording:
         if not self.written:
             return 0
         return self.occurrences_in_text(readable(value, is_exact=True))
-
-    def occurrences_gained(self, change: StateChange) -> int:
-        """Return how many occurrences of the written value a change of state adds. A loss is negative."""
-        return self.occurrences_in(change.new) - self.occurrences_in(change.old)
 
     def value(self, value: Any, limit: int = VALUE_MAX) -> str:
         """Format a value in `limit` characters. If that hides the written value, name it afterwards."""

@@ -8,9 +8,9 @@ Read ``Host`` below and its ``config``, and then:
 1. ``incarnation`` runs the handlers, and ``clients`` invokes a client's operations.
 2. ``record`` defines the log and its rows, ``log_writer`` writes them, and ``clock`` timestamps them.
 3. ``sender`` injects network faults, ``wire`` is the transport, and ``codec`` serializes values.
-4. ``piped`` and ``fork_server`` are the entry points of subprocesses.
+4. ``piped`` is the entry point of a subprocess.
 
-``untraced`` replaces ``incarnation`` for ``labkit serve``.
+``untraced`` replaces ``incarnation`` for ``labkit serve``. ``unpickling`` loads classes that were pickled.
 ``lag`` measures event loop delays. ``machine`` and ``windows`` wrap the operating system.
 
 This package does not depend on Ray: commands reach ``Host.ask`` through a pipe or a Ray actor.
@@ -28,9 +28,9 @@ from typing import Any
 from labkit.cluster.host.clock import monotonic_ns
 from labkit.cluster.host.codec import pack, unpack
 from labkit.cluster.host.config import Change, IncarnationConfig, PrepareRequest
-from labkit.cluster.host.failed_imports import failed_imports
 from labkit.cluster.host.incarnation import Incarnation
 from labkit.cluster.host.machine import machine_name, start_time
+from labkit.cluster.host.unpickling import unpickled_program
 from labkit.cluster.host.untraced import UntracedServer
 from labkit.cluster.host.wire import Incoming
 from labkit.loading.bundle import Bundle
@@ -95,14 +95,16 @@ class Host:
         now_us = monotonic_ns() // 1000
         return {"pid": pid, "started": start_time(pid), "machine": machine_name(), "now_us": now_us}
 
-    async def _prepare(self, request: PrepareRequest) -> tuple[tuple[str, int], list[str]]:
-        """Load the member without starting it. Return its address, and its ``failed_imports``."""
-        bundle = Bundle.from_encoded(request["bundle"])
-        loaded = bundle.load()
-        program = HostedProgram(loaded.namespace)
+    async def _prepare(self, request: PrepareRequest) -> tuple[str, int]:
+        """Load the member without starting it. Return its address."""
+        if isinstance(request["program"], bytes):
+            program, problems = unpickled_program(request["program"]), []
+        else:
+            loaded = Bundle.from_encoded(request["program"]).load()
+            program, problems = HostedProgram(loaded.namespace), loaded.problems
         system = System.from_encoded(request["system"], program.classes)
-        if loaded.problems and any(role not in loaded.namespace for _, role in system.members):
-            raise ProgramError("; ".join(loaded.problems))  # such as an import that fails only here
+        if problems and any(role not in program.namespace for _, role in system.members):
+            raise ProgramError("; ".join(problems))  # such as an import that fails only here
         settings = IncarnationConfig(**request["incarnation"])
         link = Link(**_restore_tuples(request["link"]))
         network_seed = f"{settings.seed}/{settings.id}/{settings.number}"
@@ -125,7 +127,7 @@ class Host:
             lambda: Incoming(self._incarnation), self._bind, port=0
         )
         address: tuple[str, int] = server.sockets[0].getsockname()[:2]
-        return address, failed_imports(bundle, program, role=dict(system.members)[settings.id])
+        return address
 
     async def _locate(self, addresses: Mapping[NodeId, tuple[str, int]]) -> None:
         """Connect to each peer at its (IP address, port), and wait until the attempts have ended."""
@@ -188,10 +190,10 @@ class Host:
         self._incarnation.time.skew_us = skew_us
         self._incarnation.time.drift_ppm = drift_ppm
 
-    def _invoke(self, call: bytes) -> None:
+    def _invoke(self, call: bytes, arrived_us: int) -> None:
         """Queue a client operation. `call` is a serialized (function name, key, value)."""
         assert isinstance(self._incarnation, Incarnation)
-        self._incarnation.add_call(unpack(call, self._classes))
+        self._incarnation.add_call(unpack(call, self._classes), arrived_us)
 
 
 COMMANDS: dict[str, Callable[..., Any]] = {

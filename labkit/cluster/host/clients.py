@@ -32,6 +32,7 @@ class Calls:
         self._id_step = step
 
         self._history = History()  # this client's operations, with the local ids 0, 1, 2, ...
+        self._arrivals_us: dict[int, int] = {}  # by index, for the calls that were added later
         self._next_call = 0
         self._last_end_ns = 0
         self._is_busy = False
@@ -46,13 +47,15 @@ class Calls:
         """Whether no operation is in progress or waiting."""
         return not self.has_next and not self._is_busy
 
-    def add(self, call: Call) -> None:
+    def add(self, call: Call, arrived_us: int) -> None:
         """Append a call to the queue."""
+        self._arrivals_us[len(self._calls)] = arrived_us
         self._calls = (*self._calls, call)
 
-    def begin(self, invoke: Callable[[Operation, int], None]) -> None:
-        """Call `invoke` with the next operation and its start time in nanoseconds."""
+    def begin(self, invoke: Callable[[Operation, int, int | None], None]) -> None:
+        """Call `invoke` with the next operation, its start time in nanoseconds, and any arrival time."""
         function_name, key, value = self._calls[self._next_call]
+        arrived_us = self._arrivals_us.pop(self._next_call, None)
         self._next_call += 1
         self._is_busy = True
 
@@ -63,7 +66,7 @@ class Calls:
         now_ns = monotonic_ns()
         while now_ns <= self._last_end_ns:
             now_ns = monotonic_ns()
-        invoke(operation, now_ns)
+        invoke(operation, now_ns, arrived_us)
 
     def end(self, outcome: str, operation_id: int, result: Any = None) -> int:
         """Complete operation `operation_id`, and return its end time. Raises ValueError if it already ended.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
 from typing import Any, NotRequired, TypedDict
 
@@ -14,8 +15,8 @@ Change = tuple[str, list[Any], dict[str, Any]]
 class PrepareRequest(TypedDict):
     """The argument of the "prepare" command. Its values are dicts and lists, which msgpack can carry."""
 
-    bundle: dict[str, Any]
-    """The program's source code, as an encoded ``Bundle``."""
+    program: dict[str, Any] | bytes
+    """An encoded ``Bundle`` of source code, or pickled classes."""
     system: dict[str, Any]
     """The nodes, the clients and their workload, as an encoded ``System``."""
     link: dict[str, Any]
@@ -48,3 +49,5 @@ class IncarnationConfig:
     """How many real milliseconds each millisecond of the node's time lasts."""
     sent: int
     """How many messages earlier incarnations have sent, so that message numbers are not reused."""
+    end_us: float = math.inf
+    """The time after which no handler but ``on_start`` begins."""

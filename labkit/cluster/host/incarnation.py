@@ -5,6 +5,7 @@ written to the log before the message leaves, and messages leave before the next
 between any two effects therefore leaves the same state as a crash at that point in the simulator.
 
 ``clock`` timestamps the log's rows. ``time`` is the clock that the node itself sees, which faults can skew.
+Each process keeps to the run's end time itself, because the controller may stop it much later.
 """
 
 from __future__ import annotations
@@ -122,10 +123,10 @@ class Incarnation:
     def _call_later(self, delay_s: float, action: Callable[[], None]) -> None:
         self._loop.call_later(delay_s, self._run_unless_held, action)
 
-    def add_call(self, call: Call) -> None:
+    def add_call(self, call: Call, arrived_us: int) -> None:
         """Append a call to the client's workload."""
         was_idle = self._calls.is_idle
-        self._calls.add(call)
+        self._calls.add(call, arrived_us)
         if was_idle:
             self._schedule_next_call(delay_s=0)
 
@@ -156,6 +157,8 @@ class Incarnation:
             self._highest_received[source] = max(number, highest)
 
             time_us = self.clock.tick(sent_us)
+            if time_us > self._settings.end_us:
+                break
             if is_cut or is_overtaken:
                 self._log.add((time_us, "drop", self.id, source, body, number))
             else:
@@ -174,19 +177,22 @@ class Incarnation:
 
     def _fire_timer(self, name: Any) -> None:
         time_us = self.clock.tick()
+        if time_us > self._settings.end_us:
+            return
         effects = self.handle.fire(name, self.time.local_us())
         self._events.add_handled(time_us, "timer", effects, data=pack(name))
         self._apply(effects)
         self._flush()
 
-    def _invoke(self, operation: Operation, machine_ns: int) -> None:
+    def _invoke(self, operation: Operation, machine_ns: int, arrived_us: int | None) -> None:
         """Start a client's operation. `machine_ns` is its start time on the clock that all clients share."""
         time_us = self.clock.tick()
+        if time_us > self._settings.end_us:
+            return
         effects = self.handle.invoke(operation, self.time.local_us())
         call = pack((operation.f, operation.key, operation.value))
-        self._events.add_handled(
-            time_us, "invoke", effects, data=call, event_id=operation.id, machine_ns=machine_ns
-        )
+        times = (machine_ns,) if arrived_us is None else (machine_ns, arrived_us)
+        self._events.add_handled(time_us, "invoke", effects, data=call, event_id=operation.id, times=times)
         self._apply(effects)
         self._flush()
 

@@ -1,9 +1,10 @@
 """Write a node's write-ahead log. Each event is a row, which is a plain tuple for speed::
 
-    (time_us, kind, node, peer, data, id[, effect count[, machine_ns]])
+    (time_us, kind, node, peer, data, id[, effect count[, machine_ns[, arrived_us]]])
 
 The ``id`` numbers the incarnation, the message or the client's operation. Only a row that starts or ends such
-an operation has ``machine_ns``, the time on the clock that all clients share.
+an operation has ``machine_ns``, the time on the clock that all clients share. ``arrived_us`` is the time
+at which ``Cluster.invoke`` requested the operation.
 
 The log is also the node's stable storage: a restart rebuilds the storage from the "save" rows. The recorded
 events and the storage therefore cannot disagree. A row is written before its effect leaves the process.
@@ -97,8 +98,7 @@ class EventLogger:
         data: bytes,
         peer: NodeId | None = None,
         event_id: int = 0,
-        machine_ns: int | None = None,
+        times: tuple[int, ...] = (),
     ) -> None:
         """Log an event that ran a handler, with the number of `effects` whose rows will follow."""
-        row = (time_us, kind, self._node_id, peer, data, event_id, count_effects(effects))
-        self.log.add(row if machine_ns is None else (*row, machine_ns))
+        self.log.add((time_us, kind, self._node_id, peer, data, event_id, count_effects(effects), *times))

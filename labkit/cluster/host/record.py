@@ -22,11 +22,13 @@ from labkit.nodes.trace import KIND
 Row = Sequence[Any]
 
 TRACE_FIELDS = 6
-"""Every row has six fields, ``time_us`` to ``id``, as in ``nodes.trace``. Two optional fields may follow."""
+"""Every row has six fields, ``time_us`` to ``id``, as in ``nodes.trace``. Up to three more may follow."""
 EFFECT_COUNT = 6
 """The index of a handler's number of effects. If fewer effects follow, the node was killed partway."""
 MACHINE_NS = 7
 """The index of the machine's monotonic time, in a row that starts or ends a client's operation."""
+ARRIVED_US = 8
+"""The index of the request's time, in a row that starts an operation from ``Cluster.invoke``."""
 
 MEGABYTE = 1024 * 1024
 READ_BYTES = 16 * MEGABYTE

@@ -8,7 +8,7 @@
 Reading order:
 
 1. ``process`` defines the interfaces, and ``launchers`` starts each launcher on first use.
-2. ``launch_subprocess`` is the simpler launcher, which ``forking`` can speed up.
+2. ``launch_subprocess`` is the simpler launcher.
 3. ``launch_ray`` is the other launcher, with ``agent`` and the ``ray_*`` modules.
 4. ``session``, ``watchdog`` and ``leftovers`` clean up.
 5. ``limits`` and ``footprint`` decide how many processes fit on the machine.

@@ -9,9 +9,7 @@ from __future__ import annotations
 
 import atexit
 import sys
-from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
 
 from labkit.cluster.host import Host
 from labkit.cluster.host.machine import remove
@@ -92,9 +90,6 @@ class RayLauncher:
             self._session.register_process(pid, started_at)
         else:
             self._machines[place].request("adopt", pid, started_at)
-
-    def preload(self, bundle: Mapping[str, Any]) -> None:
-        """Do nothing: each Ray worker is a fresh interpreter, and cannot inherit a loaded program."""
 
     def is_alive(self) -> bool:
         import ray

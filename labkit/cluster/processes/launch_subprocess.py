@@ -12,14 +12,12 @@ import os
 import subprocess
 import sys
 import threading
-from collections.abc import Mapping
 from concurrent.futures import Future
 from typing import IO, Any
 
 from labkit.cluster.host import windows
 from labkit.cluster.host.machine import remove, send_signal, start_time
 from labkit.cluster.host.record import read
-from labkit.cluster.processes import forking
 from labkit.cluster.processes.environment import child_environment
 from labkit.cluster.processes.process import (
     KILLED,
@@ -57,17 +55,17 @@ class PipedProcess:
     """A ``Process`` that is a child process, controlled through its standard input and output.
 
     ``ask`` writes a numbered request and returns a future. A background thread reads the responses, and
-    completes the future with the same number. If `server` is given, the child is forked from that process.
+    completes the future with the same number.
     """
 
     place = LOCAL_PLACE
 
-    def __init__(self, session: ClusterSession, server: forking.ForkServer | None = None) -> None:
+    def __init__(self, session: ClusterSession) -> None:
         import msgpack
 
         self._stderr_path = session.folder / f"errors{id(self)}"
         with self._stderr_path.open("ab") as stderr:
-            self._child = server.fork(stderr.fileno()) if server else _start_host(session, stderr)
+            self._child = _start_host(session, stderr)
         session.register_process(self._child.pid, start_time(self._child.pid))
 
         self.dead = threading.Event()
@@ -163,23 +161,15 @@ class SubprocessLauncher:
 
     def __init__(self, session: ClusterSession) -> None:
         self._folder = session.folder
-        self._fork_server = forking.ForkServer(session, child_environment()) if forking.is_enabled() else None
-        self._spares = Spares(lambda _place: PipedProcess(session, self._fork_server))
+        self._spares = Spares(lambda _place: PipedProcess(session))
         self.take = self._spares.take
         self.warm = self._spares.warm
 
     def is_alive(self) -> bool:
-        return self._folder.is_dir() and (self._fork_server is None or self._fork_server.is_alive())
-
-    def preload(self, bundle: Mapping[str, Any]) -> None:
-        """Load the program in the fork server, if there is one, so that node processes start faster."""
-        if self._fork_server:
-            self._fork_server.preload(bundle)
+        return self._folder.is_dir()
 
     def close(self) -> None:
         self._spares.close()
-        if self._fork_server:
-            self._fork_server.close()
 
     def places(self) -> list[str]:
         return [LOCAL_PLACE]

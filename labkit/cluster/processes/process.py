@@ -97,9 +97,6 @@ class Launcher(Protocol):
     def register_process(self, place: str, pid: int, started_at: str) -> None:
         """Register a process on `place` by pid and start time, to be killed if the controller dies."""
 
-    def preload(self, bundle: Mapping[str, Any]) -> None:
-        """Prepare to run a program (an encoded ``Bundle``), if that makes its processes start faster."""
-
     def take(self, place: str) -> Process:
         """Return a process on `place`: the prestarted spare if there is one, or else a new one."""
 

@@ -211,7 +211,7 @@ def unreadable_message(target: Path, backups: Path, error: ValueError) -> str:
     ]
     nonempty = (copy for copy in copies if copy.stat().st_size)
     latest = max(nonempty, key=lambda copy: copy.stat().st_mtime, default=None)
-    cause = error.problem if isinstance(error, NotANotebook) else str(error)
+    cause = error.problem if isinstance(error, NotANotebook) else f"{str(error).rstrip('.')}."
     restore = f" The latest backup is {latest}." if latest else ""
     return f"{cause} It was not updated.{restore} For a fresh copy, run: {fresh_command(target)}"
 

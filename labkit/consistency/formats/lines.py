@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from typing import Any
 
-from labkit.consistency.formats.event_fields import BadInput, Entry, short_json
+from labkit.consistency.formats.event_fields import BadInput, Entry
 from labkit.consistency.formats.json_events import INSIDE_STRING, decode
 
 # For example: {:process 1, :type :ok, :f :get, :key "x", :value "a"}
@@ -27,22 +28,13 @@ SEVERAL_EVENTS = "the line continues after its first event; write one event per 
 MAX_DIGITS = 4000  # by default, int() refuses more than 4300
 
 
-def read_json(line: str) -> Entry:
-    """Parse an event written as one JSON object."""
-    event, end = decode(line.strip())
-    if end < len(line.strip()):
-        raise BadInput(f"not JSON: {SEVERAL_EVENTS}")
-    if not isinstance(event, dict):
-        raise BadInput(f"{short_json(event)} is not an event; each line must be one JSON object")
-    return event
-
-
 def parse_json(text: str) -> Any:
     """Parse a JSON value from the command line, with the same rules as for files."""
-    try:
-        return read_json(f'{{"value": {text}\n}}')["value"]
-    except BadInput:
-        raise BadInput(f"{text[:60]!r} is not a JSON value; a string needs double quotes") from None
+    with suppress(BadInput):
+        value, end = decode(text.strip())
+        if end == len(text.strip()):
+            return value
+    raise BadInput(f"{text[:60]!r} is not a JSON value; a string needs double quotes")
 
 
 def _int(text: str) -> int:
@@ -73,7 +65,5 @@ def read_jepsen(line: str) -> Entry | None:
 
 def _require_unrelated_line(line: str) -> None:
     """Raise `BadInput` unless `line` is a well-formed log line that holds no client event."""
-    if "\r" in line:
-        raise BadInput("the line contains a carriage return; end each line in LF or CRLF")
     if not OTHER_LOG_LINE.match(line) or CLIENT_EVENT.search(line):
         raise BadInput("expected a Jepsen log line such as 'INFO  jepsen.util - 1 :ok :read 3'")

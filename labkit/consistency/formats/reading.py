@@ -30,8 +30,8 @@ FORMATS = "JSON, CSV with a header, EDN, and Jepsen's history.txt and logs"
 DETECTION_CHARACTERS = 100_000  # how far into the file to look for the first event of a history.txt
 # A map whose first key is a keyword, after any white space, opening brackets, comments and tags.
 EDN_START = re.compile(r"(?>(?:[\s\[(]+|;.*|#[a-zA-Z][\w./-]*)*)\{\s*:")
-# An object, an empty array or an empty file. A number matches too, so that the JSON parser can reject it.
-JSON_START = re.compile(r"[\s\[]*+(?:[{\]]|\Z)|\s*\[?-?\d+[,\]\n]")
+# An object, an empty array or an empty file.
+JSON_START = re.compile(r"[\s\[]*+(?:[{\]]|\Z)")
 
 
 @gc_disabled()

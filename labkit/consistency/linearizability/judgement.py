@@ -18,8 +18,7 @@ from functools import cache, wraps
 from inspect import signature
 from typing import Any, Literal, TypeVar, cast
 
-from labkit.nodes import stops
-from labkit.nodes.history import History, Operation
+from labkit.nodes.history import History, Operation, judges_first_steps
 from labkit.nodes.plain_data.plain_text import counted
 
 MAX_VALUE_LENGTH = 40  # the maximum length, in characters, of a value in a message or timeline
@@ -168,8 +167,7 @@ def needs_complete_run(checker: Checker) -> Checker:
 
     A violation in such a history still counts, unless the run stopped at an unwritten exercise.
 
-    A history without a successful operation has no verdict either. Only a check accepts one, because it also
-    judges the first steps of runs. It requires successful operations of its runs as a whole.
+    A history without a successful operation has no verdict either, except within ``judging_first_steps``.
     """
 
     @wraps(checker)
@@ -189,7 +187,7 @@ def needs_complete_run(checker: Checker) -> Checker:
         outcomes = [operation.outcome for operation in history]
         on_history_check.get()()
         if "ok" not in outcomes:
-            return judgement if stops.is_muted.get() else nothing_to_check(history)
+            return judgement if judges_first_steps.get() else nothing_to_check(history)
         if unfinished := outcomes.count("info"):
             remark = f"; of {len(outcomes):,} invoked, {unfinished:,} never completed"
             return replace(judgement, remark=remark)

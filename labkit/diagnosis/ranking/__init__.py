@@ -8,8 +8,7 @@
 Reading order:
 
 1. The entry point: ``excerpt``.
-2. Locating the failure: ``subjects``, ``failure_site``.
-3. Choosing steps: ``step_ranking``, ``step_selection``.
-4. The clues: ``suspicion``, ``subject_moves``, ``operation_paths``, ``fault_steps``, ``bug_signs``.
-5. Describing the chosen steps: ``excerpt_steps``.
+2. Locating the failure: ``subjects``, ``failure_site``, ``subject_moves``, ``operation_paths``.
+3. Scoring the steps: ``suspicion``.
+4. Describing the chosen steps: ``excerpt_steps``.
 """

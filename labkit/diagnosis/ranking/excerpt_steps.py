@@ -17,11 +17,11 @@ from dataclasses import replace
 from functools import partial
 
 from labkit.diagnosis.ranking.excerpt import Excerpt
-from labkit.diagnosis.steps.run_step import RunStep
-from labkit.diagnosis.steps.step_notes import fault_notes
 from labkit.nodes.capture.printing import printed_by
 from labkit.nodes.trace import Event
 from labkit.nodes.wording import STORES_SNAPSHOT
+from labkit.recording.run_step import RunStep
+from labkit.recording.step_notes import fault_notes
 from labkit.reports.background import without_repeated_input
 from labkit.reports.effect_lines import BRIEF, Describer, EffectLine, effect_lines, shortened
 from labkit.reports.formatted_step import FormattedStep
@@ -108,7 +108,7 @@ def relevant_changes(step: RunStep, excerpt: Excerpt) -> ChangeSummary | None:
     2. changes to the attributes that hold or held c1-3, such as the log;
     3. other changes, ending with the counters that periodic timers update.
     """
-    if not step.has_state:
+    if not step.has_changes_recorded:
         return None
     if not step.previous:
         return first_state(step.state_after)

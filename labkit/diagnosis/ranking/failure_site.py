@@ -16,13 +16,12 @@ from collections.abc import Sequence
 from functools import cached_property
 from itertools import chain
 
-from labkit.diagnosis.ranking.fault_steps import FaultSteps
 from labkit.diagnosis.ranking.operation_paths import ends_operation, operation_path, server_steps
 from labkit.diagnosis.ranking.subject_moves import SubjectMoves, find_rare_moves
 from labkit.diagnosis.ranking.subjects import Subjects
-from labkit.diagnosis.steps.run_step import RunStep, in_order, step_at_row
 from labkit.nodes.history import History, Operation
-from labkit.runs.simulator.scripted import ScriptedSimulation
+from labkit.recording.run_step import RunStep, in_order, step_at_row
+from labkit.runs.simulator.simulation import Simulation
 
 UNKNOWN_OUTCOME = "info"
 """The outcome of an operation whose client never learned the result. The name comes from Jepsen."""
@@ -35,7 +34,7 @@ class FailureSite:
     those that are rare enough in the run to be a clue.
     """
 
-    def __init__(self, run: ScriptedSimulation, steps: Sequence[RunStep], subjects: Subjects) -> None:
+    def __init__(self, run: Simulation, steps: Sequence[RunStep], subjects: Subjects) -> None:
         self.run = run
         self.steps = steps
         self.subjects = subjects
@@ -45,8 +44,6 @@ class FailureSite:
         subjects.restrict_to(rare_values)
         self.moves = SubjectMoves(run, moving_steps, self.servers, subjects)
         """The steps in which a node gains or loses a value that the failure is about."""
-        self.faults = FaultSteps(run, steps, self.moves)
-        """The steps that a crash, a partition or a message fault affected directly."""
 
     @property
     def invariant_violation(self) -> RunStep | None:
@@ -58,6 +55,21 @@ class FailureSite:
     def is_safety_failure(self) -> bool:
         """Whether a safety property failed, as opposed to a lack of progress."""
         return bool(self.invariant_violation or self.subjects.is_safety)
+
+    def named_steps(self) -> list[RunStep]:
+        """Return the steps that the failure is about, starting with its last symptom.
+
+        The others set the conflicting values, handled its operations last, or moved its value first.
+        """
+        symptom = self.invariant_violation or self._at_server(self.last_symptom)
+        last_of_operations = [path[-1] for path in self.operation_paths]
+        moves = [step for step in self.moves.steps if not step.is_first_boot]
+        first_move = ([step for step in moves if step.node in self.servers] or moves)[:1]
+        return [symptom, *self.conflicting_steps(), *map(self._at_server, last_of_operations + first_move)]
+
+    def _at_server(self, step: RunStep) -> RunStep:
+        """Replace a client's receipt of a reply with the step that sent it, which shows more."""
+        return step if step.node in self.servers else step.cause or step
 
     def conflicting_steps(self) -> list[RunStep]:
         """Return the step that violated an invariant, and the steps that set the conflicting values."""
@@ -129,7 +141,7 @@ class FailureSite:
         return named | self.servers.intersection(step.node for step in involved)
 
 
-def _analyzed_nodes(run: ScriptedSimulation, steps: Sequence[RunStep]) -> frozenset[str]:
+def _analyzed_nodes(run: Simulation, steps: Sequence[RunStep]) -> frozenset[str]:
     """Return the servers. If they did nothing but boot, the clients count as servers too."""
     servers = frozenset(run.system.node_ids)
     if all(step.is_first_boot for step in steps if step.node in servers):

@@ -1,15 +1,15 @@
 """Find the *path* of a client operation: the steps of a run that belong to it.
 
-A failure report uses the path to show how the servers handled an operation that hung or gave a wrong result.
+A failure report uses the path to find the servers and the last step that handled a failing operation.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Sequence
 
-from labkit.diagnosis.steps.run_step import RunStep, in_order, interleaved
 from labkit.nodes.history import Operation
 from labkit.nodes.trace import ENDS
+from labkit.recording.run_step import RunStep, in_order
 
 PATH_MAX = 60
 """The maximum number of steps in the path of an operation that did not succeed."""
@@ -67,9 +67,3 @@ def server_steps(path: Sequence[RunStep], servers: Collection[str]) -> list[RunS
 def _may_matter(step: RunStep) -> bool:
     is_state_unknown = not step.attributes_after
     return step.changes_state or bool(step.lost) or is_state_unknown
-
-
-def from_both_ends(path: Sequence[RunStep]) -> Iterator[RunStep]:
-    """Yield the last step, the first, the second to last, and so on towards the middle."""
-    half = len(path) // 2
-    return interleaved([reversed(path[half:]), path[:half]])

@@ -1,7 +1,7 @@
 """Follow a failure's subject values through the steps of a run.
 
-A lost write may have three moves: c1 submits it, n1 adds it to ``self.log``, and n1 restarts without it. A
-failure report shows those steps.
+A lost write may have three moves: c1 submits it, n1 adds it to ``self.log``, and n1 restarts without it. The
+last move is the failure's symptom.
 """
 
 from __future__ import annotations
@@ -11,9 +11,8 @@ from collections.abc import Iterable, Sequence
 from itertools import chain
 
 from labkit.diagnosis.ranking.subjects import NO_VALUES, Subjects
-from labkit.diagnosis.steps.run_step import RunStep
-from labkit.nodes.trace import Event
-from labkit.runs.simulator.scripted import ScriptedSimulation
+from labkit.recording.run_step import RunStep
+from labkit.runs.simulator.simulation import Simulation
 
 FREQUENT_FACTOR = 3
 """A value that moves more than this many times as often as the rarest one does not point to the failure."""
@@ -67,19 +66,15 @@ def _rare_values(moves: Iterable[frozenset[object]]) -> set[object]:
 
 
 class SubjectMoves:
-    """The `steps` that move a subject value, and tests of how any other step involves one."""
+    """The `steps` that move a subject value."""
 
     def __init__(
-        self, run: ScriptedSimulation, steps: list[RunStep], servers: frozenset[str], subjects: Subjects
+        self, run: Simulation, steps: list[RunStep], servers: frozenset[str], subjects: Subjects
     ) -> None:
         self.steps = steps
         self._run = run
         self._servers = servers
         self._subjects = subjects
-
-    def subjects_in(self, events: Iterable[Event]) -> frozenset[object]:
-        """Return the subject values that occur in the data of `events`."""
-        return NO_VALUES.union(*(self._subjects.within(event.data) for event in events))
 
     def dropped_by(self, step: RunStep) -> list[object]:
         """Return the subject values that a server held before this step, and no longer holds."""
@@ -95,9 +90,3 @@ class SubjectMoves:
             final_storage = tuple(self._run.storage(step.node).items())
             dropped -= subjects.within(final_storage)
         return [value for value in subjects.values if value in dropped]
-
-    def is_relevant(self, step: RunStep) -> bool:
-        """Whether `step` involves a subject value. If no value moves, every step is relevant."""
-        if not self.steps or step in self.steps:
-            return True
-        return bool(self.subjects_in([step.visible_event, *step.effects]))

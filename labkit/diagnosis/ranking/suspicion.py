@@ -26,8 +26,8 @@ from labkit.diagnosis.ranking.subjects import (
     quoted_values,
     strings_in,
 )
-from labkit.diagnosis.steps.run_step import RunStep, kind_of
 from labkit.nodes.plain_data.plain import is_message
+from labkit.recording.run_step import RunStep, kind_of
 from labkit.state.text import readable
 
 # A step's score is the sum of the weights that apply, minus the logarithm of its form's frequency.
@@ -59,10 +59,10 @@ class Suspicion:
         subjects: Subjects,
         horizon: RunStep,
     ) -> None:
-        server_steps = (step for step in steps[: horizon.number] if step.node in servers)
-        self.candidates = [step for step in server_steps if _may_be_cause(step)]
+        server_steps = [step for step in steps[: horizon.number] if step.node in servers]
+        snapshots = set(_inexact_snapshots(server_steps))
+        self.candidates = [step for step in server_steps if _may_be_cause(step) or step in snapshots]
         self.suspects = suspects or servers
-        self.horizon = horizon
         self._mentions = Mentions(subjects)
         self._failure_words = frozenset(re.findall(r"\w+", subjects.failure_message))
         self.forms = {step: form_of(step) for step in self.candidates}
@@ -90,10 +90,10 @@ class Suspicion:
             (NOT_IDEMPOTENT, _is_duplicate(step) and bool(form.changed)),
             (INTERRUPTED, step.crashes or step.is_restart),
         ]
-        score = self.suspect_weight(step) + sum(weight for weight, applies in signs if applies)
+        score = self._suspect_weight(step) + sum(weight for weight, applies in signs if applies)
         return score + RECENT * self._recency[step] - math.log(self._form_counts[form])
 
-    def suspect_weight(self, step: RunStep) -> float:
+    def _suspect_weight(self, step: RunStep) -> float:
         """Return the weight for how directly the step involves a suspect."""
         if step.node in self.suspects:
             return ON_SUSPECT
@@ -148,6 +148,16 @@ def _may_be_cause(step: RunStep) -> bool:
     return not step.is_first_boot and not step.is_background and not step.only_submits
 
 
+def _inexact_snapshots(steps: Sequence[RunStep]) -> Iterator[RunStep]:
+    """Yield the steps in which such a log saved a snapshot, if a restart from it changed the node's state."""
+    latest_saves: dict[str, RunStep] = {}
+    for step in steps:
+        if step.is_restart and step.node in latest_saves and not step.keeps_attributes:
+            yield latest_saves[step.node]
+        if step.snapshot_save:
+            latest_saves[step.node] = step
+
+
 def _spread_along_messages(scores: dict[RunStep, float]) -> dict[RunStep, float]:
     """Raise the scores at both ends of a message, so that a transfer is shown with its delivery."""
     spread = {}
@@ -173,8 +183,8 @@ def _is_duplicate(step: RunStep) -> bool:
 
 def _saved_by(step: RunStep) -> Iterator[str]:
     """Yield the names of the fields that the step writes to storage."""
-    for effect in step.effects:
-        if effect.kind == "save":
+    for effect in (*step.effects, step.snapshot_save):
+        if effect and effect.kind == "save":
             yield from effect.data
 
 
@@ -306,6 +316,6 @@ def _best_of_each_form(scores: dict[RunStep, float], forms: dict[RunStep, Form])
 
 def _redundancy(form: Form, chosen: Sequence[Form]) -> float:
     """Return the penalty for resembling the steps that are already chosen."""
-    same_changes = sum(other.changed == form.changed for other in chosen)
+    same_changes = sum(other.changed == form.changed for other in chosen) if form.changed else 0
     same_trigger = sum(other.trigger == form.trigger for other in chosen)
     return SAME_FORM * chosen.count(form) + SAME_CHANGES * same_changes + SAME_TRIGGER * same_trigger

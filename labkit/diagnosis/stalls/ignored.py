@@ -16,8 +16,8 @@ from functools import cached_property, partial
 from typing import Any
 
 from labkit.diagnosis.stalls.conditions import Condition
-from labkit.diagnosis.steps.run_step import RunStep
 from labkit.nodes.wording import NO_EFFECT, Wording
+from labkit.recording.run_step import RunStep
 from labkit.state.text import cut, readable
 
 ConditionsByStep = Mapping[int, Sequence[Condition]]

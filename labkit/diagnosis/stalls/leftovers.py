@@ -18,9 +18,9 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from labkit.diagnosis.stalls.state_entries import PathPattern, StateEntry, state_entries
-from labkit.diagnosis.steps.run_step import RunStep
-from labkit.diagnosis.steps.step_recorder import median
 from labkit.nodes.message import NodeId
+from labkit.recording.linking import median
+from labkit.recording.run_step import RunStep
 from labkit.state.values import is_unchanged
 
 STALE_FACTOR = 4

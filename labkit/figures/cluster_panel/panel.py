@@ -346,7 +346,7 @@ class PanelSource:
 
     def __init__(self, cluster: Any) -> None:
         self._cluster = cluster
-        self.is_simulation = hasattr(cluster, "run") and hasattr(cluster, "now_us")
+        self.is_simulation = hasattr(cluster, "run_until")
         self.position = 0  # how far the trace has been read
 
     @property

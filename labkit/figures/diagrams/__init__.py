@@ -13,7 +13,7 @@ Reading order:
 3. ``columns`` lays out a short run, with ``repeats``, ``partitions`` and ``causes``. ``message_diagram``
    draws it, and places its text with ``text_boxes``.
 4. ``lanes`` renders a scene as text. ``picture`` draws it on a time axis, with ``picture_geometry``, ``axis``
-   and ``signs``. Its labels come from ``step_labels``, ``labels`` and ``label_layout``.
+   and ``signs``. ``step_labels`` words the labels of steps, and ``labels`` measures text.
 5. ``history`` is the history figure, with ``places``, ``fault_intervals`` and ``bars``.
 6. ``failure`` chooses the views of a counterexample for a report. ``step_rows`` formats its steps, and
    ``failure_diagram`` draws a short schedule.

@@ -67,7 +67,7 @@ def history_figure(
         )
     figure = HistoryFigure(
         history.operations, faults_of(source), judgement, title,
-        to_scale=to_scale, highlight=highlight, names=names,
+        to_scale=to_scale, highlight=highlight, names=names, end_us=getattr(source, "now_us", None),
     )  # fmt: skip
     figure.title = titled(figure.title, source)
     figure.nothing = nothing_yet(source)  # replaces the figure if an unwritten exercise stopped the run
@@ -89,10 +89,11 @@ class HistoryFigure(Figure):
         to_scale: bool = False,
         highlight: Mapping[int, str] | None = None,
         names: Mapping[str, str] | None = None,
+        end_us: int | None = None,
     ) -> None:
         self.operations = sorted(operations, key=lambda operation: operation.invoked)
         self.title = title or str(getattr(judgement, "reason", "Client history"))
-        self.places = axis_for(self.operations, to_scale=to_scale)  # the horizontal axis
+        self.places = axis_for(self.operations, to_scale=to_scale, end_us=end_us)  # the horizontal axis
         self.faults = list(faults)
         self.notes = dict(highlight or {})  # by operation id
         self.kinds = sorted({operation.f for operation in self.operations})  # sorted, for consistent colours

@@ -1,4 +1,4 @@
-"""Draw a short run so that it explains itself: in notebooks, reports, tours and the notes.
+"""Draw a short run so that it explains itself: in notebooks, reports, tours, the notes and the debugger.
 
 The scene's times are columns, which come from ``in_columns`` or from a script. Arrows are solid, and labels
 are horizontal and never left out. Equal messages that are sent together share a label.
@@ -66,6 +66,7 @@ class Frame(NamedTuple):
     headroom: float = NOTE_MARGIN  # for callouts above the first lane
     has_solid_bands: bool = False  # a cut whose band an arrow would pass through shades all lanes instead
     has_legend: bool = False  # and the nodes' ids, without which gaps and counts of losses are left out
+    columns: tuple[float, float] | None = None  # the first and the last, if they must not follow the scene
 
     @classmethod
     def of(cls, scene: Scene) -> Frame:
@@ -95,6 +96,8 @@ class _Geometry(DiagramGeometry):
         )
         if any(event.node == NETWORK and event.at == first for event in scene.moments):
             self._first -= 1  # room for a cut that heals before anything else happens
+        if frame.columns:
+            self._first, self._last = frame.columns
         self._padding = (self.right - self.left) / 24
         room = self.right - self.left - 2 * self._padding
         self._hop_width = min(HOP_WIDTH_MAX, room / max(self._last - self._first, 1))

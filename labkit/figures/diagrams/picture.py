@@ -1,10 +1,10 @@
-"""Draw a space-time diagram as static SVG, for notebooks, failure reports and the debugger.
+"""Draw a long run as static SVG. ``MessageDiagram`` draws short runs, with the same shapes.
 
 Time runs to the right. ``ScenePicture(scene, scene).svg()`` draws a dot for each moment, an arrow for each
 message, and a shading or a gap for each span.
 
-picture_geometry.py computes the positions, and ``draw_text`` places the labels. The drawing methods return
-SVG markup, and the small numbers in them are offsets in pixels.
+Arrows have no labels: their dashes identify the message's type. picture_geometry.py computes the positions.
+The drawing methods return SVG markup, and the small numbers in them are offsets in pixels.
 """
 
 from __future__ import annotations
@@ -13,22 +13,7 @@ import math
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from labkit.figures.diagrams.label_layout import Label, LabelLayout, Segment
-from labkit.figures.diagrams.labels import (
-    ARROW_RADIUS,
-    LINE_HEIGHT,
-    MARKER_RADIUS,
-    RIGHT,
-    NoteLayout,
-    candidates_along_arrow,
-    candidates_around,
-    label_beside,
-    message_labels,
-    notes_of,
-    outward_direction,
-    width_of,
-    without_labels_spanning,
-)
+from labkit.figures.diagrams.labels import notes_of, width_of
 from labkit.figures.diagrams.picture_geometry import (
     ARRIVED,
     NAME_MAX,
@@ -39,21 +24,9 @@ from labkit.figures.diagrams.picture_geometry import (
 )
 from labkit.figures.diagrams.scene import NETWORK, Arrow, Scene, SceneEvent, Span
 from labkit.figures.diagrams.signs import SIGN_NAMES, SIGNS
-from labkit.figures.diagrams.step_labels import step_labels
-from labkit.figures.svg import (
-    HALO,
-    arrow_head,
-    circle,
-    cross,
-    heading,
-    line,
-    path,
-    picture,
-    rect,
-    tag,
-    text_at,
-)
-from labkit.figures.theme import DASHES, FAINT, INK, PAPER, TINT, WASH, message_lines, node_colours
+from labkit.figures.diagrams.text_boxes import Box, BoxLayout, near_point
+from labkit.figures.svg import arrow_head, circle, cross, heading, line, path, picture, rect, tag, text_at
+from labkit.figures.theme import DASHES, FAINT, HIGHLIGHT, INK, PAPER, TINT, WASH, message_lines, node_colours
 from labkit.state.text import cut
 
 THIN_ARROWS_FROM = 100
@@ -61,11 +34,6 @@ THIN_ARROWS_FROM = 100
 LEGEND_LEFT = 8.0
 LEGEND_ROW_HEIGHT = 18
 LEGEND_CHARACTER_WIDTH = 6.2
-
-LABELLED_ARROWS_MAX = 44
-"""A diagram of more messages than this has no labels."""
-BASELINE = 4
-"""The distance in pixels from a text's centre line down to its baseline."""
 
 
 class LegendEntry(NamedTuple):
@@ -82,10 +50,7 @@ class LegendEntry(NamedTuple):
 
 
 class ScenePicture:
-    """Renders `scene` as SVG. `whole` is the full run, of which `scene` may be only an excerpt.
-
-    The debugger's subclass overrides ``_axis``, using ``_x`` and ``bottom``.
-    """
+    """Renders `scene` as SVG. `whole` is the full run, of which `scene` may be only an excerpt."""
 
     def __init__(self, scene: Scene, whole: Scene) -> None:
         self.scene = scene
@@ -100,7 +65,6 @@ class ScenePicture:
     def svg(self) -> str:
         scene = self.scene
         legend, height = self.legend(self.bottom + 50.0, WIDTH)
-        text = draw_text(self.geometry)
         network_faults = [span for span in scene.spans if span.kind == "cut"]
         outages = [span for span in scene.spans if span.kind != "cut"]
 
@@ -113,9 +77,8 @@ class ScenePicture:
             *map(self._lane, range(len(scene.nodes))),
             *map(self._outage, outages),
             *map(self._arrow, scene.arrows),
-            *text.labels,
             *map(self._event, scene.moments),
-            *text.notes,
+            *self._notes(),
             *legend,
         ]
         return picture(parts, WIDTH, height, self.whole.title, self.whole.summary())
@@ -202,6 +165,18 @@ class ScenePicture:
         dot = circle(*self.geometry.centre(moment), radius, self.colours[moment.node])
         return dot + "".join(SIGNS[mark](x, y) for mark, x, y in self.geometry.markers(moment))
 
+    def _notes(self) -> Iterator[str]:
+        """Draw the callouts that have room near their events."""
+        geometry = self.geometry
+        corners = (geometry.left, TOP - 20), (geometry.right, self.bottom)
+        layout = BoxLayout(corners, shafts=(), symbols=(), lanes=())
+        for index, outward, text in notes_of(self.scene):
+            centre = geometry.centre(self.scene.moments[index])
+            places = near_point(Box.around(text, padding=3), *centre, outward, gaps=(11, 26, 44))
+            if placed := layout.place_if_free(places):
+                pointer = line(*centre, *placed.box.nearest(*centre), INK, width=0.8)
+                yield pointer + placed.box.draw(HIGHLIGHT, FAINT)
+
     def legend(self, y: float, width: float, more: Iterable[LegendEntry] = ()) -> tuple[list[str], float]:
         """Return the legend's elements, in rows from the baseline `y` on, and the height of the image."""
         x = LEGEND_LEFT
@@ -254,132 +229,3 @@ def _shortened(x1: float, y1: float, x2: float, y2: float) -> ArrowEnds:
 
 def _leader_highlight(x: float, y: float, width: float, colour: str) -> str:
     return rect(x, y - 7, width, 14, colour, fill_opacity=str(TINT), rx=4)
-
-
-# -- Placing and drawing notes and labels ----------------------------------------------------------
-
-
-class DiagramText(NamedTuple):
-    """The SVG elements of a diagram's text."""
-
-    notes: list[str]
-    labels: list[str]
-
-
-class _PlacedNote(NamedTuple):
-    """A note's area, and the centre of its event."""
-
-    text: str
-    area: Segment
-    event_x: float
-    event_y: float
-
-
-def draw_text(geometry: DiagramGeometry) -> DiagramText:
-    """Draw the notes and labels for which there is room.
-
-    The texts compete for space, and are placed in this order:
-
-    1. Notes, which a lab's author attaches to events, such as "the reply is lost".
-    2. The labels of a counterexample's steps, such as "role = leader".
-    3. The labels of messages, such as "Vote(3)".
-
-    A ``LabelLayout`` keeps track of the occupied space. A label that would cover anything is left out. Every
-    area is a ``Segment``, a line with a thickness. *Outward* is the direction, up or down, away from the
-    middle of the diagram.
-    """
-    layout = LabelLayout(_obstacles(geometry), left=geometry.left - 6, right=WIDTH - 2)
-    notes = _place_notes(layout, geometry)
-    if len(geometry.scene.arrows) <= LABELLED_ARROWS_MAX:
-        _place_step_labels(layout, geometry)
-        _place_message_labels(layout, geometry)
-
-    note_elements = [element for note in notes for element in _draw_note(note)]
-    return DiagramText(note_elements, [_draw_label(label) for label in layout.labels])
-
-
-def _obstacles(geometry: DiagramGeometry) -> Iterator[Segment]:
-    """Yield the areas of the arrows, the events' dots and their markers."""
-    for arrow in geometry.scene.arrows:
-        ends = geometry.arrow_ends(arrow)
-        yield Segment(*ends, ARROW_RADIUS)
-        if arrow.fate == "lost":  # it ends in a cross
-            yield _marker_area(ends.x2, ends.y2)
-    for event in geometry.scene.moments:
-        yield _marker_area(*geometry.centre(event))
-        for marker in geometry.markers(event):
-            yield _marker_area(marker.x, marker.y)
-
-
-def _marker_area(x: float, y: float) -> Segment:
-    return Segment(x, y, x, y, MARKER_RADIUS)
-
-
-def _place_notes(layout: LabelLayout, geometry: DiagramGeometry) -> list[_PlacedNote]:
-    """Reserve space for the notes in `layout`, and return those that fit."""
-    note_layout = NoteLayout(layout)
-    notes = []
-    for event_index, outward, text in notes_of(geometry.scene):
-        x, y = geometry.centre(geometry.scene.moments[event_index])
-        if area := note_layout.place_note(text, x, y, outward):
-            notes.append(_PlacedNote(text, area, event_x=x, event_y=y))
-    return notes
-
-
-def _place_step_labels(layout: LabelLayout, geometry: DiagramGeometry) -> None:
-    """Try the long and the short version of each label around its step, and take the best fit."""
-    events = geometry.scene.moments
-    for label in step_labels(geometry.scene):
-        event = events[label.moment_index]
-        x, y = geometry.centre(event)
-        of_same_node = (other for other in events if other.node == event.node)
-        other_step_xs = [geometry.x(other.at) for other in of_same_node if other is not event]
-        candidates = []
-        for lines in label.versions:
-            for placed_lines in candidates_around(lines, x, y, label.preferred_side):
-                # A line of text that extends past another step would seem to belong to that step.
-                candidates.append(without_labels_spanning(other_step_xs, placed_lines))
-        layout.add_best(candidates)
-
-
-def _place_message_labels(layout: LabelLayout, geometry: DiagramGeometry) -> None:
-    """Label each arrow. If that fails and the sender is the top or bottom node, label the send event."""
-    scene = geometry.scene
-    # An ordered set of (source, time, message type). The arrows of a broadcast share one entry.
-    unlabelled_sends = dict.fromkeys((arrow.source, arrow.sent, arrow.type) for arrow in scene.arrows)
-
-    # Label identical, overlapping arrows only once.
-    distinct_arrows = {(geometry.arrow_ends(arrow), arrow.text): arrow for arrow in scene.arrows}
-    for arrow in distinct_arrows.values():
-        if layout.add_first(candidates_along_arrow(message_labels(arrow), geometry.arrow_ends(arrow))):
-            unlabelled_sends.pop((arrow.source, arrow.sent, arrow.type), None)
-
-    outer_nodes = (0, len(scene.nodes) - 1)
-    for source, time, message_type in unlabelled_sends:
-        if source in outer_nodes:
-            y = geometry.y(source) + LINE_HEIGHT * outward_direction(scene, source)
-            layout.add_first([label_beside(f"sends {message_type}", geometry.x(time), y, RIGHT)])
-
-
-def _draw_note(note: _PlacedNote) -> list[str]:
-    """Draw a note, with a line to its event."""
-    area = note.area
-    is_on_right = area.x1 > note.event_x
-    near_x = area.x1 if is_on_right else area.x2
-    anchor = "start" if is_on_right else "end"
-    return [
-        line(note.event_x, note.event_y, near_x, area.y1, INK, width=0.8),
-        text_at(near_x, area.y1 + BASELINE, note.text, anchor, font_weight="bold", **HALO),
-    ]
-
-
-def _draw_label(label: Label) -> str:
-    """Draw a label along its segment, rotated about its centre if the segment slopes."""
-    x1, y1, x2, y2, _ = label.area
-    if y1 == y2:
-        return text_at(x1, y1 + BASELINE, label.text, **HALO)
-    x = (x1 + x2) / 2
-    y = (y1 + y2) / 2
-    angle = math.degrees(math.atan2(y2 - y1, max(x2 - x1, 0.01)))
-    rotation = f"rotate({angle:.1f} {x:.1f} {y:.1f})"
-    return text_at(x, y + BASELINE, label.text, "middle", transform=rotation, **HALO)

@@ -1,4 +1,4 @@
-"""The pixel positions in a static space-time diagram, shared by its drawing and its label placement.
+"""The pixel positions in a static space-time diagram.
 
 Lanes are horizontal, and time runs to the right. A moment is at ``(x(moment.at), y(moment.node))``.
 """

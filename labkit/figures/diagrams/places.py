@@ -30,11 +30,13 @@ class _AxisEvent(NamedTuple):
     time_us: int | None
 
 
-def axis_for(operations: Sequence[Operation], *, to_scale: bool = False) -> HistoryAxis:
+def axis_for(
+    operations: Sequence[Operation], *, to_scale: bool = False, end_us: int | None = None
+) -> HistoryAxis:
     """Choose an axis. A history is drawn by time if it has timestamps, and is long or wanted `to_scale`."""
     has_timestamps = bool(operations) and all(op.invoked_us is not None for op in operations)
     if has_timestamps and (to_scale or len(operations) > EVENLY_SPACED_MAX):
-        return _TimestampAxis(operations, to_scale=to_scale)
+        return _TimestampAxis(operations, end_us, to_scale=to_scale)
     return _EventOrderAxis(operations, has_timestamps=has_timestamps)
 
 
@@ -130,13 +132,15 @@ class _TimestampAxis(HistoryAxis):
     is_evenly_spaced = False
     caption = "time (ms)"
 
-    def __init__(self, operations: Sequence[Operation], *, to_scale: bool) -> None:
+    def __init__(self, operations: Sequence[Operation], end_us: int | None, *, to_scale: bool) -> None:
         self._events = _sorted_events(operations)
         self.to_scale = to_scale
 
         times_us = [event.time_us for event in self._events if event.time_us is not None]
         if to_scale:  # include the times at which clients gave up
             times_us += [op.returned_us for op in operations if op.returned_us is not None]
+        if end_us and any(op.returned_us is None for op in operations):  # it waits until the run's end
+            times_us.append(end_us)
         first_ms = min(times_us) / 1000
         last_ms = max(times_us) / 1000
         margin = max(last_ms - first_ms, 1) * 0.01

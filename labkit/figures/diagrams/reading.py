@@ -87,7 +87,7 @@ def scene_of(
     reader.read(violated_at=getattr(violation, "at", None) if violation else None)
     if title is None:
         title = getattr(violation, "what", None) or "Space-time diagram"
-    return reader.finish(title, annotations)
+    return reader.finish(title, annotations, getattr(source, "now_us", None))
 
 
 def _apply_options(
@@ -135,15 +135,16 @@ class _EventTexts:
     def sentence(self, event: Event) -> str:
         return cut(self._wording.sentence(event), 2 * self._limit)
 
-    def caption(self, event: Event) -> str:
-        """Describe the invocation or the end of an operation in a few words."""
-        if event.kind == "invoke":
-            call = self._wording.call(event.data)
-            return call if len(call) <= CAPTION_MAX else f"{event.data[0]}(…)"
-        if event.kind != "ok":
-            return "fails" if event.kind == "fail" else "outcome unknown"
-        result = self.value(event.data)
-        return f"returns\n{result}" if len(result) <= CAPTION_MAX else "returns …"
+
+def operation_caption(event: Event, text_of: Callable[[Any], str]) -> str:
+    """Describe the invocation or the end of an operation in a few words. `text_of` formats a value."""
+    if event.kind == "invoke":
+        call = Wording(message=text_of, value=text_of).call(event.data)
+        return call if len(call) <= CAPTION_MAX else f"{event.data[0]}(…)"
+    if event.kind != "ok":
+        return "fails" if event.kind == "fail" else "outcome unknown"
+    result = text_of(event.data)
+    return f"returns\n{result}" if len(result) <= CAPTION_MAX else "returns …"
 
 
 class _TraceReader:
@@ -207,8 +208,12 @@ class _TraceReader:
                 violating.marks += MarkerCode.VIOLATION
         self._apply_unlogged_heals(len(self.trace))
 
-    def finish(self, title: str, annotations: Iterable[Annotation]) -> Scene:
-        """Return the scene. The history's own fault intervals, `annotations`, replace the network's spans."""
+    def finish(self, title: str, annotations: Iterable[Annotation], end_us: int | None) -> Scene:
+        """Return the scene. The history's own fault intervals, `annotations`, replace the network's spans.
+
+        Open spans last until the run's end, `end_us`, which may be long after its last event.
+        """
+        self._now = max(self._now, (end_us or 0) / 1000)
         self.spans.end_all(self._now)
         leaders = [span for span in self.spans.finished if span.kind == "leads"]
         faults = [span for span in self.spans.finished if span.kind != "leads"]
@@ -217,6 +222,7 @@ class _TraceReader:
             faults = [span for span in faults if span.node != NETWORK] + annotated
         scene = Scene(title, "ms", self.trace.nodes, self.moments, self.arrows, faults, leaders)
         scene.timers = self._waits
+        scene.faults_end = min(self._now, max((fault.end for fault in faults), default=0))
         scene.omitted = Omitted(messages=self._sent_earlier)
         return scene
 
@@ -271,7 +277,7 @@ class _TraceReader:
     def _add_effect(self, event: Event, moment: SceneEvent) -> None:
         moment.marks += _EFFECT_MARKS.get(event.kind, "")
         if event.kind in ENDS:
-            moment.caption = f"{moment.caption}\n{self._texts.caption(event)}".lstrip()
+            moment.caption = f"{moment.caption}\n{operation_caption(event, self._texts.value)}".lstrip()
         if event.kind == "save":
             stored = self._stored.setdefault(event.node, {})
             for name, value in event.data.items():
@@ -322,7 +328,7 @@ class _TraceReader:
 
     def _on_invoke(self, event: Event) -> None:
         self._begin_moment(event, MarkerCode.INVOKED)
-        self.moments[-1].caption = self._texts.caption(event)
+        self.moments[-1].caption = operation_caption(event, self._texts.value)
 
     def _on_timer(self, event: Event) -> None:
         self._begin_moment(event, MarkerCode.TIMER)

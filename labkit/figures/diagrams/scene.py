@@ -156,6 +156,7 @@ class Scene:
     step_numbers: dict[float, int] = field(default_factory=dict)
     timers: list[Span] = field(default_factory=list)  # the spans of kind "waits", which end in a timeout
     omitted: Omitted = field(default_factory=Omitted)
+    faults_end: float = 0  # when the last fault ends. One that silences the nodes outlasts their last event.
 
     # Only ``in_columns`` sets these.
     ticks: list[tuple[float, str]] = field(default_factory=list)  # (column, its true time or step)
@@ -167,7 +168,7 @@ class Scene:
         """The scene's start and end times."""
         times = [moment.at for moment in self.moments] or [0.0]
         arrivals = [arrow.received for arrow in self.arrows]
-        return min(times), max(times + arrivals)
+        return min(times), max([*times, *arrivals, self.faults_end])
 
     @property
     def types(self) -> list[str]:

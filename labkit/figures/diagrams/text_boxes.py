@@ -1,4 +1,4 @@
-"""Place the labels and callouts of a message diagram, so that they hide little and never overlap."""
+"""Place the labels and callouts of a diagram, so that they hide little and never overlap."""
 
 from __future__ import annotations
 
@@ -110,12 +110,11 @@ class BoxLayout:
     def place(self, candidates: Sequence[Candidate], own: Collection[ArrowEnds] = ()) -> Candidate:
         """Reserve the best candidate, or else the nearest free place. The box may cover its `own` shafts."""
         _, box, anchor = min(candidates, key=lambda candidate: candidate.cost)
-        best = self._best(candidates, own) or self._best(self._anywhere(box, anchor), own)
+        best = self.place_if_free(candidates, own) or self.place_if_free(self._anywhere(box, anchor), own)
         while best is None:  # the diagram is full, so it grows
             self._bottom += 2 * LINE_HEIGHT
             self._right = max(self._right, self._left + 2 * box.half_width + 20)
-            best = self._best(self._anywhere(box, anchor), own)
-        self.boxes.append(best.box)
+            best = self.place_if_free(self._anywhere(box, anchor), own)
         return best
 
     def _anywhere(self, box: Box, anchor: Point) -> list[Candidate]:
@@ -124,7 +123,10 @@ class BoxLayout:
         )
         return [Candidate(math.dist(point, anchor) / 4, box.at(*point), anchor) for point in grid]
 
-    def _best(self, candidates: Iterable[Candidate], own: Collection[ArrowEnds]) -> Candidate | None:
+    def place_if_free(
+        self, candidates: Iterable[Candidate], own: Collection[ArrowEnds] = ()
+    ) -> Candidate | None:
+        """Reserve the best candidate that is free, if there is one."""
         shafts = [shaft for shaft in self._shafts if shaft not in own]
         best, least = None, math.inf
         for candidate in sorted(candidates, key=lambda candidate: round(candidate.cost, 3)):
@@ -138,6 +140,8 @@ class BoxLayout:
             cost += 5 * sum(box.covers(box.x, y, margin=3) for y in self._lanes)
             if round(cost, 3) < least:
                 best, least = candidate, round(cost, 3)
+        if best:
+            self.boxes.append(best.box)
         return best
 
     def _is_free(self, box: Box) -> bool:

@@ -1,4 +1,4 @@
-// Label placement for the interactive space-time diagram; labels.py does the same for the static one.
+// Label placement for the interactive space-time diagram.
 // Arrows, event markers ("signs") and labels are all segments with a thickness: [x1, y1, x2, y2, radius].
 
 const RADIUS = { text: 5.5, arrow: 3, sign: 5 };
@@ -65,7 +65,7 @@ class Layout {
   }
 }
 
-/** Return an arrow's labels, longest first, like `message_labels` in labels.py. */
+/** Return an arrow's labels, longest first. */
 function messageLabels(text, type) {
   const hasFewFields = (text.match(/=/g) ?? []).length <= 2;
   const forms = new Set([text, hasFewFields ? text.replace(/\b\w+=/g, "") : text, type]);
@@ -105,7 +105,7 @@ Object.assign(Painter.prototype, {
     layout.labels.forEach((label) => this.paintLabel(label));
   },
 
-  /** Place the author's notes and reserve their space, like `place_note` in labels.py. */
+  /** Place the author's notes and reserve their space. */
   placeNotes(layout) {
     const notes = new Layout([], layout.left, layout.right, (text) => 1.12 * layout.widthOf(text)); // bold
     for (const [index, outward, text] of this.scene.notes) {

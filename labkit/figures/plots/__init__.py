@@ -2,6 +2,6 @@
 
 In a field, ":Q", ":O" and ":N" are Altair's codes for quantitative, ordinal and nominal data.
 
-Read the shared ``chart_parts`` first, and then any of ``time_charts``, ``load``, ``trade_off_charts``,
-``message_chart`` and ``log_chart``.
+Read the shared ``chart_parts`` and ``measurement`` first, and then any of ``time_charts``,
+``throughput_charts``, ``load``, ``trade_off_charts``, ``message_chart`` and ``log_chart``.
 """

@@ -3,14 +3,22 @@
 from __future__ import annotations
 
 import math
-from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from labkit.figures.plots.chart_parts import instead
+from labkit.figures.plots.chart_parts import chart_title, instead
+from labkit.figures.plots.measurement import (
+    LATENCY_MIN_MS,
+    Interval,
+    measured_interval,
+    requested_ms,
+    requests_of,
+    returned_ms,
+    waited_ms,
+)
 from labkit.figures.theme import BAND, INK, NODE_COLOURS
 from labkit.figures.vega import WIDTH, enable, finished, themed, tooltip
-from labkit.nodes.history import Operation
+from labkit.nodes.history import History
 
 Rows = list[dict[str, Any]]
 """The records of a chart."""
@@ -18,7 +26,7 @@ ROLE_COLOURS = (NODE_COLOURS[0], NODE_COLOURS[1], BAND, INK)
 
 
 def load_chart(
-    history: Iterable[Operation],
+    history: Any,
     periods: Iterable[Mapping[str, Any]],
     roles: tuple[str, str, str, str],
     *,
@@ -26,48 +34,31 @@ def load_chart(
     end_ms: float | None = None,
     bin_ms: int = 100,
 ) -> Any:
-    """Chart the servers' roles, and the throughput and latency of operations invoked from `start_ms` on.
+    """Chart the servers' roles, and the throughput and latency of a run or its operations from `start_ms` on.
 
     Each period has a "server", a "role", a "start_ms" and an "end_ms"; other keys appear in its tooltip.
     `roles` lists the protocol's names for its leader, secondary, passive and crashed roles, in that order. A
-    role's position determines its colour. Only successful operations count. The chart ends at `end_ms` or
-    after the last response, whichever is later.
+    role's position determines its colour. Only successful operations count. The chart ends as
+    ``charts.throughput`` does, or at `end_ms` if that is later.
     """
-    latencies = _latencies(history, start_ms)
-    if not latencies:  # show a message in place of the chart
+    is_operations = isinstance(history, Iterable) and not isinstance(history, History)
+    source = History(list(history)) if is_operations else history
+    interval = Interval(start_ms, max(measured_interval(source).end_ms, end_ms or 0))
+    successes = interval.successes(requests_of(source))
+    if not successes:  # show a message in place of the chart
         return instead("Roles, throughput and latency", "No operation completed in this run.")
-    rates = _throughput(latencies, bin_ms, min_duration_ms=(end_ms or 0) - start_ms)
-    bars = _role_bars(periods, start_ms, duration_ms=len(rates) * bin_ms)
-    return _draw(bars, roles, rates, latencies)
-
-
-def _latencies(history: Iterable[Operation], start_ms: float) -> Rows:
-    """Return each successful operation's latency, and its completion time relative to `start_ms`."""
-    rows = []
-    for op in history:
-        if op.outcome != "ok" or op.invoked_us is None or op.returned_us is None:
-            continue
-        if op.invoked_us / 1000 >= start_ms:
-            latency_us = max(op.returned_us - op.invoked_us, 1)  # a log scale cannot show 0
-            rows.append({"time_ms": op.returned_us / 1000 - start_ms, "latency_ms": latency_us / 1000})
-    return rows
-
-
-def _throughput(latencies: Rows, bin_ms: int, min_duration_ms: float) -> Rows:
-    """Return the rate of completed operations in each time bin, including the empty bins."""
-    counts = Counter(int(row["time_ms"] // bin_ms) for row in latencies)
-    bin_count = max(max(counts) + 1, int(min_duration_ms // bin_ms))
-    return [
-        {
-            "time_ms": index * bin_ms,
-            "end_ms": (index + 1) * bin_ms,
-            "per_second": counts[index] * 1000 / bin_ms,
-        }
-        for index in range(bin_count)
+    duration_ms = interval.end_ms - start_ms
+    rates = Interval(0, duration_ms).rates((returned_ms(op) - start_ms for op in successes), bin_ms)
+    latencies = [
+        {"time_ms": returned_ms(op) - start_ms, "latency_ms": max(waited_ms(op), LATENCY_MIN_MS)}
+        for op in successes
+        if requested_ms(op) >= start_ms
     ]
+    bars = _role_bars(periods, start_ms, duration_ms)
+    return _draw(bars, roles, rates, latencies, duration_ms, chart_title("Roles", source))
 
 
-def _role_bars(periods: Iterable[Mapping[str, Any]], start_ms: float, duration_ms: int) -> Rows:
+def _role_bars(periods: Iterable[Mapping[str, Any]], start_ms: float, duration_ms: float) -> Rows:
     """Clip the periods to the chart, and make their times relative to `start_ms`."""
     bars = []
     for period in periods:
@@ -81,9 +72,9 @@ def _role_bars(periods: Iterable[Mapping[str, Any]], start_ms: float, duration_m
     return bars
 
 
-def _draw(bars: Rows, roles: tuple[str, ...], rates: Rows, latencies: Rows) -> Any:
+def _draw(bars: Rows, roles: tuple[str, ...], rates: Rows, latencies: Rows, end_ms: float, title: str) -> Any:
     alt = enable()
-    x = alt.X("time_ms:Q", title="time (ms)", scale=alt.Scale(domain=[0, rates[-1]["end_ms"]], nice=False))
+    x = alt.X("time_ms:Q", title="time (ms)", scale=alt.Scale(domain=[0, end_ms], nice=False))
 
     def chart(rows: Rows) -> Any:
         return alt.Chart(alt.Data(values=rows)).encode(x=x, tooltip=tooltip(rows))
@@ -106,7 +97,7 @@ def _draw(bars: Rows, roles: tuple[str, ...], rates: Rows, latencies: Rows) -> A
     latency = latency.encode(y=alt.Y("latency_ms:Q", axis=axis, scale=alt.Scale(type="log")))
 
     panels = alt.vconcat(
-        finished(role_bars, bars, "Roles", width=WIDTH, height=22 * len({bar["server"] for bar in bars})),
+        finished(role_bars, bars, title, width=WIDTH, height=22 * len({bar["server"] for bar in bars})),
         finished(throughput, rates, "Throughput", width=WIDTH, height=120),
         finished(latency, latencies, "Latency of each operation, when it completed", width=WIDTH, height=120),
     )

@@ -32,27 +32,29 @@ def log_table(
     if not longest:
         return instead(title, "Nothing to draw yet: all logs are empty.")
 
-    index_field, term_field = names
     cell_width = min(70, max(6, 620 // longest))  # shrink the cells to fit the page
     rows = []
     for node, view in views.items():
         for offset, entry in enumerate(view.get("log") or ()):
             row = {
                 "node": node,
-                index_field: first + offset,
+                "index": first + offset,
                 "entry": _command_text(entry, cell_width),
-                term_field: str(getattr(entry, "term", "")),
+                "term": str(getattr(entry, "term", "")),
                 "committed": offset < (view.get("commit_index") or 0),
             }
             rows.append(row)
 
-    x = alt.X(f"{index_field}:O", axis=alt.Axis(labelAngle=0, labelOverlap=True))
-    base = chart_of(rows).encode(x=x, y=alt.Y("node:N", title=None), tooltip=tooltip(rows))
+    x = alt.X("index:O", title=names[0], axis=alt.Axis(labelAngle=0, labelOverlap=True))
+    labels = {"index": names[0], "term": names[1]}
+    fields = [{**field, "title": labels.get(field["title"], field["title"])} for field in tooltip(rows)]
+    base = chart_of(rows).encode(x=x, y=alt.Y("node:N", title=None), tooltip=fields)
     cells = base.mark_rect(strokeWidth=min(2, cell_width / 10), opacity=0.55)
-    terms = {str(row[term_field]) for row in rows}
-    cells = cells.encode(color=_colour_by_term(term_field, terms), stroke=outline_if("committed"))
+    terms = {str(row["term"]) for row in rows}
+    cells = cells.encode(color=_colour_by_term(names[1], terms), stroke=outline_if("committed"))
     chart = alt.layer(cells, base.mark_text(fontSize=11, color=INK).encode(text="entry:N"))
-    return finished(chart, rows, title, width=alt.Step(cell_width), height=34 * max(1, len(views)))
+    table = [{labels.get(field, field): value for field, value in row.items()} for row in rows]
+    return finished(chart, table, title, width=alt.Step(cell_width), height=34 * max(1, len(views)))
 
 
 def _command_text(entry: Any, cell_width: int) -> str:
@@ -69,6 +71,6 @@ def _colour_by_term(name: str, terms: set[str]) -> Any:
     alt = enable()
     known = sorted(terms - {""}, key=lambda term: (len(term), term))  # "9" before "10"
     if not known:
-        return alt.Color(f"{name}:N", legend=None)
-    has_term = f"datum.{name}"  # a Vega expression, false for ""
-    return alt.condition(has_term, alt.Color(f"{name}:N", scale={"domain": known}), alt.value(BAND))
+        return alt.Color("term:N", legend=None)
+    has_term = "datum.term"  # a Vega expression, false for ""
+    return alt.condition(has_term, alt.Color("term:N", title=name, scale={"domain": known}), alt.value(BAND))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from labkit.figures.display import nothing_yet
-from labkit.figures.plots.chart_parts import chart_title, instead, operations_of
+from labkit.figures.plots.chart_parts import chart_title, instead
 from labkit.figures.theme import NODE_COLOURS
 from labkit.figures.vega import WIDTH, chart_of, enable, finished, tooltip
 from labkit.nodes.message import canonical, encode
@@ -17,7 +17,7 @@ def message_counts(run: Any, *, title: str = "Messages and bytes per operation")
     if notice := nothing_yet(run):  # an unwritten exercise stopped the run
         return instead(title, notice)
 
-    operation_count = max(1, len(operations_of(run)))
+    operation_count = max(1, len(run.history))
     sizes: dict[str, list[int]] = {}  # by message type
     for event in run.trace.of_kind("send"):
         size = len(canonical(encode(event.data)))
@@ -27,7 +27,7 @@ def message_counts(run: Any, *, title: str = "Messages and bytes per operation")
         rows.append({"type": name, "measure": "messages", "each": len(message_sizes) / operation_count})
         rows.append({"type": name, "measure": "bytes", "each": sum(message_sizes) / operation_count})
 
-    x = alt.X("each:Q", title="per operation")
+    x = alt.X("each:Q", title="per operation" if run.history.operations else "in total (no operations)")
     y = alt.Y("type:N", title=None)
     bars = chart_of(rows).mark_bar(color=NODE_COLOURS[1]).encode(x=x, y=y, tooltip=tooltip(rows))
     bars = bars.properties(width=WIDTH / 2 - 60, height=24 * max(1, len(sizes)))

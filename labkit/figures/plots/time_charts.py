@@ -14,18 +14,28 @@ from typing import Any
 
 from labkit.figures.diagrams.fault_intervals import faults_of
 from labkit.figures.display import nothing_yet
-from labkit.figures.plots.chart_parts import chart_title, instead, operations_of, rows_of
+from labkit.figures.plots.chart_parts import chart_title, instead, is_missing, number_of, rows_of
+from labkit.figures.plots.measurement import (
+    Interval,
+    checked_bin,
+    has_ended,
+    measured_interval,
+    requested_ms,
+    requests_of,
+    returned_ms,
+    waited_ms,
+)
 from labkit.figures.theme import BAND, INK, assign_label_rows
 from labkit.figures.vega import LINES, WIDTH, Record, chart_of, enable, finished, tooltip
-from labkit.nodes.history import Operation
 from labkit.nodes.plain_data.plain_text import counted
 
 Sides = Mapping[str, str] | None
 """The name of each client's side of a partition."""
+ALL_TIME = Interval(0, math.inf)
 
 
 def availability(source: Any, *, bin_ms: float = 100, within_ms: float = 1_000, sides: Sides = None) -> Any:
-    """Plot the fraction of requests that succeed within `within_ms`, for each interval of `bin_ms`.
+    """Plot the fraction of requests that succeed within `within_ms`, averaged over clients, for each bin.
 
     A slower success counts as a failure, and ``within_ms=math.inf`` means no deadline. A request counts in
     the interval in which it ends, and in each interval that it spends entirely waiting. A request that is in
@@ -37,45 +47,48 @@ def availability(source: Any, *, bin_ms: float = 100, within_ms: float = 1_000, 
 
     Faults are shaded. `sides` maps each client to its side of a partition, and each side gets its own line.
     """
-    rates: dict[tuple[float, str], list[float]] = {}
-    for (start, client), successes in _successes_by_time_bin_and_client(source, bin_ms, within_ms).items():
-        rates.setdefault((start, _side_of(client, sides)), []).append(statistics.fmean(successes))
-    rows = [
-        {"time_ms": start, "answered": statistics.fmean(clients), "side": side}
-        for (start, side), clients in sorted(rates.items())
-    ]
+    rates: dict[tuple[int, str], list[float]] = {}
+    for (index, client), successes in _successes_by_bin_and_client(source, bin_ms, within_ms).items():
+        rates.setdefault((index, _side_of(client, sides)), []).append(statistics.fmean(successes))
+    rows = _binned_rows(
+        {key: statistics.fmean(clients) for key, clients in rates.items()}, "answered", bin_ms
+    )
     deadline = "no deadline" if within_ms == math.inf else f"a deadline of {within_ms:,.10g} ms"
     title = f"Availability over time, with {deadline}"
-    return _over_time(rows, "answered", "availability", source, title, y_max=1, interpolate="step-after")
+    label = "availability (mean of clients)"
+    return over_time(rows, "answered", label, {"": source}, title, y_max=1, interpolate="step-after")
 
 
 def latency(
     source: Any, *, bin_ms: float = 100, quantiles: Sequence[float] = (0.5, 0.99), sides: Sides = None
 ) -> Any:
-    """Plot latency quantiles of successful operations by invocation time.
+    """Plot latency quantiles of successful operations by request time. A bin without one is a gap.
+
+    Latency includes the time that a request waited for its client. The title counts the other requests.
 
     Faults are shaded. `sides` maps each client to its side of a partition, and each side gets its own lines.
     """
-    rows = []
-    for (start, side), group in _by_time_bin_and_side(source, bin_ms, sides):
-        latencies = [_latency_ms(op) for op in group if op.outcome == "ok"]
-        if not latencies:
-            continue
-        for quantile in quantiles:
-            percent = 100 * quantile
-            latency_ms = percentile(latencies, percent)
-            rows.append(
-                {"time_ms": start, "latency_ms": latency_ms, "side": _line_name(side, f"p{percent:g}")}
-            )
-    omitted = sum(op.outcome != "ok" for op in operations_of(source))
+    bin_ms, requests = checked_bin(bin_ms), requests_of(source)
+    groups: dict[tuple[int, str], list[float]] = {}
+    for op in requests:
+        latencies = groups.setdefault((int(requested_ms(op) // bin_ms), _side_of(op.client, sides)), [])
+        latencies += [waited_ms(op)] if op.outcome == "ok" else []
+    values = {
+        (index, _line_name(side, quantile)): percentile(latencies, 100 * quantile) if latencies else None
+        for (index, side), latencies in groups.items()
+        for quantile in quantiles
+    }
     title = "Latency over time"
-    if omitted:
-        title += f", without {counted(omitted, 'unsuccessful request')}"
-    return _over_time(rows, "latency_ms", "latency (ms)", source, title)
+    if unsuccessful := sum(has_ended(op) and op.outcome != "ok" for op in requests):
+        title += f", without {counted(unsuccessful, 'unsuccessful request')}"
+    if pending := sum(not has_ended(op) for op in requests):
+        title += f" ({pending:,} still pending at the end)"
+    rows = _binned_rows(values, "latency_ms", bin_ms)
+    return over_time(rows, "latency_ms", "latency (ms)", {"": source}, title)
 
 
 def staleness(records: Any, source: Any = None, *, title: str = "Staleness over time") -> Any:
-    """Plot staleness over time.
+    """Plot the staleness of each read as a point over time.
 
     Each record contains ``time_ms``, ``staleness_ms`` (0 for a fresh read) and optionally ``side``.
     `records` may also be the result of ``labkit.consistency.staleness(run)``.
@@ -84,71 +97,54 @@ def staleness(records: Any, source: Any = None, *, title: str = "Staleness over 
         raise TypeError("measure the reads first: charts.staleness(labkit.consistency.staleness(run), run)")
     if isinstance(records, list) and all(hasattr(record, "read") for record in records):
         records = [{"time_ms": (one.read.invoked_us or 0) / 1000, "staleness_ms": one.ms} for one in records]
-    rows = [{"side": "all", **row} for row in rows_of(records)]
-    return _over_time(rows, "staleness_ms", "staleness (ms)", source, title)
+    rows = [
+        {"side": "all", **row, **{name: number_of(row, name) for name in ("time_ms", "staleness_ms")}}
+        for row in rows_of(records)
+    ]
+    runs = {} if source is None else {"": source}
+    return over_time(rows, "staleness_ms", "staleness (ms)", runs, title, interpolate=None)
 
 
-def _by_time_bin_and_side(
-    source: Any, bin_ms: float, sides: Sides
-) -> list[tuple[tuple[float, str], list[Operation]]]:
-    """Group operations by (start of their time bin in ms, side), and return the groups sorted."""
-    groups: dict[tuple[float, str], list[Operation]] = {}
-    for op in operations_of(source):
-        start = (op.invoked_us or 0) / 1000 // bin_ms * bin_ms
-        groups.setdefault((start, _side_of(op.client, sides)), []).append(op)
-    return sorted(groups.items())
+def _binned_rows(values: Mapping[tuple[int, str], float | None], y: str, bin_ms: float) -> list[Record]:
+    """Return a row for each value by (bin index, line). An empty bin gets None, which breaks the line."""
+    last = {side: index for index, side in sorted(values)}
+    gaps = {(index + 1, side): None for index, side in values if index < last[side]}
+    return [
+        {"time_ms": index * float(bin_ms), y: value, "side": side}
+        for (index, side), value in sorted({**gaps, **values}.items())
+    ]
 
 
 def _side_of(client: str, sides: Sides) -> str:
     return sides.get(client, "") if sides else "all"
 
 
-def _successes_by_time_bin_and_client(
+def _successes_by_bin_and_client(
     source: Any, bin_ms: float, within_ms: float
-) -> dict[tuple[float, str], list[bool]]:
-    """Return whether each request counts as a success, by (start of a time bin in ms, client)."""
-    if not bin_ms > 0:
-        raise ValueError(f"bin_ms must be positive, not {bin_ms}")
+) -> dict[tuple[int, str], list[bool]]:
+    """Return whether each request counts as a success, by (index of a bin, client)."""
     if not within_ms >= 0:
         raise ValueError(f"within_ms must be zero or more, not {within_ms}")
-    run_end_ms = _end_ms(source)
-    successes: dict[tuple[float, str], list[bool]] = {}
-    for op in operations_of(source):
-        has_ended = op.returned_us is not None or op.returned is not None
-        start_ms = (op.invoked_us or 0) / 1000
-        end_ms = (op.returned_us or 0) / 1000 if has_ended else run_end_ms
-        waited_ms = _latency_ms(op) if has_ended else end_ms - start_ms
-        is_late = waited_ms > within_ms
-        if not has_ended and not is_late:
+    bin_ms, end_ms = checked_bin(bin_ms), measured_interval(source).end_ms
+    final_bin = max(0, math.ceil(end_ms / bin_ms) - 1)  # it may be partial
+    successes: dict[tuple[int, str], list[bool]] = {}
+    for op in requests_of(source):
+        is_late = waited_ms(op, end_ms) > within_ms
+        if not has_ended(op) and not is_late:
             continue
-
-        is_success = op.outcome == "ok" and not is_late
-        last_bin = math.floor(end_ms / bin_ms)
-        for waiting_bin in range(math.ceil(start_ms / bin_ms), last_bin):
-            successes.setdefault((waiting_bin * bin_ms, op.client), []).append(is_success)
-        if has_ended:
-            successes.setdefault((last_bin * bin_ms, op.client), []).append(is_success)
+        last_bin = min(int(returned_ms(op) // bin_ms), final_bin) if has_ended(op) else final_bin
+        for index in (*range(math.ceil(requested_ms(op) / bin_ms), last_bin), last_bin):
+            successes.setdefault((index, op.client), []).append(op.outcome == "ok" and not is_late)
     return successes
-
-
-def _end_ms(source: Any) -> float:
-    """Return a simulation's current time. For a cluster or a history, return the latest recorded time."""
-    times_us = [getattr(source, "now_us", None)]
-    times_us += [event.time_us for event in getattr(source, "trace", ())]
-    times_us += [op.returned_us or op.invoked_us for op in operations_of(source)]
-    return max(time_us or 0 for time_us in times_us) / 1000
-
-
-def _latency_ms(op: Operation) -> float:
-    return ((op.returned_us or 0) - (op.invoked_us or 0)) / 1000
 
 
 def percentile(values: Iterable[float], percent: float) -> float:
     """Return the nearest-rank percentile: the smallest value that `percent`% of the values do not exceed.
 
-    Raises ValueError if there are no values, or if `percent` is not between 0 and 100.
+    Missing values (None and NaN) are skipped, as in pandas. Raises ValueError if there are no others, or if
+    `percent` is not between 0 and 100.
     """
-    ordered = sorted(values)
+    ordered = sorted(value for value in values if not is_missing(value))
     if not ordered:
         raise ValueError("a percentile needs at least one value")
     if not 0 <= percent <= 100:
@@ -157,57 +153,78 @@ def percentile(values: Iterable[float], percent: float) -> float:
     return ordered[max(rank, 1) - 1]
 
 
-def _line_name(side: str, quantile: str) -> str:
-    return quantile if side == "all" else f"{side}, {quantile}"
+def _line_name(side: str, quantile: float) -> str:
+    return f"p{100 * quantile:g}" if side == "all" else f"{side}, p{100 * quantile:g}"
 
 
-def _over_time(
+def over_time(
     rows: Sequence[Record],
     y: str,
     label: str,
-    source: Any,
+    runs: Mapping[str, Any],
     title: str,
+    window: Interval = ALL_TIME,
     *,
     y_max: float | None = None,
-    interpolate: str = "linear",
+    interpolate: str | None = "linear",
 ) -> Any:
-    """Plot the field `y` with a line per side, over the faults of `source`."""
+    """Plot `y` for each side, over the faults of `runs`. Without `interpolate`, draw only points."""
     alt = enable()
-    if notice := nothing_yet(source):  # an unwritten exercise stopped the run
+    if notice := next(filter(None, map(nothing_yet, runs.values())), ""):  # an unwritten exercise
         return instead(title, notice)
-    title = chart_title(title, source)
-    if not rows:  # an empty legend would hang the browser
+    title = chart_title(title, *runs.values())
+    if all(row[y] is None for row in rows):  # an empty legend would hang the browser
         return instead(title, "Nothing to draw: no operation succeeded.")
 
-    scale = alt.Scale(domain=[0, y_max]) if y_max else alt.Scale(zero=True)
-    marks = chart_of(rows).mark_line(point=True, interpolate=interpolate)
-    lines = marks.encode(
-        x=alt.X("time_ms:Q", title="time (ms)", scale=alt.Scale(zero=False)),
-        y=alt.Y(f"{y}:Q", title=label, scale=scale),
+    spans = _fault_spans(runs, window)
+    times_ms = [row["time_ms"] for row in rows if row["time_ms"] is not None]
+    times_ms += [measured_interval(run, *window).end_ms for run in runs.values()]
+    times_ms += [span[edge] for span in spans for edge in ("from", "to")]
+    domain = [min(times_ms), max(times_ms)]
+
+    side = {"field": "side", "type": "nominal", "title": None}
+    if interpolate:
+        marks = chart_of(rows).mark_line(point=True, interpolate=interpolate)
+        marks = marks.encode(color={**side, "legend": LINES}, strokeDash={**side, "legend": LINES})
+    else:
+        marks = chart_of(rows).mark_point(filled=True).encode(color=side, shape=side)
+    marks = marks.encode(
+        x=alt.X("time_ms:Q", title="time (ms)", scale=alt.Scale(domain=domain, nice=False, zero=False)),
+        y=alt.Y(f"{y}:Q", title=label, scale=alt.Scale(domain=[0, y_max]) if y_max else alt.Scale(zero=True)),
         tooltip=tooltip(rows),
-        color=alt.Color("side:N", title=None, legend=LINES),
-        strokeDash=alt.StrokeDash("side:N", title=None, legend=LINES),
     )
 
-    fault_layers, labels_height = _fault_layers(source, max(row["time_ms"] for row in rows))
-    chart = finished(alt.layer(*fault_layers, lines), rows, title)
+    fault_layers, labels_height = _fault_layers(spans, ms_per_pixel=(domain[1] - domain[0] or 1) / WIDTH)
+    chart = finished(alt.layer(*fault_layers, marks), rows, title)
     return chart.properties(title=alt.Title(title, offset=16 + labels_height))
 
 
-def _fault_layers(source: Any, last_ms: float) -> tuple[list[Any], int]:
+def _fault_spans(runs: Mapping[str, Any], window: Interval) -> list[dict[str, Any]]:
+    """Return the faults within `window`. A fault that only some of the runs have is labelled with them."""
+    names_by_fault: dict[tuple[float, float, str], list[str]] = {}
+    for name, run in runs.items():
+        for fault in faults_of(run):
+            end_ms = measured_interval(run).end_ms if fault.end_us is None else fault.end_us / 1000
+            start_ms, end_ms = max(fault.start_us / 1000, window.start_ms), min(end_ms, window.end_ms)
+            if start_ms <= end_ms:
+                names_by_fault.setdefault((start_ms, end_ms, fault.text), []).append(str(name))
+    return [
+        {
+            "from": start,
+            "to": end,
+            "fault": text if len(names) == len(runs) else f"{', '.join(names)}: {text}",
+        }
+        for (start, end, text), names in sorted(names_by_fault.items())
+    ]
+
+
+def _fault_layers(spans: list[dict[str, Any]], ms_per_pixel: float) -> tuple[list[Any], int]:
     """Return the layers that shade and label the faults, and the extra height that the labels need."""
     alt = enable()
-    faults = faults_of(source) if source is not None else []
-    if not faults:
+    if not spans:
         return [], 0
 
-    spans: list[dict[str, Any]] = []
-    for fault in faults:
-        end_us = fault.end_us or last_ms * 1000
-        spans.append({"from": fault.start_us / 1000, "to": end_us / 1000, "fault": fault.text})
-
     # Labels that would overlap move up. "up" is a vertical offset in pixels, so it is zero or negative.
-    ms_per_pixel = max(last_ms, *(span["to"] for span in spans)) / WIDTH
     label_rows = assign_label_rows((span["from"] / ms_per_pixel, span["fault"]) for span in spans)
     line_height = 12
     for span, row in zip(spans, label_rows, strict=True):

@@ -50,7 +50,8 @@ def requiring_coverage(
     planned = sum(len(calls) for _, calls in system.workload)
     judges_history = has_judge or current.needs_operations
     only_asserts = has_scenario and not judges_history and not has_condition
-    if not (has_judge or has_condition or has_scenario or current.has_facts):
+    has_invariant = has_judge or has_condition or has_scenario or current.has_facts
+    if not has_invariant:
         current.caveats.append(NO_INVARIANT)
     elif not current.completed and planned and not only_asserts:
         current.caveats.append(NONE_COMPLETED)
@@ -62,13 +63,21 @@ def requiring_coverage(
     else:
         if current.completed < planned:
             current.evidence.append(f"at most {current.completed} of {planned} operations completed in a run")
-        if judges_history and (has_scenario or has_faults) and _never_ended(current, system):
-            with closing(Simulation(program, system)) as without_faults:
-                current.note_coverage(without_faults.run_workload())
-        if judges_history and (operations := _never_ended(current, system)):
-            others = len(operations) - LISTED_MAX
-            listed = ", ".join(operations[:LISTED_MAX]) + (f", and {others:,} more" if others > 0 else "")
-            current.caveats.append(f"never completed in any run, so the judge could not test them: {listed}")
+        if judges_history:
+            _require_every_operation(current, program, system, may_have_faults=has_scenario or has_faults)
+
+
+def _require_every_operation(
+    current: Trial, program: Program, system: System, *, may_have_faults: bool
+) -> None:
+    """Name the operations that completed in no run. If faults may be the cause, first try a run without."""
+    if may_have_faults and _never_ended(current, system):
+        with closing(Simulation(program, system)) as without_faults:
+            current.note_coverage(without_faults.run_workload())
+    if operations := _never_ended(current, system):
+        others = len(operations) - LISTED_MAX
+        listed = ", ".join(operations[:LISTED_MAX]) + (f", and {others:,} more" if others > 0 else "")
+        current.caveats.append(f"never completed in any run, so the judge could not test them: {listed}")
 
 
 def _never_ended(current: Trial, system: System) -> list[str]:

@@ -84,10 +84,12 @@ def run_walks(
     unsettled: list[ScheduleStep] = []
     for seed in seeds_to_run(current, count):
         world, schedule = random_walk(experiment, seed, limits, default=length)
-        if experiment.at_rest and not unsettled and not settle(world, schedule, experiment.at_rest, seed):
-            unsettled = schedule
+        if experiment.at_rest and not unsettled:
+            has_settled = settle(world, schedule, experiment.at_rest, seed)
+            unsettled = [] if has_settled else schedule
         violation = experiment.verdict(world)
-        if violation and current.is_own_test and not world.violation and not violation.safety:
+        may_concern_liveness = violation and not violation.safety and not world.violation
+        if violation and may_concern_liveness and current.is_own_test:
             _fail_unless_cut_off(current, experiment.seeded(seed), world, schedule, violation)
         elif violation:
             world.close()
@@ -154,7 +156,7 @@ class _RunRecord:
     def __getattr__(self, name: str) -> Any:
         if name in NODE_STATE:
             raise TypeError(
-                f"a judge of walks cannot call run.{name}, because it sees only the last state of a walk. "
-                "To read the nodes, pass invariant= (for every state) or at_rest= (for the end of a run)"
+                f"a judge of walks cannot call run.{name}, because it sees the nodes only at a walk's end. "
+                "To test their state, pass invariant= (for every state) or at_rest= (for the end of a run)"
             )
         return getattr(self._run, name)

@@ -19,7 +19,6 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import replace
 
-from labkit.diagnosis.steps.step_recorder import RecordingProgram
 from labkit.diagnosis.storm import most_frequent_message, storm_in
 from labkit.judging.seeded_runs.minimize import EVENTS, Minimizer
 from labkit.judging.seeded_runs.omission_policy import FinishedRun
@@ -30,6 +29,7 @@ from labkit.judging.verdicts.assertions import failure_of
 from labkit.judging.verdicts.check_types import CheckViolation
 from labkit.nodes.facts import STORM, Violation
 from labkit.nodes.program import LocalProgram
+from labkit.recording.recorder import TimedRunRecorder
 from labkit.reports.counterexample import Counterexample
 from labkit.runs.runtime import Condition, Runtime
 from labkit.runs.schedules.experiment import Experiment, schedule_of
@@ -84,7 +84,7 @@ def described_failure(
     repeated = scenario.attempt(outcome.omitted, recorder)
     violation = repeated.violation
     # If the failure does not recur, the program is nondeterministic.
-    if violation is None or repeated.signature != outcome.signature or not recorder.calls:
+    if violation is None or repeated.signature != outcome.signature or not recorder.steps:
         return failure_of(outcome.violation or Violation(example.rule, example.what), example)
     if scenario.current.replaying:
         # The debugger does not get `repeated`, whose program records every state.
@@ -155,11 +155,11 @@ def _is_local(scenario: TimedScenario) -> bool:
     return isinstance(unwrapped or scenario.experiment.program, LocalProgram)
 
 
-def _recording_program(scenario: TimedScenario, events: int) -> RecordingProgram:
+def _recording_program(scenario: TimedScenario, events: int) -> TimedRunRecorder:
     """Wrap the program to record a run of `events` events."""
     has_default_budget = scenario.current.budget == "public"
     limit = RECORDED_EVENTS_MAX if has_default_budget and _is_local(scenario) else STEPS_MAX
-    return RecordingProgram(scenario.experiment.program, with_states=events <= limit)  # type: ignore[arg-type]
+    return TimedRunRecorder(scenario.experiment.program, with_states=events <= limit)  # type: ignore[arg-type]
 
 
 def _described_storm(

@@ -26,7 +26,6 @@ from labkit.diagnosis.ranking.subjects import Subjects
 from labkit.diagnosis.stalls.conditions import ConditionTracingProgram
 from labkit.diagnosis.stalls.ignored import ConditionsByStep
 from labkit.diagnosis.stalls.stall import Stall
-from labkit.diagnosis.steps.step_recorder import RecordingProgram, steps_of
 from labkit.diagnosis.storm_state import storm_state_lines
 from labkit.diagnosis.summary import describe_value_holders
 from labkit.judging.seeded_runs.omission_policy import FinishedRun
@@ -37,6 +36,8 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain import NotPlainData
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.nodes.program import LocalProgram
+from labkit.recording.linking import steps_of
+from labkit.recording.recorder import TimedRunRecorder
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.formatted_step import FormattedStep
 from labkit.reports.run_summary import AT_THE_END, STATE_THEN
@@ -56,7 +57,7 @@ def with_report(
     example: Counterexample,
     outcome: FinishedRun,
     violation: Violation,
-    recorder: RecordingProgram,
+    recorder: TimedRunRecorder,
     storm_cycle: Sequence[int] = (),
 ) -> Counterexample:
     """Return `example` with the report of ``outcome.run``, a run of `scenario` that ended in `violation`.
@@ -65,7 +66,7 @@ def with_report(
     numbers of the steps that repeat, and the run was stopped after their first round.
     """
     run = outcome.run
-    excerpt = Excerpt(run, steps_of(run.trace, recorder), Subjects(run, violation), storm_cycle)
+    excerpt = Excerpt(run, steps_of(run.trace, recorder.steps), Subjects(run, violation), storm_cycle)
     stall_evidence = explain_stall(scenario, outcome, excerpt) if excerpt.has_stalled else ()
 
     setup = _updated_setup(example, outcome, excerpt, recorder)
@@ -94,7 +95,7 @@ def _replica_table(
     run: ScriptedSimulation,
     violation: Violation,
     excerpt: Excerpt,
-    recorder: RecordingProgram,
+    recorder: TimedRunRecorder,
     shown_steps: Sequence[FormattedStep],
 ) -> Comparison | None:
     """Compare the replicas' final states. If the last step violated an invariant, mark its changes."""
@@ -112,7 +113,7 @@ def _replica_table(
 
 
 def _updated_setup(
-    example: Counterexample, outcome: FinishedRun, excerpt: Excerpt, recorder: RecordingProgram
+    example: Counterexample, outcome: FinishedRun, excerpt: Excerpt, recorder: TimedRunRecorder
 ) -> dict[str, Any]:
     """Return a copy of ``example.setup``, the JSON data that is saved with the steps, for this run.
 

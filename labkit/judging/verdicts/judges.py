@@ -31,9 +31,7 @@ def checked_judge(judge: Callable[[Any], object] | None) -> Judge | None:
             if not is_own_test:
                 raise
             return violation_of_assertion(error, "the judge's assertions must hold", assertion_summary(error))
-        if result or isinstance(result, Judgement) or is_own_test:
-            return violation_from("a judge", result)
-        return None  # a lab's judge may be written as ``broken and Violation(...)``
+        return violation_from("a judge", result)
 
     return replace(judge, judge=checked) if isinstance(judge, JudgeWithView) else checked
 

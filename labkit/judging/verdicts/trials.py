@@ -25,6 +25,7 @@ from labkit.judging.verdicts.replayed import Replayed
 from labkit.mistakes.own_nodes import NodeWatcher
 from labkit.nodes import stops
 from labkit.nodes.handle import Handle
+from labkit.nodes.history import judging_first_steps
 from labkit.nodes.message import NodeId
 from labkit.nodes.program import Program, unwritten_exercises
 from labkit.reports.counterexample import Counterexample
@@ -140,7 +141,7 @@ def activated(trial: Trial) -> Iterator[Trial]:
     random_state = random.getstate()
     random.seed(f"{trial.base_seed}/{trial.check.name}")
     try:
-        with stops.muted():
+        with stops.muted(), judging_first_steps():
             yield trial
     finally:
         _trial.reset(token)

@@ -54,6 +54,16 @@ def program_classes(namespace: Mapping[str, Any]) -> dict[str, type]:
     return classes
 
 
+def registered(candidates: Iterable[type]) -> dict[str, type]:
+    """Register these classes, and return them by encoded name. If two share one, the first keeps it."""
+    classes: dict[str, type] = {}
+    for cls in dict.fromkeys(candidates):
+        if cls not in _encoded_names or _encoded_names[cls] in classes:
+            set_name(cls, _unused_name(cls, classes))
+        classes[_encoded_names[cls]] = cls
+    return classes
+
+
 def name_of(cls: type) -> str:
     """Return the name of a class in encoded values: its own, with a suffix if another class has that name."""
     return _encoded_names.get(cls) or cls.__name__

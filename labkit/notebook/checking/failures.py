@@ -18,6 +18,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from labkit.interpreter.decoding import NotUnicode, read_text
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.judging.verdicts.evidence import EvidenceOutcome
@@ -166,12 +167,14 @@ def is_timed(setup: object) -> bool:
 
 def _read_json(path: Path) -> Any:
     try:
-        return json.loads(path.read_text(encoding="utf-8-sig"))
+        return json.loads(read_text(path))
     except FileNotFoundError:
         raise CourseError(
             f"counterexample {path.name!r} was not found; run the check again to get a new one"
         ) from None
     except OSError as error:
         raise CourseError(f"{path} cannot be read: {error.strerror}") from None
+    except NotUnicode as error:
+        raise CourseError(str(error)) from None
     except ValueError:
         raise CourseError(f"{path} is not a counterexample file: it is not valid JSON") from None

@@ -20,20 +20,21 @@ from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
 
+from labkit.interpreter.decoding import read_text
 from labkit.loading.renamed import kit_imports, only_code
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import HANDOUT, has_record, lab_folders
 from labkit.notebook.course.lab_files import CHECKS, files_of
 from labkit.notebook.course.location import installed_course
 
-INTERFACE_VERSION = "2027.01.05.0400"
+INTERFACE_VERSION = "2027.01.05.1312"
 """The version of the interface that this kit offers to labs. docs/releasing.md says when to raise it.
 
 The package's version cannot replace it. That version is stale in a clone after ``git pull``, and too high in
 a fork with later commits or in a copy without Git history.
 """
-OLDEST_INTERFACE = "2027.01.05.0400"
-"""The first interface version. Earlier labs import names that the kit no longer has."""
+OLDEST_INTERFACE = "2027.01.05.1312"
+"""The oldest interface that this kit supports. Earlier labs use names that the kit no longer has."""
 DECLARATION = Path("labs", ".minimum_kit.toml")
 VERSION = re.compile(r"[0-9]{4}\.[0-9]{2}\.[0-9]{2}\.[0-9]{4}")
 """Every part has a fixed width, so that versions can be compared as strings. Installed kits require this."""
@@ -58,7 +59,7 @@ def minimum_kit(course: Path) -> str:
     if not os.path.exists(path):
         return ""
     try:
-        version = str(tomllib.loads(path.read_text(encoding="utf-8-sig")).get("all"))
+        version = str(tomllib.loads(read_text(path)).get("all"))
     except (OSError, ValueError, RecursionError) as error:
         raise DamagedDeclaration(f"{path} is damaged or unreadable ({error}).") from error
     if not VERSION.fullmatch(version):

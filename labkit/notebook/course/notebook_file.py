@@ -6,10 +6,12 @@ Notebooks are parsed as plain JSON, so nbformat is not needed. They are never ex
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+from labkit.interpreter.decoding import NotUnicode, decode
 from labkit.notebook.course.cell_kinds import (
     RELEASED_ID,
     Cell,
@@ -21,6 +23,8 @@ HOW_TO_SHRINK = (
     "Clear its outputs, remove large pasted pictures, and save it. If it stays too large, it holds old "
     "widget state: turn on Settings > Save Widget State Automatically, restart the kernel, and save again."
 )
+OBJECT_START = re.compile(rb"[\xef\xbb\xbf\xff\xfe\0\s]*+\{")
+"""Matches the start of a JSON object in any encoding, after byte order marks and white space."""
 
 
 class NotANotebook(ValueError):
@@ -71,10 +75,15 @@ def _read(path: Path) -> bytes:
 
 def _parse(data: bytes, path: Path) -> Any:
     try:
-        return json.loads(data)
-    except (json.JSONDecodeError, UnicodeDecodeError, RecursionError) as error:
-        conflict_line = first_marker(data.decode(errors="replace"))
-        if conflict_line:
+        text = decode(data, path.name)
+    except NotUnicode:
+        if OBJECT_START.match(data):
+            raise
+        text = ""  # another kind of file, such as a PDF, which no conversion would make a notebook
+    try:
+        return json.loads(text)
+    except (json.JSONDecodeError, RecursionError) as error:
+        if first_marker(text):
             raise MergeConflict(
                 f"{path.name} has an unresolved git merge conflict.",
                 "Resolve it in a text editor, or keep one version with git checkout --ours or --theirs.",

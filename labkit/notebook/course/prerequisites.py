@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from labkit.interpreter.decoding import read_text
 from labkit.notebook.course.errors import CourseError
 
 LISTING_FILE = "lab.toml"
@@ -39,7 +40,7 @@ def read_listing(folder: Path) -> Listing:
     """Read a lab's ``lab.toml``. If the file is missing, return a listing without prerequisites."""
     path = folder / LISTING_FILE
     try:
-        listing = Listing(**tomllib.loads(path.read_text(encoding="utf-8-sig")))
+        listing = Listing(**tomllib.loads(read_text(path)))
         _validate(listing)
     except FileNotFoundError:
         topic = folder.name[len("NN_") :]

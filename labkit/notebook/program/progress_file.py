@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from labkit.interpreter.atomic_file import open_atomic
+from labkit.interpreter.decoding import read_text
 from labkit.loading.renamed import with_current_imports
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.location import folder_in_home
@@ -127,7 +128,7 @@ def _read(lab: Lab, *, is_saving: bool = False) -> dict[str, Any]:
 def _parse(lab: Lab, path: Path) -> tuple[dict[str, Any], list[str]]:
     """Return the usable data of a progress file, and a notice for each damaged part."""
     try:
-        stored = {**json.loads(path.read_text(encoding="utf-8-sig"))}  # TypeError unless it is an object
+        stored = {**json.loads(read_text(path))}  # TypeError unless it is an object
     except (ValueError, TypeError, RecursionError):
         stored = None
     if stored is None or not isinstance(stored.get("answers", {}), dict):

@@ -9,6 +9,7 @@ import re
 from importlib.util import find_spec
 from pathlib import Path
 
+from labkit.interpreter.decoding import read_text
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.lab_files import files_of
 from labkit.notebook.course.location import SOLUTIONS, course_root
@@ -25,7 +26,7 @@ def course_answer(lab: Lab, exercise: str) -> str | None:
     """Return the source of an exercise's reference solution, or None if it is not available."""
     if (project := project_of(lab)) and exercise in project.milestones:
         files = (folder / REFERENCE_PROGRAM for folder in _solution_folders(lab))
-        return next((path.read_text(encoding="utf-8-sig").strip() for path in files if path.exists()), None)
+        return next((read_text(path).strip() for path in files if path.exists()), None)
 
     # In a lab's source, BEGIN, END and STUB comments mark up the solution.
     decorator = re.compile(rf"""^@exercise\(\s*["']{re.escape(exercise)}["']""", re.MULTILINE)
@@ -44,7 +45,7 @@ def course_sources(lab: Lab) -> list[str]:
     """
     for folder in _solution_folders(lab):
         if paths := files_of(folder, "source"):
-            return [path.read_text(encoding="utf-8-sig") for path in paths]
+            return [read_text(path) for path in paths]
     return []
 
 

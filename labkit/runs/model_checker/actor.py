@@ -9,9 +9,10 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from types import CodeType, FunctionType
+from types import FunctionType
 from typing import Any, NamedTuple
 
+from labkit.interpreter.code_objects import names_in
 from labkit.interpreter.namespaces import namespaces_of
 from labkit.nodes.events import Effect
 from labkit.nodes.handle import LocalHandle
@@ -240,7 +241,7 @@ def names_used_by(role: type) -> Iterator[str]:
         if isinstance(value, type):
             pending += [*value.__bases__, *vars(value).values()]
         else:
-            yield from _names_in(value.__code__)
+            yield from names_in(value.__code__)
             pending += _references_of(value)
 
 
@@ -253,7 +254,7 @@ def _underlying_function(value: Any) -> Any:
 
 def _references_of(function: FunctionType) -> list[Any]:
     """Return the globals that a function names, the function that it wraps, and its closure's values."""
-    names = list(_names_in(function.__code__))
+    names = names_in(function.__code__)
     references: list[Any] = []
     for scope in namespaces_of(function.__globals__):
         references += [scope.get(name) for name in names]
@@ -267,11 +268,3 @@ def _references_of(function: FunctionType) -> list[Any]:
 def _is_library(value: type | FunctionType) -> bool:
     package = str(value.__module__).partition(".")[0]
     return package == "labkit" or package in sys.stdlib_module_names
-
-
-def _names_in(code: CodeType) -> Iterator[str]:
-    """Yield the global and attribute names that `code` uses, including in its lambdas and comprehensions."""
-    yield from code.co_names
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from _names_in(constant)

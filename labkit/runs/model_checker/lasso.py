@@ -7,10 +7,9 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import dataclass, fields
-from typing import Any
+from typing import Any, cast
 
 from labkit.nodes.facts import Violation
-from labkit.nodes.handle import LocalHandle
 from labkit.nodes.node import own_attributes
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.runs.member import Member
@@ -97,8 +96,7 @@ class LassoWorld(CheckedWorld):
 
 
 def _state_of(member: Member) -> object:
-    assert isinstance(member.handle, LocalHandle)  # only a search finds a lasso, and it runs in this process
-    node: Any = member.handle.node
+    node = cast(Any, member.handle).node  # only a search finds a lasso, and it runs in this process
     attributes = freeze(own_attributes(node), node)
     workload = member.waiting, member.busy
     return attributes, dict(member.disk.fields), set(member.timers), node.random.count, workload

@@ -123,7 +123,8 @@ def random_walk(
         if world.violation or is_stuck:
             break
 
-        if restarts_left and (bits(DRAW_BITS) < restart_threshold or not options):
+        is_restart = restarts_left and (bits(DRAW_BITS) < restart_threshold or not options)
+        if is_restart:
             restarts_left -= 1
             step = ScheduleStep("start", rng.choice(nodes))
         elif is_duplicate:

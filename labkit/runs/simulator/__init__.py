@@ -7,4 +7,5 @@
 
 Read ``event_loop`` and ``simulation``, then ``interception`` for rules and ``nemesis`` for random faults.
 ``scripted`` uses ``injections`` and ``script`` to minimize and replay a failed scenario.
+``queueing`` adds service times and open-loop load.
 """

@@ -54,7 +54,7 @@ class Nemesis:
 
     ``aim`` is the probability that a fault hits the node returned by `target`. Other faults hit a random
     node. `every_ms` is the (min, max) time between faults, and `lasting_ms` is the (min, max) duration of a
-    fault.
+    fault. No fault hits the nodes in `spare`, though they lose contact with a node that is hit.
     """
 
     def __init__(
@@ -67,10 +67,16 @@ class Nemesis:
         lasting_ms: tuple[int, int] = (20, 400),
         aim: float = 0.5,
         target: Target = busiest,
+        spare: Sequence[NodeId] = (),
     ) -> None:
         unknown = [kind for kind in kinds if kind not in KINDS]
         if unknown:
             raise ValueError(f"unknown fault {unknown[0]!r}; use one of {', '.join(sorted(KINDS))}")
+        nodes = run.system.node_ids
+        self._spared = {spare} if isinstance(spare, str) else set(spare)
+        if not self._spared < set(nodes):
+            raise ValueError(f"spare={spare!r} must list some of the nodes {', '.join(nodes)}, but not all")
+        self._nodes = [node for node in nodes if node not in self._spared]
         self.run = run
         self.kinds = sorted(kinds)
         self.target = target
@@ -99,7 +105,7 @@ class Nemesis:
 
     def _victim(self) -> NodeId:
         aimed = self.target(self.run) if self.chance.chance(self.aim) else None
-        return aimed or self.chance.choice(self.run.system.node_ids)
+        return aimed if aimed and aimed not in self._spared else self.chance.choice(self._nodes)
 
     def _others(self, node: NodeId) -> list[NodeId]:
         return [other for other in self.run.system.node_ids if other != node]
@@ -107,8 +113,8 @@ class Nemesis:
     # -- links ----------------------------------------------------------------------------------
 
     def _partition(self) -> None:
-        side = self.chance.some(self.run.system.node_ids)
-        self.run.partition(side, [node for node in self.run.system.node_ids if node not in side])
+        side = self.chance.some(self._nodes)
+        self.run.partition(side, [node for node in self._nodes if node not in side])
         self._repair_later(self.run.heal)
 
     def _isolate(self) -> None:
@@ -135,15 +141,15 @@ class Nemesis:
     def _bridge(self) -> None:
         """Partition the nodes into two halves, except for one bridge node that can reach both."""
         # Put the nodes in a random order. The middle one is in neither half, so it keeps all its links.
-        nodes = self.chance.some(self.run.system.node_ids)
-        nodes += [node for node in self.run.system.node_ids if node not in nodes]
+        nodes = self.chance.some(self._nodes)
+        nodes += [node for node in self._nodes if node not in nodes]
         half = len(nodes) // 2
         self.run.partition(nodes[:half], nodes[half + 1 :])
         self._repair_later(self.run.heal)
 
     def _swizzle(self) -> None:
         """Isolate some nodes one by one, then reconnect them in another order (FoundationDB's swizzling)."""
-        isolated = self.chance.some(self.run.system.node_ids)
+        isolated = self.chance.some(self._nodes)
         for index, node in enumerate(isolated):
             self._later(index * SWIZZLE_INTERVAL_MS, self.run.isolate, node)
 
@@ -179,7 +185,7 @@ class Nemesis:
 
     def _churn(self) -> None:
         """Crash some nodes one after another, and restart each of them quickly."""
-        for index, node in enumerate(self.chance.some(self.run.system.node_ids)):
+        for index, node in enumerate(self.chance.some(self._nodes)):
             crash_ms = index * CHURN_INTERVAL_MS
             self._later(crash_ms, self.run.crash, node)
             self._later(crash_ms + self.chance.between(1, 60), self.run.restart, node)

@@ -289,6 +289,8 @@ class ScriptedSimulation(Simulation):
         if self._record_unless_omitted(f"{OPERATIONS} of {member.id}", row=len(self._rows)):
             return super()._invoke(member)
         workload = member.calls
+        if member.waiting >= member.first_arrival:
+            self.history.dequeue(member.id)
         member.waiting += 1  # the index of the client's next operation
         if member.waiting < len(workload):
             self._schedule_invocation(member, first=False)

@@ -180,9 +180,11 @@ class Simulation(TimedRuntime):
             self._apply(member, member.handle.deliver(source, message, member.clock_us(self.now_us)))
 
     def invoke(self, client: NodeId, f: str, key: Any = None, value: Any = None) -> None:
-        """Add an operation to the end of a client's workload."""
+        """Add an operation to the end of a client's workload. Its latency counts from now."""
         member = self._members[client]
-        member.calls = (*member.calls, (f, key, value))
+        member.first_arrival = min(member.first_arrival, len(member.calls))
+        self.history.arrive(client, f, key, value, time_us=self.now_us)
+        member.calls.append((f, key, value))
         # ``waiting`` is the index of the client's next operation.
         is_next = member.waiting == len(member.calls) - 1
         if member.up and not member.busy and is_next:

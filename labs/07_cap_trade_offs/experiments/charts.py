@@ -6,9 +6,9 @@ import statistics
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from explorer.availability import DEFINITION, LONGEST_WAIT_MS, LOWEST
+from explorer.availability import DEFINITION, LOWEST
 from explorer.grids import BAD, GOOD, WARNING
-from explorer.metrics import Request, strip
+from explorer.metrics import LONGEST_WAIT_MS, Request, strip
 
 from experiments.drawing import Row, chart_of, heatmap, titled
 from experiments.metrics import availability, during_partition, end_ms, finished, latency_ms, staleness_ms

@@ -33,7 +33,8 @@ class Run:
 
     def encoded(self) -> dict[str, Any]:
         """The run as plain JSON values."""
-        rows = [[getattr(op, name) for name in Operation.__match_args__] for op in self.history]
+        names = [name for name in Operation.__match_args__ if name != "arrived_us"]  # the lab never reads it
+        rows = [[getattr(op, name) for name in names] for op in self.history]
         return {"operations": rows, "contents": dict(self.contents)}
 
 

@@ -4,27 +4,14 @@ from __future__ import annotations
 
 import statistics
 from collections.abc import Iterable, Sequence
-from typing import TYPE_CHECKING, NamedTuple
 
-if TYPE_CHECKING:
-    from .metrics import Request
+from .metrics import LONGEST_WAIT_MS, Request, SideAvailability
 
 DEFINITION = (
     "Availability is the share of requests that succeed, of those that start and end during the partition."
 )
 LOWEST = "lowest of reads and writes on any side"
 """The label that defines a store's overall availability."""
-
-LONGEST_WAIT_MS = 3000
-"""A request that has waited this long when the partition heals has failed, even if its client still waits."""
-
-
-class SideAvailability(NamedTuple):
-    """The availability of one side of a partition, from 0 to 1; None if no such request was counted."""
-
-    regions: tuple[str, ...]
-    reads: float | None
-    writes: float | None
 
 
 def by_side(

@@ -14,7 +14,6 @@ from typing import Literal, NamedTuple
 from labkit import Operation, Register, check_linearizable
 from labkit.testing import ENDS, Event
 
-from .availability import LONGEST_WAIT_MS, SideAvailability
 from .regions import NAMES, region_of
 
 Status = Literal["fresh", "stale", "acknowledged", "unavailable", "pending"]
@@ -31,6 +30,17 @@ DEFINITIONS = {
         "This is the C in CAP. The checker judges this run only, not every possible run."
     ),
 }
+
+LONGEST_WAIT_MS = 3000
+"""A request that has waited this long when the partition heals has failed, even if its client still waits."""
+
+
+class SideAvailability(NamedTuple):
+    """The availability of one side of a partition, from 0 to 1; None if no such request was counted."""
+
+    regions: tuple[str, ...]
+    reads: float | None
+    writes: float | None
 
 
 class Snapshot(NamedTuple):

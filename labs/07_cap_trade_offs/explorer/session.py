@@ -87,7 +87,7 @@ class Side:
     def end_action(self, now_ms: float, partition: Partition | None, is_request: bool) -> None:
         """Bring `report` and `scene` up to date."""
         for index, each in enumerate(self.requests):
-            if each.status == "pending" and each.latency_ms >= availability.LONGEST_WAIT_MS:
+            if each.status == "pending" and each.latency_ms >= metrics.LONGEST_WAIT_MS:
                 self.overdue.add(index)
         lost_before = self.report.lost_values or ()
         self.measure(now_ms, partition)

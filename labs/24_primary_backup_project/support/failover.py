@@ -69,10 +69,15 @@ def views_of(run: Recording) -> list[tuple[int, View]]:
     return [(event.time_us or 0, event.data["view"]) for event in saves if "view" in event.data]
 
 
+def end_us_of(run: Recording) -> int:
+    """The time at which the run ended, in microseconds. A stuck system has no events until then."""
+    return max(run.now_us or 0, run.trace[-1].time_us or 0)
+
+
 def longest_outage_ms(run: Recording) -> float:
     """The longest time without a completed operation, from the first one to the end of the run."""
     times = sorted(op.returned_us for op in run.history if op.returned_us is not None)
-    return max((b - a for a, b in pairwise([*times, run.trace[-1].time_us or 0])), default=0) / 1000
+    return max((b - a for a, b in pairwise([*times, end_us_of(run)])), default=0) / 1000
 
 
 def verdict(run: Recording) -> str:

@@ -9,7 +9,7 @@ from given import INITIAL_VIEW, VIEW_SERVICE
 
 from labkit.figures import Rows, load_chart
 from labkit.testing import Recording
-from support.failover import verdict, views_of
+from support.failover import end_us_of, verdict, views_of
 
 
 def failover_chart(run: Recording | None) -> Any:
@@ -18,9 +18,9 @@ def failover_chart(run: Recording | None) -> Any:
         return None
     print(verdict(run))
     start_us = min((op.returned_us for op in run.history if op.returned_us is not None), default=0)
-    end_us = run.trace[-1].time_us or 0
+    end_us = end_us_of(run)
     periods, roles = _roles(run, start_us, end_us), ("primary", "backup", "idle", "down")
-    return load_chart(run.history, periods, roles, start_ms=start_us / 1000, end_ms=end_us / 1000, bin_ms=200)
+    return load_chart(run, periods, roles, start_ms=start_us / 1000, end_ms=end_us / 1000, bin_ms=200)
 
 
 def _roles(run: Recording, start_us: int, end_us: int) -> Rows:

@@ -9,7 +9,7 @@ from support.traces import periods
 
 
 def timeline(run: Any) -> Any:
-    """Chart a cluster, a recording or a simulation, from its first request to its last response."""
+    """Chart a cluster, a recording or a simulation, from its first request to the end of its load."""
     start_ms = min((operation.invoked_us for operation in run.history), default=0) / 1000
     rows = [period._asdict() for period in periods(run)]
-    return load_chart(run.history, rows, ("leader", "candidate", "follower", "down"), start_ms=start_ms)
+    return load_chart(run, rows, ("leader", "candidate", "follower", "down"), start_ms=start_ms)

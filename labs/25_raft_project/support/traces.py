@@ -35,7 +35,7 @@ def latest_leader(run: Any) -> NodeId | None:
 
 def periods(run: Any) -> list[Period]:
     """Return each server's roles over time. A change shows only when the server next sends a message."""
-    end_ms = max(map(time_ms, run.trace), default=0)
+    end_ms = max([(run.now_us or 0) / 1000, *map(time_ms, run.trace)])
     found: list[Period] = []
     current: dict[NodeId, Period] = {}
     for event in run.trace.of_kind("start", "send", "crash"):

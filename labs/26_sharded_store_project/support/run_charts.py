@@ -2,12 +2,21 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from typing import Any
 
 from given import CONTROLLER, group_of
 
-from labkit.figures import BAND, INK, NODE_COLOURS, WIDTH, enable, finished, instead, tooltip
+from labkit.figures import (
+    BAND,
+    INK,
+    NODE_COLOURS,
+    WIDTH,
+    enable,
+    finished,
+    instead,
+    measured_interval,
+    tooltip,
+)
 from support.traces import configurations, handoffs, time_ms, view_starts
 from support.under_load import CLIENTS
 
@@ -19,7 +28,7 @@ LABEL_HEIGHT = 13
 
 
 def timeline(run: Any) -> Any:
-    """Chart a run of `join_and_kill_leader`, from its first request for a key to its last response."""
+    """Chart a run of `join_and_kill_leader`, from its first request for a key to the end of its load."""
     done = [one for one in run.history if one.client in CLIENTS and one.outcome == "ok"]
     if not done:
         return instead("Owners, throughput and latency", "No operation completed in this run.")
@@ -32,18 +41,18 @@ def timeline(run: Any) -> Any:
         }
         for one in done
     ]
-    counts = Counter((row["time_ms"] // BIN_MS, row["client"]) for row in latencies)
-    bins = max(at for at, _ in counts) + 1
-    rates = [
-        {
-            "time_ms": at * BIN_MS,
-            "per_second": counts[min(at, bins - 1), client] * 1000 / BIN_MS,
-            "client": client,
-        }
-        for client in sorted({client for _, client in counts})
-        for at in range(bins + 1)  # the extra point ends the last step
-    ]
-    return _draw(_owners(run, start_ms, bins * BIN_MS), rates, latencies, _events(run, start_ms))
+    interval = measured_interval(run, start_ms)
+    rates = []
+    for client in sorted({one.client for one in done}):
+        bins = interval.rates((one.returned_us / 1000 for one in done if one.client == client), BIN_MS)
+        steps = [(row["time_ms"], row["per_second"]) for row in bins]
+        steps.append((bins[-1]["end_ms"], bins[-1]["per_second"]))  # the extra point ends the last step
+        rates += [
+            {"time_ms": round(at_ms - start_ms), "per_second": rate, "client": _label(run, client)}
+            for at_ms, rate in steps
+        ]
+    length_ms = round(interval.end_ms - start_ms)
+    return _draw(_owners(run, start_ms, length_ms), rates, latencies, _events(run, start_ms), length_ms)
 
 
 def _label(run: Any, client: str) -> str:
@@ -83,9 +92,9 @@ def _events(run: Any, start_ms: float) -> Rows:
     ]
 
 
-def _draw(owners: Rows, rates: Rows, latencies: Rows, events: Rows) -> Any:
+def _draw(owners: Rows, rates: Rows, latencies: Rows, events: Rows, length_ms: int) -> Any:
     alt = enable()
-    x = alt.X("time_ms:Q", title="time (ms)", scale=alt.Scale(domain=[0, rates[-1]["time_ms"]], nice=False))
+    x = alt.X("time_ms:Q", title="time (ms)", scale=alt.Scale(domain=[0, length_ms], nice=False))
 
     def marks(rows: Rows) -> Any:
         return alt.Chart(alt.Data(values=rows)).encode(x=x, tooltip=tooltip(rows))

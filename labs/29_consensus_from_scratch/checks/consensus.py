@@ -16,10 +16,10 @@ from checks import timed_scenarios as timed
 from checks.plans import Plan, choose_plan, choose_rare_plan
 from checks.safety import SafetyMonitor, first_violation
 from checks.saved_faults import saved_faults
-from checks.search import Search, gc_paused
+from checks.search import Search
 from checks.turns import Scheduler, Turn
 from labkit import Link, Requirement, System, checks, drive
-from labkit.testing import Experiment, Program, begin_experiment, fail, numbers_to_run, trial
+from labkit.testing import Experiment, Program, begin_experiment, fail, gc_disabled, numbers_to_run, trial
 
 LINK = Link(delay_ms=(1, 10))
 SIZES = (3, 4, 5)
@@ -118,7 +118,7 @@ def run_search(program: Program, size: int, requests: int, *, has_crashes: bool)
     for number in numbers_to_run(current, [0]):  # if the check is split over tasks, only one searches
         seed = f"{current.seed}/search-{'crashes' if has_crashes else 'delays'}-{size}/{number}"
         search = Search(program, experiment.system, seed, has_crashes=has_crashes)
-        with gc_paused(), closing(search):
+        with gc_disabled(), closing(search):  # collecting would take a third of the time, and free nothing
             for suspect in search.suspects(current.count(undivided(requests))):
                 _, schedule, violation = experiment.seeded(seed).replay(suspect)
                 if violation:

@@ -9,10 +9,8 @@ The probabilities only affect how soon a bug is found. Every schedule is one tha
 
 from __future__ import annotations
 
-import gc
 from collections import Counter
 from collections.abc import Iterator
-from contextlib import contextmanager
 from random import Random
 
 from given import Propose
@@ -36,18 +34,6 @@ OLD_MESSAGES_TRIED = 3
 
 class _Suspect(Exception):
     """The run seems to violate agreement or validity, or a handler has raised an exception."""
-
-
-@contextmanager
-def gc_paused() -> Iterator[None]:
-    """Pause garbage collection. It frees nothing during a search, and would take a third of the time."""
-    was_enabled = gc.isenabled()
-    gc.disable()
-    try:
-        yield
-    finally:
-        if was_enabled:
-            gc.enable()
 
 
 class Search:

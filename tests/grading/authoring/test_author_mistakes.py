@@ -481,7 +481,7 @@ def test_examples_and_blank_lines_are_prose(course, text):
 @pytest.mark.parametrize(
     ("name", "start", "message"),
     [
-        (SOURCE, b"\n# caf\xe9\n", "source.py:2: the file is not UTF-8"),
+        (SOURCE, b"\n# caf\xe9\n", "source.py is not UTF-8 text (line 2)"),
         (SOURCE, b"import os\n", "above the first cell marker"),
         (SOURCE, b"# %% part=sums\nimport os\n", "source.py:2: this line is in no cell"),
         (SOURCE, b"# %% part=sums optional\n", "an optional part has nothing to grade"),

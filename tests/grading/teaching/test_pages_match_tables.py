@@ -10,7 +10,7 @@ from pathlib import Path
 
 from grading.classroom.results import read_results
 from grading.teaching import feedback, overview
-from grading.teaching.marker_folders import blocks_of
+from grading.teaching.marker_folders import cells_of
 from tests.testkit.instructor import (  # noqa: F401
     FORGETFUL,
     LAB,
@@ -85,7 +85,7 @@ def test_listings_have_line_numbers_and_prompts_are_rendered(instructor):
     assert (">1\n2\n3</pre>" in page, "<summary>Program</summary>" in page) == (True, True)
 
     record["prose"], record["prompts"] = ["Mine"], ["**Why?** See [the notes](../notes.md) <script>"]
-    assert next(blocks_of(record)).prompt == "<p><strong>Why?</strong> See the notes &lt;script&gt;</p>\n"
+    assert next(cells_of(record)).prompt == "<p><strong>Why?</strong> See the notes &lt;script&gt;</p>\n"
 
 
 def test_an_entry_for_a_numbered_address_flags_only_a_student_with_that_number(instructor):

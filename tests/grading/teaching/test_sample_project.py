@@ -39,8 +39,9 @@ def test_the_sample_project_reaches_the_gradebook_with_its_marks(tmp_path, monke
     assert rows[:3] == [["100", "18", "5"], ["100", "16.5", "4"], ["100", "11", "1"]]
     assert (0 < float(rows[3][0]) < 100, rows[3][1:], rows[4:]) == (True, ["0", ""], [])
     page = Path("marks/lab24-Ann/index.html").read_text()
-    without_questions, questions = re.subn(r"(?s)From the lab:.*?</blockquote>", "", page)
-    assert (questions, without_questions.count("My design document")) == (2, 2)
+    rendered, typed = re.subn(r"(?s)The document as typed.*?</details>", "", page)
+    without_questions, questions = re.subn(r"(?s)From the lab:.*?</blockquote>", "", rendered)
+    assert (typed, questions, without_questions.count("My design document")) == (2, 2, 2)
     if not sandbox.lacking():
         shown, answers = (
             Path("grades/oral/24", to, "student002_48002.html").read_text() for to in ("student", "examiner")

@@ -32,7 +32,7 @@ def idle_threads(count: int) -> Iterator[None]:
 @pytest.mark.skipif(not Path("/proc/self/task").exists(), reason="needs /proc")
 def test_the_users_threads_are_counted_again_for_each_submission(monkeypatch: pytest.MonkeyPatch) -> None:
     launch.processes_allowed()
-    monkeypatch.setattr(launch, "_count", lambda _tasks: 10**6)
+    monkeypatch.setattr("psutil.Process.num_threads", lambda _process: 10**6)
     assert launch.processes_allowed() > 10**6
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import inspect
 import random
 import time
 from pathlib import Path
@@ -17,7 +18,6 @@ from labkit.cluster.host.codec import pack
 from labkit.cluster.host.machine import start_time
 from labkit.cluster.members import LiveMember
 from labkit.cluster.merge import Decoder, client_events_in, history_of
-from labkit.cluster.program_source import program_of
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.assertions import checks, expect
 from labkit.judging.verdicts.check_types import Verdict
@@ -45,6 +45,19 @@ def test_a_crash_ends_the_process_and_loses_no_event(beats: Cluster) -> None:
     assert [e.node for e in beats.trace.of_kind("crash")] == ["n1"]
     beats.crash("n1")
     assert beats.faults["crash"] == 1, "a dead node does not die again"
+
+
+@pytest.mark.slow
+def test_the_clock_outlasts_the_last_event_and_stops_at_close(beats: Cluster) -> None:
+    for node in beats.system.node_ids:
+        beats.crash(node)
+    last_event_us = beats.trace[-1].time_us
+    asyncio.run(beats.run(last_event_us / 1000 + 200))
+    beats.close()
+    closed_us = beats.now_us
+    assert closed_us >= last_event_us + 200_000
+    time.sleep(0.01)
+    assert (beats.now_us, beats.now_ms) == (closed_us, closed_us / 1000)
 
 
 @pytest.mark.slow
@@ -148,6 +161,34 @@ def test_a_finished_client_accepts_more_operations() -> None:
         cluster.invoke("c1", "add", None, 2)
         wait(cluster, lambda: [op.outcome for op in cluster.history] == ["ok"] * 2)
         assert [op.value for op in cluster.history] == [1, 2]
+
+
+@pytest.mark.slow
+def test_latency_counts_the_wait_for_a_busy_client(tmp_path: Path) -> None:
+    source = """
+from labkit import Client, Node
+class Idle(Node):
+    def on_start(self): pass
+class Slow(Client):
+    def on_invoke(self, operation):
+        self.operation = operation
+        if operation.f != "hang":
+            self.set_timer("done", 100)
+    def on_timer(self, name): self.complete(self.operation, None)
+"""
+    system = System.of(1, "Idle", client="Slow", workload={"c1": [("planned",)]})
+    with Cluster(Bundle(sections=(Section("slow", source),)), system, launcher="subprocess") as run:
+        for f in ("first", "second", "hang", "never"):
+            run.invoke("c1", f)
+        requested_us = run.now_us
+        wait(run, lambda: len(run.history) == 4)
+    run.save_recording(tmp_path / "run.json")
+    for history in (run.history, load_recording(tmp_path / "run.json").history):
+        planned, _, second, _ = history
+        assert planned.arrived_us is None
+        assert second.latency_us >= second.returned_us - requested_us
+        assert second.invoked_us >= planned.returned_us + 100_000
+        assert list(history.to_frame().outcome) == ["ok", "ok", "ok", "info", "waiting"]
 
 
 @pytest.mark.slow
@@ -297,7 +338,7 @@ def cluster_verdict(play: Any) -> Verdict:
         expect(not run.trace.of_kind("crash"), "a node died")
 
     check = checks("1.1", "nobody dies", runtime="cluster")(nobody_dies)
-    return run_check(check, program_of(p.Beat, System.of(3, "Beat"))[0])  # type: ignore[arg-type]
+    return run_check(check, Bundle(sections=(Section("beats", inspect.getsource(p)),)))  # type: ignore[arg-type]
 
 
 @pytest.mark.slow

@@ -101,10 +101,11 @@ def test_a_program_without_the_role_is_rejected_before_anything_starts() -> None
         Cluster(bundle, System.of(1, "Hub"), launcher="subprocess")
 
 
-def test_a_class_without_source_code_is_rejected() -> None:
-    role = type("Typed", (Node,), {"__module__": "nowhere"})
-    with pytest.raises(ClusterError, match="Typed was defined at a prompt or in a notebook"):
-        Cluster(role, System.of(1, "Typed"), launcher="subprocess")
+@pytest.mark.slow
+def test_a_class_without_source_code_runs() -> None:
+    role = type("Typed", (Node,), {"__module__": "nowhere", "on_start": lambda self: setattr(self, "x", 1)})
+    with Cluster(role, System.of(1, "Typed"), launcher="subprocess") as cluster:
+        assert cluster.observe("n1") == {"x": 1}
 
 
 def test_an_unknown_launcher_is_rejected() -> None:

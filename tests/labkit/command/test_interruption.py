@@ -8,6 +8,7 @@ import zipfile
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from http.client import HTTPConnection
+from types import SimpleNamespace
 
 import psutil
 import pytest
@@ -23,7 +24,6 @@ from tests.testkit.terminal import TIMEOUT_S, finish, terminal
 from tests.testkit.tiny import copy_course
 
 pytestmark = pytest.mark.slow
-MARK = "import os; os.makedirs({!r}, exist_ok=True)"
 SWALLOWING = """
     while True:
         try:
@@ -49,6 +49,16 @@ runpy.run_module(sys.argv.pop(1), run_name="__main__")
 """Runs a module, and presses Ctrl-C at an audit event, such as an import or the opening of a file."""
 
 
+@pytest.fixture
+def mark(tmp_path):
+    """A statement, and a test of whether it has run. A checked program cannot create a file."""
+    path = tmp_path / "mark"
+    path.touch()
+    return SimpleNamespace(
+        statement=f"import os; os.utime({str(path)!r}, (0, 0))", has_run=lambda: path.stat().st_mtime == 0
+    )
+
+
 def press_ctrl_c(child, is_ready):
     """Interrupt the process group once `is_ready()`. Return the exit status after all processes end."""
     assert eventually(is_ready, TIMEOUT_S)
@@ -68,19 +78,19 @@ def has_workers(child):
 @pytest.mark.parametrize(
     "command", [CHECK, (*CHECK, "-x"), (*CHECK, "--seeds", "9"), HAND_IN], ids=lambda one: " ".join(one[2:])
 )
-def test_a_handler_cannot_swallow_ctrl_c(lab, tmp_path, command):
-    save(lab, "pass" + SWALLOWING.format(MARK.format(str(tmp_path / "mark"))))
+def test_a_handler_cannot_swallow_ctrl_c(lab, mark, command):
+    save(lab, "pass" + SWALLOWING.format(mark.statement))
     with terminal(lab.lab.folder, *command) as child:
-        assert press_ctrl_c(child, (tmp_path / "mark").exists) == 130
+        assert press_ctrl_c(child, mark.has_run) == 130
     if command == HAND_IN:
         with zipfile.ZipFile(lab.lab.folder / "lab91-hand-in.zip") as archive:
             assert archive.testzip() is None
 
 
-def test_the_top_level_of_a_module_cannot_swallow_ctrl_c(lab, tmp_path):
-    save(lab, "pass", "if True:" + SWALLOWING.format(MARK.format(str(tmp_path / "mark"))))
+def test_the_top_level_of_a_module_cannot_swallow_ctrl_c(lab, mark):
+    save(lab, "pass", "if True:" + SWALLOWING.format(mark.statement))
     with terminal(lab.lab.folder, *CHECK) as child:
-        assert press_ctrl_c(child, (tmp_path / "mark").exists) == 130
+        assert press_ctrl_c(child, mark.has_run) == 130
 
 
 @pytest.mark.parametrize(
@@ -142,8 +152,8 @@ def test_soak_stops_its_workers(tmp_path):
         assert press_ctrl_c(child, lambda: has_workers(child)) == 130
 
 
-def test_executing_a_notebook_stops_its_kernel(tmp_path):
-    endless = f"{MARK.format(str(tmp_path / 'mark'))}\nwhile True: pass"
+def test_executing_a_notebook_stops_its_kernel(tmp_path, mark):
+    endless = f"{mark.statement}\nwhile True: pass"
     script = (
         "import sys, nbformat.v4 as v4\n"
         "from nbclient import NotebookClient\n"
@@ -154,7 +164,7 @@ def test_executing_a_notebook_stops_its_kernel(tmp_path):
         "sys.exit(until_interrupted(lambda: run_notebook(client)))"
     )
     with terminal(tmp_path, "-c", script) as child:
-        assert press_ctrl_c(child, (tmp_path / "mark").exists) == 130
+        assert press_ctrl_c(child, mark.has_run) == 130
 
 
 def is_serving(port):

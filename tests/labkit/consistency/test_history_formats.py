@@ -179,10 +179,10 @@ def test_a_failed_cas_in_a_jepsen_log_means_that_the_comparison_failed(command: 
 
 BAD = [
     ('{"process": 1, "type": "invoke", "f": "read"', "line 1: not JSON"),
-    ("[1]\n", "line 1: 1 is not an event"),
-    ("\n\n7\n", "line 3: 7 is not an event"),
+    ("[1]\n", 'line 1: "[1]" is in no known format'),
+    ("\n\n7\n", 'line 3: "7" is in no known format'),
     (b"\x00\x01\xff\xfe", "line 1: "),
-    (b'{"process": "\xff"}', "line 1: not UTF-8 text"),
+    (b'{"process": "\xff"}', "not UTF-8 text (line 1)"),
     ("[" * 100_000, "line 1: nested deeper than 100 levels"),
     (lines((1, "invoke", "write", float("nan"))), "line 1: NaN is not a JSON value"),
     ('{"process": 1, "type": "invoke", "f": "write", "value": 1e999}', "line 1: the number 1e999"),

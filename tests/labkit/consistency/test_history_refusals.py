@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import bz2
 import gzip
 import json
 from collections.abc import Callable
@@ -38,9 +39,9 @@ REFUSED = {
     "contains no client operations": HEADER + "nemesis,info,start,\n",
     "gzip data is damaged": gzip.compress(WRITE.encode())[:-9],
     "save the sheet as CSV": b"PK\x03\x04\x14\x00",
-    "bzip2": b"BZh91AY",
-    "UTF-16": WRITE.encode("utf-16-le"),
-    "save the file as UTF-8": (HEADER + "Zoë,invoke,read,\n").encode("cp1252"),
+    "If it is an archive, unpack it": bz2.compress(WRITE.encode()),
+    "a NUL byte": WRITE + "\0",
+    "not UTF-8 text (line 2); save it as UTF-8": (HEADER + "Zoë,invoke,read,\n").encode("cp1252"),
     'line 2: "Dear reader" is in no known format': "\nDear reader\n",
     "ends inside a JSON array": "[" + WRITE,
     "ends before the closing ]": "[" + EDN,
@@ -117,6 +118,22 @@ def test_a_file_beyond_the_size_limit_is_rejected_without_being_read(tmp_path: P
         file.truncate(500_000_001)
     assert main([str(tmp_path / "huge"), "--model", "set"]) == 3
     assert "more than 500,000,000 bytes" in capsys.readouterr().err
+
+
+def test_compressed_data_is_read_only_up_to_the_size_limit(check: Check, monkeypatch: Any) -> None:
+    monkeypatch.setattr("labkit.consistency.formats.text.MAX_BYTES", 2_000_000)
+    at_limit = WRITE.ljust(2_000_000).encode()
+    assert check(gzip.compress(at_limit))[0] == 0
+    with_damaged_end = gzip.compress(at_limit * 5)[:-9]
+    assert "bytes; check a shorter history" in check(with_damaged_end)[1]
+
+
+def test_a_title_row_may_start_with_a_number(check: Check) -> None:
+    assert check(f"2027,run 3,,\n{HEADER}0,invoke,write,1\n0,ok,write,1\n")[0] == 0
+
+
+def test_utf_16_needs_no_byte_order_mark(check: Check) -> None:
+    assert check(WRITE.encode("utf-16-le"))[0] == 0
 
 
 def test_a_number_read_as_a_string_gets_a_hint(check: Check) -> None:

@@ -40,7 +40,8 @@ def concurrent(*transactions: Sequence[Step], unknown: Sequence[int] = ()) -> Hi
 
 
 def satisfied(history: History) -> list[str]:
-    verdicts = {level: check_isolation(history, level).verdict for level in LEVELS}
+    operations = list(history)  # a History without a successful operation would have no verdict
+    verdicts = {level: check_isolation(operations, level).verdict for level in LEVELS}
     assert "unknown" not in verdicts.values()
     return [level for level in LEVELS if verdicts[level] == "ok"]
 

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import cProfile
 import random
+import sys
 from math import inf
 
 import pytest
@@ -81,6 +83,15 @@ def test_the_first_page_takes_few_snapshots(monkeypatch):
     assert 0 < len(taken) < 20
     assert view.debugger.goto(300).last_change("n1", "log").step.number == 299
     assert len(taken) < 25
+
+
+def test_a_script_that_a_tool_runs_is_not_taken_for_a_library(monkeypatch):
+    # As in ``python -m cProfile script.py``.
+    monkeypatch.setattr(sys.modules["__main__"], "__file__", cProfile.__file__, raising=False)
+    _, run = notebook_run()
+    expected = states(debug_eagerly(run))
+    monkeypatch.delattr(recording, "_replay")
+    assert states(debug(run)) == expected
 
 
 @pytest.mark.slow

@@ -85,7 +85,7 @@ def test_a_storm_shows_its_cycle_once_with_the_faults_before_it_and_the_state_th
     assert (last, example.events) == (example.steps[-1], 2_000)
     assert rows[FAULTS] == "180 ms: crash of n2, until 190 ms"
     assert "n1: match['n2'] = 3" in rows[STATE_THEN]
-    assert "n2: requests = 0; match = {}; length = 0" in rows[STATE_THEN]
+    assert "n2: requests = 0; length = 0; match = {}" in rows[STATE_THEN]
     assert "match['n2'] 2→3" in example.text()
     for shown in str(report := Report("1.1", (verdict,))), as_html(report):
         assert all(part in shown for part in (cycle[1], "handlers in the cycle", "length = 0"))

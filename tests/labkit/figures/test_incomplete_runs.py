@@ -59,7 +59,7 @@ def test_an_outage_that_never_ends_is_drawn_to_the_end_of_the_run():
     run = busy(until_ms=0)
     run.at(180, run.crash, "n1").run(500)
     assert availability(run, within_ms=100) == [1, 1, 0, 0, 0]
-    assert "without 2 unsuccessful requests" in charts.latency(run).description
+    assert charts.latency(run).title.text == "Latency over time (2 still pending at the end)"
 
 
 def test_a_blocked_client_weighs_as_much_as_a_fast_one():

@@ -77,7 +77,7 @@ def test_the_run_is_complete_before_and_after_a_fix(check, kind):
     assert failing.trace[failing.focus].kind in ("start", "deliver", "timer", "invoke")
     if kind == "by hand":
         assert len(failing.harness_steps) == len(failing.trace.of_kind("start", "deliver"))
-        assert failing.harness_steps[-1].state.attributes == {"issued": 1}
+        assert failing.harness_steps[-1].attributes_after == {"issued": 1}
     else:
         assert failing.rerun(FORGETFUL).trace.digest() == failing.trace.digest()
         assert failing.rerun(DURABLE).trace.digest() == fixed.trace.digest()

@@ -104,3 +104,40 @@ def test_the_data_frame_has_one_row_per_operation():
     history.ok(history.invoke("c1", "put", "x", 1, time_us=1000).id, time_us=3500)
     frame = history.to_frame()
     assert list(frame.returned_ms - frame.invoked_ms) == [2.5]
+
+
+def test_the_data_frame_keeps_integers_exact():
+    history = History()
+    for number in (None, 7, 2**60 + 1):
+        history.ok(history.invoke("c1", "cas", number, number).id, number)
+    frame = history.to_frame()
+    for name in ("key", "value", "result"):
+        assert [repr(cell) for cell in frame[name]] == ["None", "7", str(2**60 + 1)]
+
+
+def queued_history():
+    """Three requests arrive at 1 ms. One starts at once, one starts at 4 ms, and one never starts."""
+    history = History()
+    for value in "abc":
+        history.arrive("c1", "put", "x", value, time_us=1000)
+    for value, start_us in (("a", 1000), ("b", 4000)):
+        put = history.invoke("c1", "put", "x", value, time_us=start_us, has_arrived=True)
+        assert put.latency_us is None
+        history.ok(put.id, time_us=start_us + 2000)
+    return history
+
+
+def test_latency_counts_the_wait_for_the_client():
+    times = [(op.arrived_us, op.requested_us, op.invoked_us, op.latency_us) for op in queued_history()]
+    assert times == [(None, 1000, 1000, 2000), (1000, 1000, 4000, 5000)]
+
+
+def test_a_request_that_never_started_is_measured_but_not_checked():
+    history = queued_history()
+    assert [(op.value, op.arrived_us, op.invoked_us) for op in history.waiting] == [("c", 1000, None)]
+    assert [op.value for op in history] == ["a", "b"]
+    assert '"c"' not in history.to_lines()
+    frame = history.to_frame()
+    assert list(frame.outcome) == ["ok", "ok", "waiting"]
+    assert list(frame.arrived_ms) == [1, 1, 1]
+    assert list(frame.latency_ms.dropna()) == [2, 5]

@@ -162,6 +162,27 @@ def test_a_helper_does_not_lead_back_to_the_node():
     assert node.observe()["storage"].get("changed") is None
 
 
+@pytest.mark.parametrize("uses_slot", [False, True])
+def test_a_property_named_peers_runs_only_when_it_is_read(uses_slot):
+    class Reconfigurable(Node):
+        @property
+        def peers(self):
+            raise NotImplementedError("no configuration yet")
+
+        @peers.setter
+        def peers(self, others):
+            if uses_slot:
+                Node.peers.__set__(self, others)
+
+        def on_start(self):
+            self.term = 3
+
+    seen = simulate(Reconfigurable, 2).observe("n1")
+    assert seen["term"] == 3
+    with pytest.raises(NotImplementedError):
+        seen["peers"]
+
+
 def test_a_node_may_replace_its_peers_and_storage():
     class Replacing(Node):
         def on_start(self):

@@ -1,15 +1,23 @@
 """``start_cluster`` takes the experiments of ``simulate``, and does not hide their failures."""
 
 import asyncio
+import re
+import shutil
+import time
 
 import pytest
 
-from labkit import start_cluster
+from labkit import Client, Node, message, start_cluster
+from labkit.cluster import ClusterError
 from labkit.cluster.fleet import Fleet
+from labkit.cluster.host import log_writer
 from labkit.cluster.host.clock import monotonic_ns
+from labkit.cluster.processes import session
+from labkit.nodes import stops
 from labkit.runs.simulator.nemesis import Nemesis
 from tests.labkit.notebook.tiny_kernel import kernel, tiny  # noqa: F401
 from tests.testkit.cluster_programs import Beat
+from tests.testkit.cluster_runs import heard, wait
 
 pytestmark = pytest.mark.slow
 
@@ -97,10 +105,101 @@ def test_a_handlers_exception_is_shown_and_prevents_a_pass(kernel, capsys, cell)
     kernel.run(cell)
     output = capsys.readouterr().out
     assert "KeyError" in output
-    assert output.count("line 5, in on_invoke") == 1
+    assert output.count("line 4, in on_invoke") == 1
     for checked in ("run", "run.history", "run.recording()", "run.recording().history"):
         assert kernel.run(f"check_linearizable({checked}, Register()).verdict") == "unknown"
     kernel.run("start('x', until_ms=10)")
     output = capsys.readouterr().out
     assert "A closed cluster on plain processes" in output
     assert "KeyError" not in output
+
+
+@message
+class Ping:
+    pass
+
+
+class Busy(Client):
+    def on_invoke(self, op):
+        self.op = op
+        self.send("n1", Ping())
+
+    def on_message(self, source, message):
+        self.complete(self.op, None)
+
+
+class Echo(Node):
+    def on_start(self):
+        self.set_timer("tick", 5)
+
+    def on_timer(self, name):
+        self.on_start()
+
+    def on_message(self, source, message):
+        self.send(source, message)
+
+
+@pytest.mark.parametrize("time_scale", [1, 2])
+def test_nothing_starts_or_counts_after_until_ms_even_if_closing_is_slow(time_scale):
+    run = start_cluster(
+        Echo,
+        1,
+        client=Busy,
+        workload={"c1": [("read", "x")] * 5_000},
+        script=lambda run: run.at(1_000, time.sleep, 0.3),
+        until_ms=1_000,
+        time_scale=time_scale,
+        launcher="subprocess",
+    )
+    end_us = 1_000_000 * time_scale
+    assert (run.now_ms, run.now_us) == (1_000, end_us)
+    assert 0 < max(op.returned_us or op.invoked_us for op in run.history) <= end_us
+    assert max(event.time_us for event in run.trace.of_kind("invoke", "deliver", "timer")) <= end_us
+
+
+@pytest.mark.parametrize(
+    ("link", "delay"), [({}, "1 to 10 ms of"), ({"delay_ms": 3}, "3 ms of"), ({"delay_ms": (0, 0)}, "no")]
+)
+def test_the_summary_names_the_link_delay(link, delay):
+    with start(**link) as cluster:
+        wait(cluster, heard(cluster, "n1"))
+    assert (
+        str(cluster) == f"A closed cluster on plain processes, with {delay} added link delay. Faults: none."
+    )
+
+
+def test_the_summary_lists_the_faults_by_kind():
+    with start() as cluster:
+        cluster.crash("n1")
+        wait(cluster, lambda: cluster.faults["drop"] > 1)
+        cluster.restart("n1")
+    assert re.search(r"Faults: 1 crash, \d+ undelivered messages, 1 restart\.$", str(cluster))
+
+
+class Failing(Node):
+    def on_start(self):
+        raise KeyError("y")
+
+
+class Storming(Node):
+    def on_start(self):
+        log_writer.LOG_BYTES_MAX = 0  # in this node's process
+
+
+@pytest.mark.parametrize(("role", "is_error"), [(Failing, True), (Storming, False)])
+def test_a_message_storm_is_an_outcome_and_not_an_error(monkeypatch, role, is_error):
+    reported = []
+    monkeypatch.setattr(stops, "report_failure", lambda _what, is_error: reported.append(is_error))
+    start_cluster(role, 1, until_ms=0, launcher="subprocess")
+    assert set(reported) == {is_error}
+
+
+@pytest.mark.parametrize("is_first_cluster", [True, False])
+def test_a_full_temporary_folder_is_named(monkeypatch, is_first_cluster):
+    usage = shutil.disk_usage(session.session().folder)
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: usage._replace(free=session.FREE_MB_MIN << 20))
+    start(until_ms=0)
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: usage._replace(free=8_192))
+    named = re.escape(f"{session.session().folder.parent} is full: it has 8 KB free")
+    with pytest.raises(ClusterError, match=named):
+        session.ClusterSession() if is_first_cluster else start(until_ms=0)

@@ -27,7 +27,9 @@ from labkit import (
     walks,
 )
 from labkit.judging.verdicts.check_types import NotExercised, Undecided
+from labkit.nodes import stops
 from labkit.nodes.program import LocalProgram
+from labkit.testing import Check, run_check
 from tests.labkit.notebook.protocols import SETUP, Call, Forgetful, Silent, Store, User
 from tests.labkit.notebook.protocols import counterexample_folder as counterexample_folder
 
@@ -152,6 +154,22 @@ class TestResultsOfFunctions:
     def test_a_judge_returns_no_truth_value(self, explore, result):
         with pytest.raises(TypeError, match="a judge must return None"):
             outcome(explore, Store, judge=lambda run: result)
+
+    @each_method
+    def test_nor_does_the_judge_of_a_labs_check(self, explore):
+        system = System.of(1, "Store", client="User", workload=WRITE_AND_READ, fifo=True)
+
+        def verdict(result):
+            check = Check("1.1", "a rule", lambda program: explore(program, system, judge=lambda run: result))
+            return run_check(check, LocalProgram.of(Store, User))
+
+        assert verdict(None).passed
+        assert not verdict(False).passed
+        assert "a judge must return None" in verdict(False).what
+
+    def test_a_history_without_a_success_has_no_verdict_where_notices_are_muted(self):
+        with stops.muted():  # as in a tour
+            assert check_linearizable(simulate(Silent, 1, **SETUP), Register()).verdict == "unknown"
 
     @pytest.mark.parametrize("result", [False, Violation("a rule", "it is broken")])
     def test_a_scenario_or_a_check_may_return_a_failure(self, result):

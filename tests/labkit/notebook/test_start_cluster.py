@@ -27,8 +27,8 @@ LIVE_ONLY = {"since"}
 
 def test_a_recorded_run_has_every_public_cluster_method_that_cells_use():
     """A cell that sets a clock or cuts a link must also work on a recording."""
-    recording = SimpleNamespace(system=None, trace=None, history=None, violation=None, observations={})
-    run = Recorded(recording)
+    empty = dict.fromkeys(("system", "trace", "history", "violation", "now_us"))
+    run = Recorded(SimpleNamespace(observations={}, **empty))
     methods = {name for name in vars(Cluster) if not name.startswith("_")} - LIVE_ONLY
     assert "set_clock" in methods
     assert [name for name in sorted(methods) if not hasattr(run, name)] == []
@@ -36,7 +36,8 @@ def test_a_recorded_run_has_every_public_cluster_method_that_cells_use():
 
 def test_a_recorded_run_can_be_shown_in_a_panel():
     trace = SimpleNamespace(nodes=("n1",), rows=[])
-    run = Recorded(SimpleNamespace(system=None, trace=trace, history=None, violation=None, observations={}))
+    empty = dict.fromkeys(("system", "history", "violation", "now_us"))
+    run = Recorded(SimpleNamespace(trace=trace, observations={}, **empty))
     assert panel(run).cuts == frozenset()
 
 

@@ -23,6 +23,7 @@ def test_the_first_start_is_not_shown_as_a_restart(restarts):
             run.at(15, run.crash, "n1").at(16, run.restart, "n1")
         expect(run.run(50).observe("n1")["ticks"] > 1, "n1 stopped ticking")
 
-    with pytest.raises(AssertionError, match="timer 'tick' fires, at 10 ms") as failure:
+    last_tick_ms = 26 if restarts else 10
+    with pytest.raises(AssertionError, match=f"timer 'tick' fires, at {last_tick_ms} ms") as failure:
         verify(lambda program: scenarios(program, System.of(1, "Ticker"), play), Ticker)
     assert str(failure.value).count("n1 restarts") == restarts

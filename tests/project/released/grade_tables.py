@@ -34,6 +34,15 @@ def table(path):
     ]
 
 
+def expected_summary():
+    """Return the release's summary as a ``table``, with the one score that a stricter check has changed."""
+    released = [dict(row) for row in table("grades/summary.csv")]
+    for row in released:
+        if (row["student_id"], row["assignment"]) == ("bob", "29_consensus_from_scratch"):
+            row |= {"score": "3.0", "29.1": "3.0"}  # of 6: a second check now finds its disagreement
+    return [list(row.items()) for row in released]
+
+
 def summary_of(lab, student):
     summary = rows("grades/summary.csv")
     (row,) = (one for one in summary if (one["assignment"][:2], one["student_id"]) == (lab, student))

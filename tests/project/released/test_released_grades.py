@@ -17,7 +17,7 @@ from grading.classroom.configuration.settings import read_settings
 from grading.classroom.records.record import checks_of, lab_of
 from grading.content.course import open_lab
 from tests.project.released.folders import class_folder, releases
-from tests.project.released.grade_tables import GRADE, points, rows, run, table
+from tests.project.released.grade_tables import GRADE, expected_summary, points, rows, run, table
 from tests.testkit.grader_steps import write_views
 from tests.testkit.instructor import lines
 from tests.testkit.released_data import copy_released, read_released
@@ -215,11 +215,7 @@ def test_a_collected_project_is_regraded_with_the_same_points_and_history(graded
 def test_regrading_gives_the_same_points(graded):
     assert grader(["grade", "submitted", "--out", "new", "--budget", "small", "--host", "local"]) == 0
 
-    released = [dict(row) for row in table("grades/summary.csv")]
-    for row in released:
-        if (row["student_id"], row["assignment"]) == ("bob", "29_consensus_from_scratch"):
-            row |= {"score": "3.0", "29.1": "3.0"}  # of 6: a second check now finds its disagreement
-    assert table("new/summary.csv") == [list(row.items()) for row in released]
+    assert table("new/summary.csv") == expected_summary()
 
 
 @releases("0e90a72a")

@@ -20,7 +20,16 @@ from tests.project.released.folders import (
     releases,
     student_folder,
 )
-from tests.project.released.grade_tables import GRADE, POINTS, points, result, run, summary_of, table
+from tests.project.released.grade_tables import (
+    GRADE,
+    POINTS,
+    expected_summary,
+    points,
+    result,
+    run,
+    summary_of,
+    table,
+)
 from tests.testkit.instructor import lines
 from tests.testkit.released_data import RELEASED, unpack
 from tests.testkit.updates import snapshot
@@ -148,7 +157,7 @@ def test_a_hand_in_file_earns_the_same_points(release, tmp_path):
 @releases("0e90a72a")
 def test_the_hand_in_files_of_a_class_earn_the_same_points():
     """Ada's answers to 1.7 and 1.9 call a helper from a cell with old imports."""
-    released = table("grades/summary.csv")
+    released = expected_summary()
     shutil.rmtree("submitted")
     shutil.rmtree("grades")
 

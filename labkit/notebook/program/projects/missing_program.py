@@ -16,7 +16,7 @@ from labkit.nodes.tracebacks import is_given
 from labkit.notebook.course.lab_files import is_checks
 from labkit.notebook.program.projects.project import Project
 from labkit.notebook.program.projects.project_code import ProjectCode
-from labkit.notebook.program.projects.student_files import read_file
+from labkit.notebook.program.projects.student_files import read_file, read_for_comparison
 
 CANDIDATES_MAX = 100
 """The maximum number of files per folder to examine when searching for a misnamed program."""
@@ -51,7 +51,7 @@ def programs_in(project: Project, folder: Path) -> Iterator[Path]:
     python_files = folder.glob("[!.]*.[pP][yY]*")  # includes raft.PY and raft.py.txt, but no hidden files
     for path in sorted(islice(python_files, CANDIDATES_MAX)):
         with suppress(ValueError):
-            text = read_file(path) if may_be_program(path.name) and not path.is_symlink() else ""
+            text = read_for_comparison(path) if may_be_program(path.name) and not path.is_symlink() else ""
             if project.has_class_header(text) and project.is_started(text):
                 yield path
 

@@ -39,7 +39,9 @@ def saved_code(
     has_current_work = project.is_started(text) or project.defining(cells)
     main_text = text if has_current_work else embedded_in(cells)
     is_only_embedded = bool(main_text) and not has_current_work
-    files = ModuleFiles(folder, lab_folder, embedded_modules(cells), prefers_embedded=is_only_embedded)
+    files = ModuleFiles(
+        folder, lab_folder, embedded_modules(cells), prefers_embedded=is_only_embedded, read_source=read_file
+    )
     code = project.code(cells, main_text, files.read)
 
     if code.unwritten:

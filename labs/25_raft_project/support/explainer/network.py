@@ -12,7 +12,7 @@ from typing import Any
 from given import Applied
 
 from labkit import NodeId, node_harness
-from labkit.testing import Effect, NodeHarness, Program, RecordedCall, trial
+from labkit.testing import Effect, NodeHarness, Program, RunStep, trial
 
 from .scenario import assume
 
@@ -21,20 +21,6 @@ LINK_MS = 2
 STEPS_MAX = 12_000
 OUTPUTS_MAX = 2_000
 """A scenario that exceeds one of these limits has no result."""
-
-
-@dataclass
-class Step:
-    """One call of a handler. If the server crashed inside it, only `completed` effects took place."""
-
-    node: NodeId
-    at_ms: float
-    call: RecordedCall
-    completed: int | None = None
-
-    @property
-    def effects(self) -> list[Effect]:
-        return self.call.record.effects
 
 
 @dataclass(frozen=True)
@@ -56,7 +42,7 @@ class Network:
         self.deadline_s = deadline_s
         self.size = 3
         self.servers: dict[NodeId, NodeHarness] = {}
-        self.steps: list[Step] = []
+        self.steps: list[RunStep] = []
         self.outputs: list[Output] = []
         self.on_send: Callable[[NodeId, NodeId, Any], None] | None = None
         self._now_us = 0
@@ -104,8 +90,8 @@ class Network:
         step, server = self.steps[-1], self.servers["n1"]
         send = next((output for output in self.outputs if output.value is after), None)
         if send and send.step == len(self.steps) - 1:
-            step.completed = send.position + 1
-            server.storage = step.call.record._replace(effects=step.effects[: step.completed]).storage_after
+            step.crash_after_effects = send.position + 1
+            server.storage = step.storage_after
         self._pending.clear()
         self.on_send = None
         self._step("n1", server.restart)
@@ -148,8 +134,10 @@ class Network:
         try:
             handler()
         finally:  # a step that raises is listed too
-            self.steps += [Step(node, self.now_ms, call) for call in calls[count:]]
-        for position, effect in enumerate(self.steps[-1].effects):
+            for _, step in calls[count:]:
+                step.event = step.event._replace(time_us=self._now_us)  # the servers' own clocks differ
+                self.steps.append(step)
+        for position, effect in enumerate(self.steps[-1].counted_effects):
             self._apply(node, position, effect)
 
     def _apply(self, node: NodeId, position: int, effect: Effect) -> None:

@@ -216,8 +216,8 @@ def two_elect(script: Script) -> None:
         PROGRESS_MS, lambda: script.sent(AppendEntries) or script.sent(AppendEntries, node="n2")
     ):
         assume(script.outputs)
-        first_ms = script.steps[script.outputs[0].step].at_ms
-        script.steps = [step for step in script.steps if step.at_ms < first_ms + 2 * REPLY_MS]
+        end_us = script.steps[script.outputs[0].step].time_us + 2 * REPLY_MS * 1000
+        script.steps = [step for step in script.steps if step.time_us < end_us]
         raise Broken(
             "Neither n1 nor n2 sent an AppendEntries in 5 s. The steps show the first attempt.",
             "One gets the other's vote, has a majority with its own, and sends heartbeats.",

@@ -125,7 +125,7 @@ class Script(Network):
     ) -> RequestVote | None:
         """Wait for a RequestVote that n1 has not sent since it booted. Call `repeat` every 50 ms."""
         since, end_ms = self.mark, self.now_ms + ms
-        boot = max(index for index, step in enumerate(self.steps) if step.call.record.step.kind == "start")
+        boot = max(index for index, step in enumerate(self.steps) if step.event.kind == "start")
         earlier = self.sent(RequestVote, sum(output.step < boot for output in self.outputs))
 
         def new_request() -> RequestVote | None:

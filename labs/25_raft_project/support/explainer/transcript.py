@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import textwrap
+from collections import Counter
 from collections.abc import Iterator
 from dataclasses import fields, replace
 from itertools import groupby
@@ -15,7 +16,9 @@ from labkit.testing import (
     Describer,
     FormattedStep,
     Results,
+    RunStep,
     counted,
+    describe_step,
     effect_lines,
     events_of,
     readable,
@@ -23,7 +26,6 @@ from labkit.testing import (
     skipped_note,
 )
 
-from .network import Step
 from .script import TOO_SOON_MS, Script, is_private
 
 LINES_MAX = 19
@@ -39,7 +41,7 @@ def transcript(script: Script) -> tuple[str, ...]:
     groups = _grouped(script.steps[script.first_shown :])
     hidden_peer = "n3" if "n2" in script.servers else ""
     # A step that still repeats at the end is recent, however early it first occurred.
-    oldest_first = sorted(range(len(groups)), key=lambda index: groups[index][-1].at_ms)
+    oldest_first = sorted(range(len(groups)), key=lambda index: groups[index][-1].time_us)
     blocks = {index: _lines(groups[index], hidden_peer) for index in oldest_first[-LINES_MAX:]}
     while len(blocks) > 1 and sum(map(len, blocks.values())) > LINES_MAX:
         del blocks[next(iter(blocks))]
@@ -50,23 +52,20 @@ def transcript(script: Script) -> tuple[str, ...]:
 
 def calls(script: Script) -> tuple[FormattedStep, ...]:
     """Return the same steps as records. Each group of repeats is represented by its last step."""
-    order = {id(step): index for index, step in enumerate(script.steps)}
-    groups = sorted(_grouped(script.steps[script.first_shown :]), key=lambda group: order[id(group[-1])])
+    order = {step: index for index, step in enumerate(script.steps)}
+    groups = sorted(_grouped(script.steps[script.first_shown :]), key=lambda group: order[group[-1]])
     return tuple(map(_formatted, groups[-LINES_MAX:]))
 
 
-def _formatted(group: list[Step]) -> FormattedStep:
+def _formatted(group: list[RunStep]) -> FormattedStep:
     """Describe a group's last step. Of a step in which the server crashed, only some effects took place."""
     step = group[-1]
-    formatted = step.call.describe()
-    notes = [f"{len(group)} such steps since {group[0].at_ms:.0f} ms"] if len(group) > 1 else []
-    if step.completed is not None:
-        done = events_of(
-            [effect for effect in step.effects[: step.completed] if effect[0] != "print"], step.node
-        )
-        results = Results(tuple(effect_lines(done, Describer())), hidden_changes=0)
-        formatted = replace(formatted, step=replace(formatted.step, cut=len(done)), results=results)
-        notes.append(skipped_note(skipped_effects(step.effects, len(done), step.node)))
+    formatted = describe_step(step)
+    notes = [f"{len(group)} such steps since {_ms(group[0])} ms"] if len(group) > 1 else []
+    if step.crashes:
+        done = effect_lines(events_of(step.completed_effects, step.node), Describer())
+        formatted = replace(formatted, results=Results(tuple(done), hidden_changes=0))
+        notes.append(skipped_note(skipped_effects(step.counted_effects, step.crash_after_effects, step.node)))
     # A card omits facts, but here they report the entries that the server applies.
     effects = tuple(
         replace(line, kind="apply") if line.kind == "fact" else line for line in formatted.effects
@@ -74,36 +73,43 @@ def _formatted(group: list[Step]) -> FormattedStep:
     return replace(
         formatted,
         results=formatted.results and replace(formatted.results, effects=effects),
-        at_ms=round(step.at_ms),
+        at_ms=_ms(step),
         note="; ".join(filter(None, notes)),
     )
 
 
-def _grouped(steps: list[Step]) -> list[list[Step]]:
+def _grouped(steps: list[RunStep]) -> list[list[RunStep]]:
     """Group the steps that have the same input and outputs. Of the idle timers, keep those that stop."""
-    groups: dict[object, list[Step]] = {}
+    groups: dict[object, list[RunStep]] = {}
+    boots = Counter[str]()
     for step in steps:
-        record = step.call.record
-        kinds = {effect[0] for effect in step.effects}
-        changes = tuple(change for change in step.call.describe().changes if not NUMBER.fullmatch(change[2]))
+        boots[step.node] += step.event.kind == "start"
+        kinds = {effect[0] for effect in step.requested_effects}
+        changes = tuple(change for change in describe_step(step).changes if not NUMBER.fullmatch(change[2]))
         is_tick = (
-            record.step.kind == "timer"
+            step.event.kind == "timer"
             and kinds - {"print", "save"} == {"set_timer"}
             and not changes
             and _is_frequent(step)
         )
-        is_first_boot = record.step.kind == "start" and record.incarnation == 1 and "error" not in kinds
+        is_first_boot = step.is_first_boot and "error" not in kinds
         if (is_tick or is_first_boot) and (groups or step is not steps[-1]):
             continue
-        sends = tuple(_without_id(effect[2]) for effect in step.effects if effect[0] == "send")
-        event = step.node, record.incarnation, record.step.source, _without_id(record.step.data)
+        sends = tuple(_without_id(effect[2]) for effect in step.requested_effects if effect[0] == "send")
+        event = step.node, boots[step.node], step.event.peer, _without_id(step.event.data)
         groups.setdefault((event, sends, frozenset(kinds), changes), []).append(step)
     return list(groups.values())
 
 
-def _is_frequent(step: Step) -> bool:
+def _is_frequent(step: RunStep) -> bool:
     """Whether the step sets only timers that are too short for an election timeout."""
-    return all(effect[2] < TOO_SOON_MS * 1000 for effect in step.effects if effect[0] == "set_timer")
+    return all(
+        effect[2] < TOO_SOON_MS * 1000 for effect in step.requested_effects if effect[0] == "set_timer"
+    )
+
+
+def _ms(step: RunStep) -> int:
+    return round(step.time_us / 1000)
 
 
 def _without_id(message: Any) -> Any:
@@ -112,12 +118,12 @@ def _without_id(message: Any) -> Any:
     )
 
 
-def _lines(group: list[Step], hidden_peer: str) -> list[str]:
+def _lines(group: list[RunStep], hidden_peer: str) -> list[str]:
     step = group[0]
-    repeats = f" ({len(group)} times, until {group[-1].at_ms:.0f} ms)" if len(group) > 1 else ""
-    lines = _wrapped(f"{step.at_ms:4.0f} ms  ", _input(step) + repeats)
+    repeats = f" ({len(group)} times, until {_ms(group[-1])} ms)" if len(group) > 1 else ""
+    lines = _wrapped(f"{_ms(step):4} ms  ", _input(step) + repeats)
     effects = [text for text, _ in groupby(_effects(step, hidden_peer))]
-    state = "; ".join(step.call.describe().change_texts(8))
+    state = "; ".join(describe_step(step).change_texts(8))
     if effects or not state:
         lines += _packed(effects or ["no effect"])
     if state:
@@ -149,24 +155,19 @@ def _wrapped(head: str, text: str, max_lines: int = 3) -> list[str]:
     )
 
 
-def _input(step: Step) -> str:
-    record = step.call.record
-    if record.step.kind == "deliver":
-        return f"{record.step.source} → {step.node}  {_message(record.step.data)}"
-    if record.step.kind == "timer":
-        return f"{step.node}'s timer {readable(record.step.data, 40)} fires"
-    if record.incarnation == 1:
+def _input(step: RunStep) -> str:
+    if step.event.kind == "deliver":
+        return f"{step.event.peer} → {step.node}  {_message(step.event.data)}"
+    if step.event.kind == "timer":
+        return f"{step.node}'s timer {readable(step.event.data, 40)} fires"
+    if step.is_first_boot:
         return f"{step.node} starts"
-    return f"{step.node} restarts with the storage {readable(record.storage, 160)}"
+    return f"{step.node} restarts with the storage {readable(step.storage_before, 160)}"
 
 
-def _effects(step: Step, hidden_peer: str) -> Iterator[str]:
-    sends = [effect[1:] for effect in step.effects[: step.completed] if effect[0] == "send"]
-    for position, effect in enumerate(step.effects):
-        if step.completed is not None and position >= step.completed:
-            if effect[0] == "save":
-                yield f"NOT DONE: saves {', '.join(effect[1])}"
-            continue
+def _effects(step: RunStep, hidden_peer: str) -> Iterator[str]:
+    sends = [effect[1:] for effect in step.completed_effects if effect[0] == "send"]
+    for effect in step.completed_effects:
         match effect:
             case "send", peer, message:
                 peers = dict.fromkeys(to for to, other in sends if _without_id(other) == _without_id(message))
@@ -183,8 +184,10 @@ def _effects(step: Step, hidden_peer: str) -> Iterator[str]:
                 yield f"{'applies' if report.executed else 'skips'} entry {report.index}"
             case "error", _:
                 yield "raises the exception"
-        if position + 1 == step.completed:
-            yield "CRASHES"
+    if step.crashes:
+        yield "CRASHES"
+        skipped = step.counted_effects[step.crash_after_effects :]
+        yield from (f"NOT DONE: saves {', '.join(effect[1])}" for effect in skipped if effect[0] == "save")
 
 
 def _message(message: Any) -> str:

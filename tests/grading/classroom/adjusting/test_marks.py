@@ -110,7 +110,7 @@ def test_a_changed_mark_is_not_exported_until_grade_has_read_it(teacher):
 @pytest.mark.parametrize(
     ("text", "encoding"),
     [
-        ("student_id;name;mark;max;comment\r\nZoë;;17,5;20,00;Très bien, merci\r\n;;;;\r\n", "cp1252"),
+        ("student_id;name;mark;max;comment\r\nZoë;;17,5;20,00;Très bien, merci\r\n;;;;\r\n", "utf-8"),
         ("student_id\tmark\tcomment\nZoë\t17.5\tTrès bien, merci\n", "utf-16"),
         ('Design marks\n\nComment,MARK,Student ID,notes\n"Très bien, merci","17,5", zoë ,x\n', "utf-8-sig"),
     ],
@@ -309,7 +309,7 @@ def test_the_page_shows_only_the_students_own_document_as_text(teacher, kind):
     teacher.run("marks", "grades", "--lab", "90")
     page = Path("marks/lab90-marks/index.html").read_text()
     assert ("&lt;script&gt;my design" in page, "<script" in page) == (True, False)
-    assert (page.count('class="prose as-typed"'), page.count("There is no document")) == (1, 1)
+    assert (page.count('class="document"'), page.count("There is no document")) == (1, 1)
 
 
 def test_feedback_shows_the_mark_and_its_comment(teacher):

@@ -174,11 +174,13 @@ def test_a_day_without_a_time_ends_at_midnight(lab: CourseLab, tmp_path: Path) -
 
 
 def test_an_unknown_lab_and_an_unreadable_timestamp_are_flagged(lab: CourseLab, tmp_path: Path) -> None:
-    hand_in(lab, tmp_path, "ada", ex2=DOUBLE).with_name("timestamp.txt").write_bytes(b"\xff\xfe")
+    hand_in(lab, tmp_path, "ada", ex2=DOUBLE).with_name("timestamp.txt").write_bytes(b"1. M\xe4rz")
     hand_in(lab, tmp_path, "eve", ex2=DOUBLE).parent.rename(tmp_path / "submitted" / "eve" / "lab90")
     (tmp_path / "submitted" / "bob" / "90_tinny").mkdir(parents=True)
     graded = grade(lab, tmp_path)
-    assert graded["ada"]["flags"] == ["timestamp.txt cannot be read, so no late penalty was applied"]
+    assert graded["ada"]["flags"] == [
+        "timestamp.txt cannot be read, so no late penalty was applied; save it as UTF-8"
+    ]
     assert graded["ada"]["score"] == 1
     assert graded["bob"]["flags"] == ["no lab of this course is called 90_tinny"]
     assert (graded["eve"]["assignment"], graded["eve"]["score"]) == ("90_tiny", 1)

@@ -32,7 +32,7 @@ def test_canvas(instructor, download, full):
     assert "bo_48214_text.html was not collected: it is not a notebook" in printed
     assert graded(instructor) == {
         "anon_x7Qfa": 6,
-        "bo_48214": 0,
+        "bo_48214": None,
         "leeann_48212": 3,
         "leeann_48213": 6,
         "müllerzoë_48211": 6,
@@ -129,7 +129,7 @@ def test_a_resubmission_replaces_the_earlier_one_which_is_kept(instructor, full)
 def test_an_unreadable_file_gets_a_flagged_row_when_the_lab_is_known(instructor, full):
     write_zip("d.zip", {"ada.ipynb": full, "bob.ipynb": "{"})
     assert "bob.ipynb was not collected" in instructor.run("collect", "d.zip", "--lab", "90")
-    assert graded(instructor) == {"ada": 6, "bob": 0}
+    assert graded(instructor) == {"ada": 6, "bob": None}
     assert "it is not JSON" in instructor.table()["bob"]["flags"]
 
 

@@ -13,10 +13,13 @@ from importlib import metadata
 from pathlib import Path
 
 import pytest
+from packaging.requirements import Requirement
+from packaging.utils import canonicalize_name
 
 from grading.classroom.records.tables import read_table
 from labkit.loading.environment.sandbox_rules import PACKAGES
 from tests.grading.lms.export_runs import CANVAS, export, saved
+from tests.project.project_metadata import transitive_dependencies
 from tests.testkit.instructor import FORGETFUL, LAB, SOLVED, instructor, lines, write_files, write_zip  # noqa: F401
 from tests.testkit.tiny import ADD, DOUBLE
 
@@ -46,7 +49,7 @@ def test_a_canvas_gradebook_is_filled_in_however_a_spreadsheet_saved_it(from_can
     variants = [
         saved(CANVAS),
         saved(CANVAS, encoding="utf-8-sig", lineterminator="\n", quoting=csv.QUOTE_ALL),
-        saved([[cell.replace(".", ",") for cell in row] for row in CANVAS], ";", "cp1252"),
+        saved([[cell.replace(".", ",") for cell in row] for row in CANVAS], ";", "utf-8"),
         saved(CANVAS, "\t", "utf-16"),
         saved(CANVAS, ";", start="sep=;\r\n"),
         saved(
@@ -160,6 +163,16 @@ def test_gradescopes_results(instructor):
     assert "Add(4)" in public["output"]
 
 
+def modules_outside(requirements):
+    """Return the installed third-party modules that these requirements would not install."""
+    installed = transitive_dependencies(list(map(Requirement, requirements)))
+    return [
+        module
+        for module, providers in metadata.packages_distributions().items()
+        if installed.isdisjoint(map(canonicalize_name, providers)) and module not in ("labkit", "grading")
+    ]
+
+
 @pytest.mark.parametrize("has_sandbox", [True, False])
 def test_the_autograder_grades_a_late_submission_as_gradescope_runs_it(instructor, tmp_path, has_sandbox):
     command = ["export", "autograder", "--lab", "90", "--to", "upload"]
@@ -186,9 +199,12 @@ def test_the_autograder_grades_a_late_submission_as_gradescope_runs_it(instructo
         "submission/a/b.ipynb": instructor.notebook(**SOLVED),
     }
     write_files(base, files | {"run_autograder": (base / "source/run_autograder").read_text()})
-    # Instead of setup.sh, which downloads the dependencies.
+    # Instead of setup.sh, which downloads the dependencies, hide the packages that it would not install.
+    hide = f"import sys; sys.modules.update(dict.fromkeys({modules_outside(required)}))"
+    write_files(base, {"hiding/sitecustomize.py": hide})
     path = os.environ["PATH"] if has_sandbox else "/nowhere"
-    write_files(base, {"source/venv/bin/python": f'#!/bin/sh\nPATH="{path}" exec "{sys.executable}" "$@"'})
+    python = f'PATH="{path}" PYTHONPATH="{base / "hiding"}" exec "{sys.executable}" "$@"'
+    write_files(base, {"source/venv/bin/python": f"#!/bin/sh\n{python}"})
     (base / "source/venv/bin/python").chmod(0o755)
     done = subprocess.run(["bash", "./run_autograder"], cwd=base, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
@@ -205,7 +221,7 @@ def test_random_tables_round_trip(tmp_path):
             "x" + "".join(generator.choices('a,;"\t\né ', k=generator.randrange(6))) + "y" for _ in range(99)
         )
         rows = [[f"h{n}" for n in range(width)], *([next(cells) for _ in range(width)] for _ in range(4))]
-        encoding = generator.choice(["utf-8", "utf-8-sig", "utf-16", "cp1252"])
+        encoding = generator.choice(["utf-8", "utf-8-sig", "utf-16"])
         (tmp_path / "t.csv").write_bytes(saved(rows, generator.choice(",;\t"), encoding))
         table = read_table(tmp_path / "t.csv", lambda row: row[0] == "h0")
         assert [table.header, *table.rows] == rows

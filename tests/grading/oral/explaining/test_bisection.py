@@ -3,10 +3,10 @@
 import pytest
 
 from grading.oral.changes.harm import NO_PROGRESS, Harm
-from grading.oral.changes.observation import HandlerCall, Observation
+from grading.oral.changes.observation import Observation
 from grading.oral.explaining.bisection import _blamed_index
 from labkit import History, Node, simulate
-from labkit.state.declaration import Snapshot
+from labkit.recording.run_step import RunStep
 
 
 class Retrying(Node):
@@ -21,8 +21,8 @@ class Retrying(Node):
 def test_the_first_call_of_a_stall_is_blamed_whatever_the_nodes_clock_shows(skew_us):
     run = simulate(Retrying, nodes=1, until_ms=950)
     calls = [
-        HandlerCall(event, event.time_us + skew_us, [], [], Snapshot(), Snapshot())
-        for event in run.trace.of_kind("start", "timer")
+        RunStep(number, event._replace(time_us=event.time_us + skew_us), [])
+        for number, event in enumerate(run.trace.of_kind("start", "timer"), 1)
     ]
     stuck = History().invoke("c1", "get", "x", time_us=450_000)
     observation = Observation(calls, run, harm=Harm(NO_PROGRESS, "", stuck))

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from itertools import permutations
 
-from grading.oral.changes.observation import HandlerCall
 from grading.oral.explaining.contrast import CallComparison
 from labkit import message
 from labkit.nodes.trace import Event
+from labkit.recording.run_step import RunStep
 from labkit.reports.background import Background
-from labkit.state.declaration import Snapshot
 
 
 @message
@@ -23,7 +22,7 @@ later_difference = CallComparison().later_difference
 
 
 def call(*effects, cut=None, kind="timer"):
-    return HandlerCall(Event(0, kind, "n1", None, "tick"), 0, [*effects], [], Snapshot(), Snapshot(), cut)
+    return RunStep(1, Event(0, kind, "n1", None, "tick"), [*effects], crash_after_effects=cut)
 
 
 def test_a_removed_save_does_not_seem_to_move_the_crash():

@@ -12,6 +12,7 @@ import pytest
 
 from grading.__main__ import main
 from grading.classroom.configuration.hint_policy import HintPolicy
+from grading.classroom.configuration.settings import read_hint_policy
 from grading.content.course import ROOT, all_labs
 from grading.hub.wheel import write_wheel
 from grading.teaching.handouts.withheld_hints import files_with
@@ -163,7 +164,9 @@ def test_a_mistake_in_other_settings_stops_a_handout(hand_out, mistake):
 
 def test_a_policy_saved_as_utf_16_is_not_ignored(instructor):
     Path("course.toml").write_text(course("all"), encoding="utf-16")
-    assert "is not UTF-8" in instructor.run("handout", "handout", status=2)
+    assert read_hint_policy(instructor.lab.lab.root).course == "all"
+    Path("course.toml").write_text(f"# Zoë\n{course('all')}", encoding="cp1252")
+    assert "course.toml is not UTF-8" in instructor.run("handout", "handout", status=2)
 
 
 @pytest.mark.parametrize("route", ["edited file", "saved output", "copy in the course"])

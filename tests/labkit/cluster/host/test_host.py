@@ -17,7 +17,7 @@ from labkit.cluster.host.clients import Calls
 from labkit.cluster.host.clock import Clock
 from labkit.cluster.host.codec import pack, unpack
 from labkit.cluster.host.log_writer import IncarnationLog
-from labkit.cluster.host.machine import is_alive, start_time
+from labkit.cluster.host.machine import start_time
 from labkit.cluster.host.record import parse
 from labkit.cluster.host.wire import FRAME_BYTES_MAX, Incoming, Outgoing, proof
 from labkit.nodes.history import Operation
@@ -204,11 +204,11 @@ def test_an_oversized_handshake_is_disconnected() -> None:
 
 def test_an_operation_starts_after_the_previous_one_has_ended() -> None:
     calls = Calls("c2", (("put", "x", 1), ("get", "x", None)), first=1, step=2)
-    seen: list[tuple[Operation, int]] = []
+    seen: list[tuple[Operation, int, int | None]] = []
     calls.begin(lambda *given: seen.append(given))
     ended_ns = calls.end("info", seen[0][0].id)
     calls.begin(lambda *given: seen.append(given))
-    (one, began_ns), (two, again_ns) = seen
+    (one, began_ns, _), (two, again_ns, _) = seen
     assert began_ns < ended_ns < again_ns
     assert (one.id, two.id) == (1, 3), "the other client has 0 and 2"
     assert (one.process, two.process) == ("c2", "c2/2"), "after an unknown end it goes on as another process"
@@ -220,5 +220,5 @@ def test_an_operation_starts_after_the_previous_one_has_ended() -> None:
 
 def test_a_process_is_identified_by_its_pid_and_start_time() -> None:
     me = os.getpid()
-    assert is_alive(me, start_time(me))
-    assert not is_alive(me, "1")
+    assert start_time(me) == start_time(me) != ""
+    assert start_time(me) != start_time(1)

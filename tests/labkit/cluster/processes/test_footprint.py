@@ -111,8 +111,7 @@ def test_a_refused_restart_can_be_repeated(free):
 
 @pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")
-def test_the_size_of_the_program_counts(free, monkeypatch):
-    monkeypatch.setenv("LABKIT_FORK_SERVER", "0")
+def test_the_size_of_the_program_counts(free):
     large = Bundle(given="from labkit import Node\nTABLE = b'x' * (60 << 20)\nclass Large(Node): pass")
     free.megabytes = 140
     with pytest.raises(ClusterError, match="Loading your program and its imports in 3 processes needs"):

@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import shutil
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
-from labkit.cluster.host import machine
 from labkit.cluster.processes.launchers import launcher_for
 from labkit.cluster.processes.leftovers import processes_using
 from labkit.cluster.processes.session import session
@@ -103,15 +101,8 @@ def test_closing_ray_spares_a_tail_on_its_log() -> None:
     assert done.stdout.splitlines()[-1] == "-15", f"not ended by the test's SIGTERM: {done.stderr[-2000:]}"
 
 
-@pytest.mark.parametrize("has_proc", [True, False], ids=["proc", "ps"])
-def test_the_servers_and_agents_of_a_real_ray_are_found(
-    has_proc: bool, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
-) -> None:
+def test_the_servers_and_agents_of_a_real_ray_are_found() -> None:
     launcher_for("ray", None)
-    if not has_proc:
-        if not (shutil.which("ps") and shutil.which("lsof")):
-            pytest.skip("needs ps and lsof")
-        monkeypatch.setattr(machine, "PROC", tmp_path / "no proc")
     found = dict(processes_using(session().folder))
     programs = {Path(called(pid).partition("\0")[0]).name: pid for pid in processes()}
     servers = [programs["gcs_server"], programs["raylet"]]

@@ -19,7 +19,7 @@ import pytest
 from jupyter_client.manager import start_new_kernel
 
 from labkit.cluster import ClusterError
-from labkit.cluster.host import windows
+from labkit.cluster.host import machine, windows
 from labkit.cluster.host.codec import pack
 from labkit.cluster.members import LiveMember
 from labkit.cluster.processes import launchers, session
@@ -150,7 +150,7 @@ def test_plain_processes_are_the_default_and_ray_is_refused(on_windows, capsys):
 
 def test_a_session_is_abandoned_even_if_its_pid_has_been_reused(on_windows):
     root = session._root()
-    earlier = session._name(os.getpid(), str(int(windows.start_time(os.getpid())) - 1))
+    earlier = session._name(os.getpid(), str(int(machine.start_time(os.getpid())) - 1))
     for name in (earlier, session._own_name()):
         (root / name).mkdir()
     session.clean_up(root)
@@ -162,7 +162,7 @@ def test_signalling_a_process_that_has_exited_does_nothing():
         process.wait()
         for name in windows.ACTIONS:
             windows.send_signal(process.pid, name)
-        assert windows.start_time(process.pid) == ""
+        assert machine.start_time(process.pid) == ""
 
 
 def test_reading_ends_although_the_log_grows_between_any_two_reads():

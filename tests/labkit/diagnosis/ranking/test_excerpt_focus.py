@@ -1,11 +1,13 @@
 """What an excerpt takes a failure to be about, and which step it points to first."""
 
 from labkit.diagnosis.ranking.excerpt import Excerpt
+from labkit.diagnosis.ranking.excerpt_steps import format_with_notes
 from labkit.diagnosis.ranking.subjects import Subjects
-from labkit.diagnosis.steps.step_recorder import RecordingProgram, steps_of
 from labkit.nodes.facts import Violation
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
+from labkit.recording.linking import steps_of
+from labkit.recording.recorder import RecordingProgram
 from labkit.runs.network import Link
 from labkit.runs.simulator.scripted import ScriptedSimulation
 from tests.testkit.debugged import PROGRAM, Voter, store_system
@@ -22,7 +24,7 @@ def election():
 
 def excerpt_of(run, about=(), cycle=()):
     violation = run.violation or Violation("progress", "nothing happens", about=about)
-    return Excerpt(run, steps_of(run.trace, run.program), Subjects(run, violation), cycle)
+    return Excerpt(run, steps_of(run.trace, run.program.steps), Subjects(run, violation), cycle)
 
 
 def focus_of(run):
@@ -42,24 +44,51 @@ def test_without_faults_the_last_change_of_state_is_the_focus():
     assert focus_of(election().run(100)) == ("n1", 20)
 
 
-def test_the_last_change_before_a_crash_is_the_focus():
+def test_a_crash_does_not_move_the_focus():
     run = election()
     run.at(30, run.crash, "n3").run(100)
-    assert focus_of(run) == ("n3", 15)
-
-
-def test_a_first_boot_before_a_crash_is_not_the_focus():
-    run = election()
-    run.at(30, run.crash, "n2").run(100)
     assert focus_of(run) == ("n1", 20)
 
 
-def test_the_last_of_many_faults_is_not_the_focus():
+def test_the_key_steps_are_the_top_of_the_one_ranking():
     run = election()
-    for time_ms in (1, 3, 5, 7):
-        run.at(time_ms, run.crash, "n2").at(time_ms + 1, run.restart, "n2")
-    run.at(30, run.crash, "n3").run(100)
-    assert focus_of(run) == ("n1", 20)
+    excerpt = excerpt_of(run.at(30, run.crash, "n3").at(40, run.restart, "n3").run(100))
+    assert excerpt.key_steps == excerpt.ranked[:5]
+    assert [(step.node, step.at_ms) for step in excerpt.ranked[:2]] == [("n2", 60), ("n1", 20)]
+    assert any(step.is_restart for step in excerpt.key_steps)
+
+    added = excerpt.ranked[-1]
+    excerpt.add_key_steps([added])
+    assert excerpt.key_steps[:2] == excerpt.ranked[:2] == [excerpt.headline_step, added]
+
+
+def test_required_steps_rank_first_even_if_they_have_no_score():
+    run = election().run(100)
+    steps = steps_of(run.trace, run.program.steps)
+    subjects = Subjects(run, Violation("progress", "nothing happens"))
+    first_boot = steps[0]
+    ranked = Excerpt(run, steps, subjects).ranked
+    assert first_boot not in ranked
+    assert Excerpt(run, steps, subjects, required=[first_boot]).ranked == [first_boot, *ranked]
+
+
+def test_a_step_at_the_edge_of_the_recorded_states_claims_no_change():
+    run = election()
+    run.program.wants_state = lambda: 20 <= run.now_ms < 50
+    excerpt = excerpt_of(run.run(100))
+    assert {step.has_state for step in excerpt.run_steps} == {True, False}
+    for step in excerpt.run_steps:
+        if step.previous and step.has_state != step.previous.has_state:
+            assert not step.changed
+            assert not format_with_notes(step, excerpt).records_state
+
+
+def test_routine_steps_rank_first_if_the_failure_names_their_operation_or_value():
+    run = recorded(PROGRAM, store_system()).run(400)
+    first, *_, last = run.history
+    _, earlier, *_ = excerpt_of(run, about=(first, last)).ranked
+    assert earlier.event.data.value == first.value
+    assert excerpt_of(run, about=(first.value,)).ranked[1].number == earlier.number
 
 
 def test_clients_are_analyzed_only_if_the_servers_did_nothing_but_boot():

@@ -218,7 +218,7 @@ class TestCharts:
         spec = charts.availability(run, within_ms=200, sides=sides).to_dict()
         rows = spec["layer"][-1]["data"]["values"]
         cut = [row["answered"] for row in rows if 600 <= row["time_ms"] < 1400]
-        assert min(cut) == 0
+        assert 0 in cut
         outages = {
             side: [row["time_ms"] for row in rows if row["answered"] == 0 and row["side"] == side]
             for side in sides.values()

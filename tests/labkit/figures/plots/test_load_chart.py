@@ -1,14 +1,15 @@
 """The chart of roles, throughput and latency shows the numbers of its history."""
 
-from types import SimpleNamespace
-
 from labkit.figures.plots.load import load_chart
+from labkit.nodes.history import Operation
 
 ROLES = ("primary", "backup", "idle", "down")
 
 
 def operation(start_ms, end_ms, outcome="ok"):
-    return SimpleNamespace(invoked_us=start_ms * 1000, returned_us=end_ms * 1000, outcome=outcome)
+    return Operation(
+        0, "c1", "c1", "read", invoked_us=start_ms * 1000, returned_us=end_ms * 1000, outcome=outcome
+    )
 
 
 def test_an_outage_is_a_gap_and_times_count_from_the_start():

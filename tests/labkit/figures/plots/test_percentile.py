@@ -5,12 +5,12 @@ from __future__ import annotations
 import random
 import runpy
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 
 from labkit.figures import charts
 from labkit.figures.plots.time_charts import percentile
+from labkit.nodes.history import History, Operation
 
 LABS = Path(__file__).resolve().parents[4] / "labs"
 
@@ -30,12 +30,12 @@ def test_an_undefined_percentile_is_an_error(values, percent):
         percentile(values, percent)
 
 
-def test_the_latency_chart_does_not_show_the_maximum_as_the_p99(monkeypatch):
+def test_the_latency_chart_does_not_show_the_maximum_as_the_p99():
     operations = [
-        SimpleNamespace(client="c1", outcome="ok", invoked_us=0, returned_us=1000 * n) for n in range(1, 101)
+        Operation(n, "c1", "c1", "read", outcome="ok", invoked_us=0, returned_us=1000 * n)
+        for n in range(1, 101)
     ]
-    monkeypatch.setattr("labkit.figures.plots.time_charts._over_time", lambda rows, *_: rows)
-    rows = charts.latency(SimpleNamespace(history=SimpleNamespace(operations=operations)))
+    rows = charts.latency(History(operations)).data.values
     assert {row["side"]: row["latency_ms"] for row in rows} == {"p50": 50, "p99": 99}
 
 

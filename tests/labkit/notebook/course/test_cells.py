@@ -86,6 +86,8 @@ def test_a_copied_cell_counts_as_a_student_cell_despite_its_metadata(tmp_path: P
         ("not json", "not JSON"),
         ("[" * 100_000, "not JSON"),
         ("\udcff", "not JSON"),
+        ("%PDF-1.7\n%\udce2\udce3", "not JSON"),
+        ('\n{"cells": "Zo\udceb"}', "not UTF-8 text"),
         ("[]", "not a notebook in Jupyter format version 4"),
         ('{"nbformat": 3, "worksheets": []}', "not a notebook in Jupyter format version 4"),
         ('{"nbformat": 4, "cells": []}', "has no cells"),

@@ -1,7 +1,9 @@
-"""A cluster runs the code and values that the notebook has now, or says that it does not."""
+"""A cluster runs the code and values that the notebook has now, or refuses to start."""
 
 from __future__ import annotations
 
+import json
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -9,7 +11,7 @@ from pathlib import Path
 import pytest
 from IPython.core.interactiveshell import InteractiveShell
 
-from labkit.cluster import ClusterError
+from labkit.cluster import ClusterError, load_recording
 from labkit.notebook.program.current import current_bundle
 from tests.labkit.notebook.shells import Shell
 from tests.labkit.notebook.tiny_kernel import kernel, tiny  # noqa: F401
@@ -36,7 +38,14 @@ CONFIG = "from dataclasses import dataclass\n@dataclass\nclass Config:\n    q: i
 FILES = {
     "own_sizes.py": "Q = 1\ndef size():\n    def inner(q: int) -> int: return q\n    return inner(Q)\n",
     "own_nodes.py": "from labkit import Node\nimport own_sizes\n" + node("own_sizes.size()"),
+    "own_ping.py": "import own_pong\ndef ping(n): return n and 1 + own_pong.pong(n - 1)",
+    "own_pong.py": "import own_ping\ndef pong(n): return own_ping.ping(n)",
+    "own_messages.py": (
+        "from __future__ import annotations\nfrom labkit import message\n"
+        "Count = int\n@message\nclass Ping:\n    q: Count"
+    ),
     "own_package/__init__.py": "",
+    "own_package/relative.py": "def q():\n    from .base import K\n    return K.Q",
     "own_package/base.py": "from labkit import Node\n" + K,
 }
 SAME = {
@@ -102,18 +111,137 @@ SAME = {
         "1",
     ),
 }
-EDIT = "from pathlib import Path\nPath('own_sizes.py').write_text('Q = 1\\ndef size(): return 7');"
-DIFFERENT = {
-    "an enum": ([MODE, node("self.M.name", "M = Mode.A"), "for K.M in [Mode.B]: probe(K)"], "K.M"),
-    "a builtin": (["f = min", node("f(1, 2)"), "for f in [max]: probe(K)"], "f"),
-    "a function": (["f = lambda: 1", node("f()"), "for f in [lambda: 2]: probe(K)"], "f"),
-    "a class": (["class A: q = 1\nclass B: q = 2\nC = A", node("C.q"), "for C in [B]: probe(K)"], "C"),
+EDIT = "from pathlib import Path\nPath('own_sizes.py').write_text('Q = 1\\ndef size(): return 77');"
+IMPORTS_LATE = "def f():\n    {}\n    return {}"
+SAME |= {
+    "an enum in a loop": ([MODE, node("self.M.name", "M = Mode.A"), "for K.M in [Mode.B]: probe(K)"], "B"),
+    "a builtin": (["f = min", node("f(1, 2)"), "for f in [max]: probe(K)"], "2"),
+    "a function": (["f = lambda: 1", node("f()"), "for f in [lambda: 2]: probe(K)"], "2"),
+    "another class": (["class A: q = 1\nclass B: q = 2\nC = A", node("C.q"), "for C in [B]: probe(K)"], "2"),
     "a fraction": (
-        ["from fractions import Fraction as F\nQ = F(1)", node("Q"), "for Q in [F(2)]: probe(K)"],
-        "Q",
+        ["from fractions import Fraction as F\nQ = F(1)", node("Q.numerator"), "for Q in [F(2)]: probe(K)"],
+        "2",
     ),
-    "a deletion": ([node(1, "Q = 1"), "del K.Q\nprobe(K)"], "K.Q"),
-    "an edited file": (["from own_nodes import K", EDIT, "probe(K)"], "own_sizes.size"),
+    "a deletion": ([node("hasattr(self, 'Q')", "Q = 1"), "del K.Q\nprobe(K)"], "False"),
+    "an edited file": (["from own_nodes import K", EDIT, "probe(K)"], "1"),
+    "a reloaded file": (
+        ["import importlib, own_nodes, own_sizes", EDIT, "importlib.reload(own_sizes)\nprobe(own_nodes.K)"],
+        "77",
+    ),
+    "NumPy values": (
+        ["import numpy as np\nQ = 1", node("int(Q)"), "for Q in np.array([2, 4]): probe(K)"],
+        "2 4",
+    ),
+    "a local class": (["def run(q):\n    class L(K): Q = q\n    probe(L)", K, "run(2)"], "2"),
+    "a package": (["from own_package.base import K\nclass L(K): pass\nprobe(L)"], "1"),
+    "a handler's import of a changed module": (
+        [
+            IMPORTS_LATE.format("import own_sizes", "own_sizes.size()"),
+            node("f()"),
+            "import own_sizes\nown_sizes.Q = 2\nprobe(K)",
+        ],
+        "2",
+    ),
+    "a handler's import from a package": (
+        [
+            "import own_package",
+            IMPORTS_LATE.format("from own_package import relative", "relative.q()"),
+            node("own_package and f()"),
+            "probe(K)",
+        ],
+        "1",
+    ),
+    "a handler's optional import": (
+        ["def f():\n    try: import absent\n    except ImportError: return 2", node("f()"), "probe(K)"],
+        "2",
+    ),
+    "a module that a handler changes": (
+        ["import own_sizes", node("setattr(own_sizes, 'Q', 2) or own_sizes.size()"), "probe(K)"],
+        "2",
+    ),
+    "modules that import each other": (["import own_ping", node("own_ping.ping(3)"), "probe(K)"], "3"),
+    "a computed global name": (["Q = 2", node("globals().get('Q', 1)"), "probe(K)"], "2"),
+    "a class in a handler": (
+        ["Q = 2\ndef f():\n    class A: q = Q\n    return A.q", node("f()"), "probe(K)"],
+        "2",
+    ),
+    "a recursive cache": (
+        [
+            "import functools\n@functools.lru_cache(5)\ndef f(n): return n and 2 + f(n - 1)",
+            node("f(3) + f.cache_info().maxsize + self.g", "g = functools.cached_property(lambda self: 1)"),
+            "probe(K)",
+        ],
+        "12",
+    ),
+    "multiple inheritance": (
+        [K, "class A(K): Q = 1\nclass B(K): Q = 2\nclass C(A, B): pass", "probe(C)"],
+        "1",
+    ),
+    "a registry of subclasses": (
+        [
+            "ALL = []\nclass A:\n    def __init_subclass__(cls): ALL.append(cls.q)\nclass B(A): q = 2",
+            node("B.q + len(ALL)"),
+            "probe(K)",
+        ],
+        "3",
+    ),
+    "an enum with attributes": (
+        [
+            "import enum\nclass E(enum.Enum):\n    A = B = 1, 2\n    def __init__(self, p, q): self.q = q",
+            "class F(enum.IntFlag):\n    A = 1\n    B = 2\n    C = 3",
+            node("E.B.q + int(F.C | F.A)"),
+            "probe(K)",
+        ],
+        "5",
+    ),
+    "a compiled class": (
+        [
+            "from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305 as Cipher",
+            node("len(Cipher.generate_key())"),
+            "probe(K)",
+        ],
+        "32",
+    ),
+    "a table of messages that their method reads": (
+        [
+            "@message\nclass M:\n    n: int\n    def q(self): return TABLE[self] + len(M.ALL & {self})",
+            "TABLE = {M(0): 1}\nM.ALL = {M(0)}",
+            node("M(0).q()"),
+            "probe(K)",
+        ],
+        "2",
+    ),
+    "an enum's alias": (
+        ["from enum import Enum\nE = Enum('E', {'A': 1, 'B': 1})", node("E['B'].name"), "probe(K)"],
+        "A",
+    ),
+    "a metaclass": (
+        [
+            "ALL = []\nclass M(type):\n    def __init__(cls, *_): ALL.append(cls)",
+            "class A(metaclass=M): pass",
+            node("ALL == [A]"),
+            "probe(K)",
+        ],
+        "True",
+    ),
+    "the order of attributes": (
+        ["class A: z = []; a = 1", node("[name for name in vars(A) if len(name) == 1]"), "probe(K)"],
+        "['z', 'a']",
+    ),
+    "single dispatch": (
+        [
+            "import functools, typing\nN = typing.NewType('N', int)",
+            "@functools.singledispatch\ndef f(x): return 1\n@f.register\ndef _(x: str): return f(0) + N(1)",
+            node("f('a')"),
+            "probe(K)",
+        ],
+        "2",
+    ),
+    "a library's submodule": (
+        ["import xml.dom.minidom", node("[xml.dom.minidom.Node.TEXT_NODE for _ in 'a']"), "probe(K)"],
+        "[3]",
+    ),
+    "a module's messages": (["import own_messages", node("own_messages.Ping(2).q"), "probe(K)"], "2"),
 }
 
 
@@ -147,34 +275,103 @@ def test_the_processes_run_what_the_notebook_has(notebook, capsys, cells, expect
     assert output_of(notebook, cells, capsys) == expected
 
 
-@pytest.mark.parametrize(("cells", "name"), DIFFERENT.values(), ids=DIFFERENT)
-def test_a_difference_is_named(notebook, capsys, cells, name):
-    assert f"other code or values than you have now for: {name}. " in output_of(notebook, cells, capsys)
-
-
-def test_a_package_is_named(notebook, capsys):
-    with pytest.raises(ClusterError, match="own_package"):
-        notebook.run("from own_package.base import K\nclass L(K): pass\nprobe(L)")
-    assert "cannot be sent to the processes: own_package.base." in capsys.readouterr().out
-
-
-@pytest.mark.parametrize(
-    ("definition", "expression", "observed", "notices"),
-    [
-        ("Q = 7", "Q", "7", 0),  # the value of a literal is sent
-        ("def Q(): return 7", "Q()", "None", 1),
-        ("def Q(): return 7", "7 if self.id else Q()", "7", 1),
-        ("def Q(): return 7", "7 if self.id else typo", "7", 0),
+LOCK = "import threading\nLOCK = threading.Lock()"
+REFUSED = {
+    "the global LOCK": [LOCK, "def f(): return LOCK", node("f()")],
+    "the global ALL": [LOCK, "ALL = {1: [LOCK]}", node("len(ALL)")],
+    "the attribute K.lock": [LOCK, node(1, "lock = LOCK")],
+    "the variable lock of f": [
+        LOCK,
+        "def make(lock):\n    def f(): return lock\n    return f\nf = make(LOCK)",
+        node("f()"),
     ],
-)
-def test_an_import_that_fails_in_the_processes_is_named(tmp_path, definition, expression, observed, notices):
+    "a default argument of f": [LOCK, "def f(lock=LOCK): pass", node("f()")],
+    "the global Q of own_sizes.py": ["import own_sizes\nown_sizes.Q = (n for n in [1])", node("own_sizes.Q")],
+}
+
+
+@pytest.mark.parametrize(("culprit", "cells"), REFUSED.items(), ids=REFUSED)
+def test_a_value_that_cannot_be_pickled_is_named(notebook, capsys, monkeypatch, culprit, cells):
+    monkeypatch.setattr("labkit.cluster.cluster.Fleet", lambda *_, **__: pytest.fail("it has started"))
+    with pytest.raises(ClusterError, match=f"because {culprit} cannot be sent.*cannot pickle"):
+        output_of(notebook, [*cells, "probe(K)"], capsys)
+
+
+def test_a_lock_that_no_handler_shares_is_accepted(notebook, capsys):
+    assert output_of(notebook, [LOCK, node("threading.Lock().acquire()"), "probe(K)"], capsys) == "True"
+
+
+@pytest.mark.parametrize("notebook", ["blank"], indirect=True)
+def test_a_module_that_fails_to_import_is_named(notebook):
+    Path("own_broken.py").write_text("1 / 0")
+    notebook.run("def f():\n    import own_broken\n" + node("f()"))
+    with pytest.raises(ClusterError, match=r"(?s)not started.*ZeroDivisionError.*own_broken\.py, line 1"):
+        notebook.run("probe(K)")
+
+
+@pytest.mark.parametrize("launcher", ["subprocess", pytest.param("ray", marks=pytest.mark.ray)])
+def test_a_restarted_node_gets_the_same_package_without_its_files(tmp_path, launcher):
     (tmp_path / "settings").mkdir()
-    (tmp_path / "settings" / "sizes.py").write_text(definition)
-    script = SETUP + "from settings.sizes import Q\n" + node(expression) + "probe(K)\n"
-    (tmp_path / "main.py").write_text(script)
-    result = subprocess.run([sys.executable, tmp_path / "main.py"], capture_output=True, text=True)
-    assert observed in result.stdout.splitlines()
-    assert result.stderr.count("`from settings.sizes import Q` fails in n1's process") == notices
+    (tmp_path / "settings" / "sizes.py").write_text("def size(): return 7")
+    script = f"""
+import shutil
+def f():
+    from settings.sizes import size
+    return size() + Q
+Q = 1
+with start_cluster(K, 1, launcher={launcher!r}) as cluster:
+    Q = 2
+    shutil.rmtree("settings")
+    cluster.crash("n1")
+    cluster.restart("n1")
+    print(cluster.storage("n1"), [event.id for event in cluster.trace.of_kind("start")])
+"""
+    saves = node("self.storage.save(sizes=(*self.storage.get('sizes', ()), f()))")
+    (tmp_path / "main.py").write_text(SETUP + saves + script)
+    output = subprocess.check_output([sys.executable, "main.py"], cwd=tmp_path, text=True)
+    assert output.splitlines()[-1] == "{'sizes': (8, 8)} [1, 2]"
+
+
+@pytest.mark.parametrize("notebook", ["blank"], indirect=True)
+def test_each_process_has_its_own_global_generators(notebook):
+    notebook.run("from random import random\nfrom numpy.random import rand\n" + node("random(), rand()"))
+    notebook.run("run = start_cluster(K, 2, until_ms=0, launcher=LAUNCHER)")
+    assert notebook.run("len({*run.observe('n1')['x'], *run.observe('n2')['x']})") == "4"
+
+
+@pytest.mark.parametrize("notebook", ["blank"], indirect=True)
+def test_messages_with_one_name_stay_distinct_and_checked(notebook):
+    notebook.run("import own_messages\n@message\nclass Ping:\n    text: str")
+    notebook.run(node("Ping('a'), own_messages.Ping(1)") + "        own_messages.Ping('a')")
+    notebook.run("run = start_cluster(K, 1, until_ms=0, launcher=LAUNCHER)")
+    assert notebook.run("run.observe('n1')['x'] == (Ping('a'), own_messages.Ping(1))") == "True"
+    assert "declared as int" in notebook.run("run.violation.what")
+
+
+def test_a_traceback_names_the_cell_and_the_file(notebook):
+    notebook.run("import own_sizes\ndel own_sizes.Q\n" + node("own_sizes.size()"))
+    notebook.run("run = start_cluster(K, 1, until_ms=0, launcher=LAUNCHER)")
+    text = notebook.run("run.violation.what")
+    assert re.search(r"Cell In\[\d+\], line 5, in on_start: self.x = own_sizes.size\(\)", text)
+    assert "own_sizes.py, line 4, in size: return inner(Q)" in text
+
+
+def test_log_lines_are_in_the_trace(notebook):
+    notebook.run("import logging\nlog = logging.getLogger('own')\nlog.setLevel('INFO')")
+    notebook.run(node("log.info('up'), log.debug('details'), print('done')"))
+    notebook.run("run = start_cluster(K, 1, until_ms=0, launcher=LAUNCHER)")
+    assert notebook.run("[event.data for event in run.trace.of_kind('print')]") == "['INFO:own:up', 'done']"
+
+
+def test_a_recording_has_no_code_and_opens_on_its_own(notebook):
+    notebook.run(MODE + "@message\nclass M:\n    mode: Mode\n    def secret_method(self): pass")
+    notebook.run("def secret_function(): return 'secret text'\n" + node("secret_function() and M(Mode.B)"))
+    notebook.run("start_cluster(K, 1, until_ms=0, launcher=LAUNCHER).save_recording('run.json')")
+    text = Path("run.json").read_text()
+    assert "secret" not in text
+    assert len(text) < len(json.dumps(json.loads(text)["bundle"]["given"])) + 1_000, "no room for a pickle"
+    message = load_recording("run.json").observe("n1")["x"]
+    assert (type(message).__name__, message.mode.name, message.mode.value) == ("M", "B", 2)
 
 
 @pytest.mark.parametrize("notebook", ["blank"], indirect=True)
@@ -190,11 +387,6 @@ def test_a_cluster_takes_a_dictionary_of_roles(notebook):
     notebook.run(K + "class L(K):\n    Q = 2")
     notebook.run("with start_cluster({'a': K, 'b': L}, launcher=LAUNCHER) as run:\n    b = run.observe('b')")
     assert notebook.run("run.system.node_ids, b['x']") == "(('a', 'b'), 2)"
-
-
-def test_a_local_class_is_refused(notebook):
-    with pytest.raises(ClusterError, match=r"cannot load L\. Define"):
-        notebook.run("def run():\n    class L(Node): pass\n    probe(L)\nrun()")
 
 
 @pytest.mark.parametrize("notebook", ["blank"], indirect=True)
@@ -240,3 +432,13 @@ def test_a_script_sweeps_a_value(tmp_path, launcher):
     output = subprocess.check_output([sys.executable, tmp_path / "sweep.py"], text=True)
     assert output.splitlines()[-2:] == ["2", "3"]
     assert "!" not in output
+
+
+def test_a_message_is_sent_although_an_unrelated_module_has_imported_it(tmp_path):
+    """cloudpickle looks up a generated ``__init__`` in every module, and the importer is the earlier one."""
+    (tmp_path / "wire.py").write_text("from labkit import message\n@message\nclass Ping:\n    n: int")
+    script = "import sys, types\nsys.modules['early'] = early = types.ModuleType('early')\n"
+    script += "from wire import Ping\nearly.Ping = Ping\n" + node("Ping(7).n") + "\nprobe(K)"
+    (tmp_path / "main.py").write_text(SETUP + script)
+    output = subprocess.check_output([sys.executable, "main.py"], cwd=tmp_path, text=True)
+    assert output.splitlines()[-1] == "7"

@@ -126,3 +126,24 @@ def test_gossip_and_two_phase_commit_recover_from_a_swarm():
         run.run(500)
         liveness = protocol.more["liveness"]
         assert recovers(run, lambda run=run, goal=liveness.goal: goal(run), liveness.within_ms)
+
+
+@pytest.mark.parametrize("kind", sorted(KINDS))
+def test_no_fault_hits_a_spared_node(kind):
+    run = raft_run()
+    Nemesis(run, [kind], until_ms=1500, spare=["n1", "n2"], target=lambda run: "n1").run.run(1500)
+    assert run.faults[COUNTED[kind]]
+    assert not {event.node for name in ("crash", "pause") for event in run.trace.of_kind(name)} & {"n1", "n2"}
+    for row, details in run.fault_details.items():
+        if run.trace[row].kind == "net":
+            cuts, clocks = details
+            assert not cuts & {("n1", "n2"), ("n2", "n1")}
+            assert not clocks.keys() & {"n1", "n2"}
+            assert kind != "slow" or "n1" not in run.trace[row].data
+
+
+@pytest.mark.parametrize("spare", [["m"], "m", ["n1", "n2"]])
+def test_spare_lists_some_of_the_nodes(spare):
+    with pytest.raises(ValueError, match="must list some of the nodes n1, n2, but not all"):
+        Nemesis(raft_run(nodes=2), ["crash"], until_ms=100, spare=spare)
+    Nemesis(raft_run(nodes=2), ["crash"], until_ms=100, spare="n1")

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import json
+import re
 import sys
 
 import pytest
 
-from labkit import System, debug, load_project, simulate
+from labkit import System, debug, load_project, simulate, start_cluster
 from labkit.cluster import Cluster, load_recording
 from labkit.loading import guarded_execution
 from labkit.loading.bundle import Bundle
@@ -291,3 +292,53 @@ def test_a_cluster_and_its_recording_need_no_files(lab, tmp_path, launcher):
         cluster.save_recording(tmp_path / "run.json")
     recording = load_recording(tmp_path / "run.json")
     assert (recording.bundle, recording.observe("n2")["total"]) == (bundle, 2)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("style", STYLES)
+def test_start_cluster_runs_a_loaded_project_with_its_changes(lab, style):
+    save(lab, STYLES[style])
+    project = load_project()
+    project.Mirror.NOTE = "changed"
+
+    class Noting(project.Mirror):
+        def on_start(self):
+            super().on_start()
+            self.note = self.NOTE
+
+    roles = {"n1": project.Server, "n2": Noting}
+    with start_cluster(roles, client=project.Adder, workload=WORKLOAD, launcher="subprocess") as cluster:
+        assert asyncio.run(cluster.until(lambda: cluster.observe("n2").get("total") == 2))
+    assert cluster.observe("n2")["note"] == "changed"
+
+
+USES_SUBSTITUTES = """
+import logging, random, time
+from datetime import date
+from functools import cache
+from logging import warning
+from random import Random, choice
+from time import monotonic
+logging.basicConfig(level=logging.INFO)
+log = logging.getLogger("mirror")
+
+@cache
+def first(items):
+    return choice(items)
+
+class Chatty(Server):
+    def on_start(self):
+        log.info("%s", first((1,)) + Random(1).randrange(1) + random.randrange(1))
+        logging.info("%s", date(2020, 1, 1).year)
+        warning("%s", monotonic() <= time.monotonic())
+        raise KeyError("stop")
+"""
+
+
+@pytest.mark.slow
+def test_a_projects_processes_have_the_standard_modules_and_its_lines(lab):
+    save(lab, PROGRAM | {FILE: PROGRAM[FILE] + USES_SUBSTITUTES})
+    cluster = start_cluster(load_project().Chatty, 1, until_ms=0, launcher="subprocess")
+    printed = [event.data for event in cluster.trace.of_kind("print")]
+    assert printed == ["INFO:mirror:1", "INFO:root:2020", "WARNING:root:True"]
+    assert re.search(rf'  {FILE}, line \d+, in on_start: raise KeyError\("stop"\)', cluster.violation.what)

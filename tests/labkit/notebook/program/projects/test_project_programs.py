@@ -159,7 +159,6 @@ def test_test_code_in_the_file_does_not_run(file, ending):
     ("start", "encoding"),
     [
         (b"", "utf-8-sig"),
-        (b"", "cp1252"),
         (b"", "utf-16"),
         (codecs.BOM_UTF8 + b"# coding: cp1252\r\n", "utf-8"),
     ],
@@ -168,6 +167,13 @@ def test_files_from_windows_editors_are_read(file, start, encoding):
     file.write_bytes(start + f"{REFERENCE}AUTHOR = 'Zoë – é'\n".replace("\n", "\r\n").encode(encoding))
     assert check("91.1").passed
     assert load_project().AUTHOR == "Zoë – é"
+
+
+@pytest.mark.parametrize("start", ["", "# coding: cp1252\n"])
+def test_a_file_in_a_legacy_encoding_is_refused(file, start):
+    file.write_bytes(f"{start}{REFERENCE}AUTHOR = 'Zoë'\n".encode("cp1252"))
+    with pytest.raises(ProjectError, match=rf"{file.name} is not UTF-8 text .*; save it as UTF-8"):
+        load_project()
 
 
 @pytest.mark.slow

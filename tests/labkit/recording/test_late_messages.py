@@ -2,7 +2,7 @@
 
 from types import SimpleNamespace
 
-from labkit.diagnosis.steps.step_recorder import mark_late
+from labkit.recording.linking import mark_late
 
 
 class Delivery:

@@ -11,14 +11,13 @@ acknowledgement is only counted.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import Any, NamedTuple
 
-from labkit.diagnosis.steps.run_step import Applied, RunStep, State
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import Event
+from labkit.recording.run_step import Applied, RunStep, State
 from labkit.reports.background import Background
-from labkit.state.declaration import Snapshot
 from labkit.state.state_change import changed_keys
 from labkit.state.values import Instance
 
@@ -26,13 +25,8 @@ DEPTH_MAX = 3
 """How deep in a node's objects the log is looked for."""
 
 
-def hide_given_log(
-    steps: Sequence[RunStep], background: Background, entry_states: Mapping[int, Sequence[Snapshot]]
-) -> None:
-    """Remove the log's own effects and state, and link each application of an entry to its submission.
-
-    `entry_states` has the recorded copies of the node's state after each applied entry, by step number.
-    """
+def hide_given_log(steps: Sequence[RunStep], background: Background) -> None:
+    """Remove the log's own effects and state, and link each application of an entry to its submission."""
     # Submissions and applications are matched by log position. A submitted entry is at the end of the log,
     # which only the log's saves reveal, so read those before they are hidden.
     log_ends = _log_ends(steps, background)
@@ -41,8 +35,7 @@ def hide_given_log(
 
     linker = EntryLinker()
     for step in steps:
-        recorded = entry_states.get(step.number, ())
-        states = [_without_log(state.attributes, background, DEPTH_MAX) for state in recorded]
+        states = [_without_log(state.attributes, background, DEPTH_MAX) for state in step.entry_states]
         linker.link(step, log_ends[step], states)
 
 

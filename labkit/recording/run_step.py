@@ -1,8 +1,7 @@
-"""``RunStep``: a step of a simulation, with its causal links and the node's state.
+"""``RunStep``: a step of a run, with its causal links and the node's state.
 
-``step_recorder`` builds the steps, and the rest of ``labkit.diagnosis`` reads them. Suppose that n1 sends a
-Ping in step 4, and n2 handles it in step 7. Then step 4 is the ``cause`` of step 7, which is one of its
-``deliveries``. The Ping is step 7's ``event``, and n2's reply is among its ``effects``.
+Suppose that n1 sends a Ping in step 4, and n2 handles it in step 7. Then step 4 is the ``cause`` of step 7,
+which is one of its ``deliveries``. The Ping is step 7's ``event``, and n2's reply is among its ``effects``.
 """
 
 from __future__ import annotations
@@ -11,7 +10,6 @@ import re
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from itertools import chain, zip_longest
 from typing import Any, NamedTuple
 
 from labkit.nodes.events import Effect
@@ -27,6 +25,7 @@ from labkit.state.values import fields_of
 State = Mapping[str, Any]
 """A node's attributes, by name."""
 
+UNKNOWN_STATE = Snapshot()
 SEARCHED_FIELDS_MAX = 4
 """How many of a value's first fields are searched for nested messages."""
 
@@ -43,26 +42,33 @@ class Applied(NamedTuple):
     """Whether the entry is known to have left the node's attributes as they were."""
 
 
-@dataclass(eq=False, slots=True)
+@dataclass(eq=False, repr=False, slots=True)
 class RunStep:
-    """One handler call."""
+    """One handler call: its `event`, its `requested_effects`, and the node's state before and after it.
+
+    The recorder sets the fields up to `previous`. The others come from the run's trace (see ``linking``), so
+    a unit test's step has only its storage besides.
+    """
 
     number: int
     """The position among the run's steps, counted from 1."""
-    row: int
-    """The index of `event` in the trace."""
     event: Event
     """The input: a message, a timer, a client operation or a boot."""
-
-    # The results
     requested_effects: list[Effect]
     """All effects (sends, saves, ...) that the handler returned, even those that a crash prevented."""
-    state_after: Snapshot
+    state_after: Snapshot = UNKNOWN_STATE
     """A copy of the node's attributes, without its stable storage. Empty unless the step `has_state`."""
     has_state: bool = False
     """Whether `state_after` was recorded in this run."""
+    previous: RunStep | None = None
+    """The same node's preceding step."""
+
+    row: int = 0
+    """The index of `event` in the trace."""
     effects: list[Event] = field(default_factory=list)
-    """The effects that took place."""
+    """The effects that took place, as the trace has them."""
+    storage_before: State = field(default_factory=dict)
+    """The node's stable storage. A timed run leaves it empty, because it has too many steps for copies."""
     is_tick: bool = False
     """Whether this is a *tick*: a periodic timer that does nothing but change numbers."""
     leaders_before: tuple[NodeId, ...] = ()
@@ -72,14 +78,14 @@ class RunStep:
     # The causal links
     cause: RunStep | None = None
     """The step that sent the message, or set the timer, that triggered this step."""
-    previous: RunStep | None = None
-    """The same node's preceding step."""
     deliveries: list[RunStep] = field(default_factory=list)
     """The steps that received this step's messages."""
     timeouts: list[RunStep] = field(default_factory=list)
     """The steps in which this step's timers fired."""
 
     # The faults
+    is_restart: bool = field(init=False)
+    """Whether this step restarts the node after a crash."""
     lost: list[Event] = field(default_factory=list)
     """The drop events of the messages that were sent in this step and never arrived."""
     is_duplicate: bool = False
@@ -95,6 +101,8 @@ class RunStep:
     visible_event: Event = field(init=False)
     """The `event` or, if the step applies entries, an "apply" event."""
     applied: list[Applied] = field(default_factory=list)
+    entry_states: Sequence[Snapshot] = ()
+    """For a node in this process, its state after each entry that it applied, if that was recorded."""
     background_effect_count: int = 0
     is_background: bool = False
     """Whether the step consists of nothing but background."""
@@ -103,6 +111,10 @@ class RunStep:
 
     def __post_init__(self) -> None:
         self.visible_event = self.event
+        self.is_restart = self.event.kind == "start" and self.event.id > 1  # its id counts the boots
+
+    def __repr__(self) -> str:
+        return f"step {self.number}: {self.schedule_step}"
 
     # -- the input ------------------------------------------------------------------------------
 
@@ -137,16 +149,16 @@ class RunStep:
         return self.previous is None
 
     @property
-    def is_restart(self) -> bool:
-        """Whether this step restarts the node after a crash. The id of a ``start`` event counts boots."""
-        return self.event.kind == "start" and self.event.id > 1
+    def is_blank_boot(self) -> bool:
+        """Whether the node is created with empty storage. The report of a unit test omits such a step."""
+        return self.is_first_boot and not self.is_restart and not self.storage_before
 
     @property
     def schedule_step(self) -> ScheduleStep:
         """The handler call, as a step of a counterexample."""
         event = self.event
         is_first_boot = event.kind == "start" and not self.is_restart
-        data = () if is_first_boot else event.data
+        data = tuple(sorted(self.storage_before.items())) if is_first_boot else event.data
         return ScheduleStep(event.kind, event.node, event.peer, data, self.crash_after_effects)
 
     def causal_chain(self) -> Iterator[RunStep]:
@@ -159,9 +171,38 @@ class RunStep:
     # -- the results ----------------------------------------------------------------------------
 
     @property
+    def counted_effects(self) -> list[Effect]:
+        """The requested effects that ``crash_after_effects`` counts, which are all but the prints."""
+        return [effect for effect in self.requested_effects if effect[0] != "print"]
+
+    @property
+    def completed_effects(self) -> list[Effect]:
+        """The ``counted_effects`` that took place. Unlike ``effects``, they need no trace."""
+        return self.counted_effects[: self.crash_after_effects]
+
+    @property
     def state_before(self) -> Snapshot:
-        """The node's state before the step or, if the step is a restart, before the crash."""
-        return self.previous.state_after if self.previous else Snapshot()
+        """The node's state before the step or, if the step is a restart, before the crash.
+
+        If only one of the two states was recorded, the step seems to change nothing.
+        """
+        if self.previous is None:
+            return UNKNOWN_STATE
+        return self.previous.state_after if self.has_changes_recorded else self.state_after
+
+    @property
+    def has_changes_recorded(self) -> bool:
+        """Whether the states before and after the step are both known."""
+        return self.has_state and (self.previous is None or self.previous.has_state)
+
+    @property
+    def storage_after(self) -> dict[str, Any]:
+        """The `storage_before`, with the saves that took place."""
+        storage = dict(self.storage_before)
+        for effect in self.completed_effects:
+            if effect[0] == "save":
+                storage.update(effect[1])
+        return storage
 
     @property
     def attributes_before(self) -> State:
@@ -244,12 +285,6 @@ def step_at_row(steps: Sequence[RunStep], row: int) -> RunStep:
     """Return the last of a run's `steps` that began at or before index `row` of the trace."""
     count = bisect_right(steps, row, key=lambda step: step.row)
     return steps[max(0, count - 1)]
-
-
-def interleaved(lists: Iterable[Iterable[RunStep]]) -> Iterator[RunStep]:
-    """Yield the first step of each list, then the second step of each list, and so on."""
-    padded = chain.from_iterable(zip_longest(*lists))
-    return (step for step in padded if step is not None)
 
 
 def kind_of(event: Event) -> str:

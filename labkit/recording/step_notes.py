@@ -13,8 +13,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from labkit.diagnosis.steps.run_step import Applied, RunStep
 from labkit.nodes.plain_data.plain_text import counted
+from labkit.recording.run_step import Applied, RunStep
 from labkit.reports.effect_lines import skipped_note
 from labkit.state.text import brief, listed
 from labkit.state.values import Text

@@ -14,6 +14,7 @@ NAMES = {
     "disk lost": ("loss of unsynced writes", "losses of unsynced writes"),
     "disk torn": ("torn write", "torn writes"),
     "disk wiped": ("lost disk", "lost disks"),
+    "drop": ("undelivered message", "undelivered messages"),
     "duplication": ("duplicated message", "duplicated messages"),
     "interception": ("intercepted message", "intercepted messages"),
     "late": ("delayed message", "delayed messages"),

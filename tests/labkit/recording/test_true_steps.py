@@ -12,15 +12,18 @@ import re
 import pytest
 
 from grading.classroom.records.stored_counterexamples import counterexample_of
-from grading.oral.explaining.story_rows import results_of
+from grading.oral.explaining.story_rows import step_row
+from grading.oral.explaining.wording import SheetWording
 from labkit import Node, Simulation, System, checks, debug, expect, message, node_harness, scenarios
 from labkit.debugger.trace_steps import split
-from labkit.diagnosis.steps.step_recorder import RecordingProgram, steps_of
+from labkit.diagnosis.ranking.excerpt_steps import format_step
 from labkit.figures.diagrams.failure import failure_html
 from labkit.figures.diagrams.reading import scene_of
 from labkit.judging.verdict import run_check
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.schedule_step import ScheduleStep
+from labkit.recording.linking import steps_of
+from labkit.recording.recorder import RecordingProgram
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.formatted_step import FormattedStep
 from labkit.reports.step_listing import brief_listing, listing
@@ -144,7 +147,9 @@ def test_the_debugger_a_trace_and_an_oral_sheet_show_what_the_handler_did():
         trace = Simulation(watched, SYSTEM).run(1.001).trace
         assert_lists_effects(trace.text(), script)
         assert_lists_effects(split(trace, {})[0][-1].full_text, script)
-        assert_lists_effects("; ".join(results_of(steps_of(trace, watched)[-1], (), (), "")), script)
+        step = steps_of(trace, watched.steps)[-1]
+        row = step_row(step, format_step(step, None), 0, SheetWording(), mark="")
+        assert_lists_effects("; ".join(row["results"]), script)
 
 
 def test_a_crash_in_a_handler_separates_its_effects_from_those_of_the_restart():
