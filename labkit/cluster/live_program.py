@@ -33,9 +33,9 @@ class ClusterProgram(NamedTuple):
     local: LocalProgram
     """Its classes in this process, which decode the trace."""
     sent: Bundle | bytes
-    """What the processes load: source text or a pickle."""
+    """The source text or the pickle that the processes load."""
     recorded: Bundle
-    """What a recording stores."""
+    """The source text that a recording stores."""
 
 
 def from_source(bundle: Bundle, system: System) -> ClusterProgram:

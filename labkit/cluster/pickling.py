@@ -61,7 +61,7 @@ class ProgramPickler(cloudpickle.Pickler):  # type: ignore[misc]
         self.variables: list[tuple[str, Any]] = []
         """The (description, value) of each variable that has been reached, for error messages."""
         self.calls: list[tuple[Any, ...]] = []
-        """What a process must call once it has the classes, each as (function, *arguments)."""
+        """The calls that a process makes once it has the classes, each as (function, *arguments)."""
         self.last_calls: list[tuple[Any, ...]] = []
         """The calls that install hooks such as ``__init_subclass__``, which must not run a second time."""
         self.modules: dict[int, _Call] = {}
@@ -127,7 +127,8 @@ class ProgramPickler(cloudpickle.Pickler):  # type: ignore[misc]
         steps = [step for step in instructions_in(function.__code__) if step.opname != "EXTENDED_ARG"]
         names = {step.argval for step in steps if step.opname in ("LOAD_GLOBAL", "LOAD_NAME")}
         attributes = {step.argval for step in steps if step.opname in ("LOAD_ATTR", "LOAD_METHOD")}
-        if names & READS_ANY_GLOBAL or ("sys" in names and "modules" in attributes):
+        uses_sys_modules = "sys" in names and "modules" in attributes
+        if names & READS_ANY_GLOBAL or uses_sys_modules:
             self._add_all_globals(namespace)
         for name in sorted(names & namespace.keys()):
             self.variables.append((_global_text(name, namespace), namespace[name]))
@@ -237,7 +238,10 @@ def registry_restored() -> Iterator[None]:
 
 
 def is_own(module_name: str | None) -> bool:
-    """Whether a module is the learner's or the lab's, and not Python's, the kit's or an installed one."""
+    """Whether a module is the learner's or the lab's, and not Python's, the kit's or an installed one.
+
+    Unlike ``tracebacks.is_library``, this also classifies a module that has not been imported yet.
+    """
     package = (module_name or "builtins").partition(".")[0]
     if package == "__main__" or is_given(package):
         return True
@@ -247,9 +251,8 @@ def is_own(module_name: str | None) -> bool:
     path = spec.origin or next(iter(spec.submodule_search_locations or ()), "")
     is_python = path.endswith(".py") or bool(spec.submodule_search_locations)
     is_installed = not {"site-packages", "dist-packages"}.isdisjoint(Path(path).parts)
-    return (
-        is_python and spec.origin != "frozen" and not (is_installed or path.startswith(NON_LEARNER_PREFIXES))
-    )
+    is_library = is_installed or spec.origin == "frozen" or path.startswith(NON_LEARNER_PREFIXES)
+    return is_python and not is_library
 
 
 def _reduce_standard_object(value: Any) -> Any:
@@ -262,7 +265,8 @@ def _reduce_standard_object(value: Any) -> Any:
         return operator.call, (_Call(functools.lru_cache, *value.cache_parameters().values()), function)
     if kind is functools.cached_property:  # before Python 3.12, it has a lock
         return kind, (value.func,), {"attrname": value.attrname}
-    if kind is FunctionType and {"dispatch", "registry"} <= vars(value).keys() and is_own(value.__module__):
+    is_single_dispatch = kind is FunctionType and {"dispatch", "registry"} <= vars(value).keys()
+    if is_single_dispatch and is_own(value.__module__):
         return unpickling.dispatcher_of, (dict(value.registry),)
     if kind is NewType:
         return kind, (value.__name__, value.__supertype__)
@@ -274,7 +278,8 @@ def _reduce_standard_object(value: Any) -> Any:
         return unpickling.logger_at, (value.name, value.getEffectiveLevel())
     if kind is type and value.__module__ == "logging":
         return getattr, (_Call(import_module, "logging"), value.__name__)
-    if kind is FunctionType and value.__module__ == "logging" and value.__qualname__.isidentifier():
+    is_logging_function = kind is FunctionType and value.__module__ == "logging"
+    if is_logging_function and value.__qualname__.isidentifier():  # not a method or a nested function
         return getattr, (_Call(unpickling.logging_at, value.__globals__["root"].level), value.__name__)
     return None
 

@@ -134,7 +134,7 @@ def _search(
 ) -> None:
     """Fail the check at a violation. Otherwise, record how much the search has shown."""
     current = trial()
-    judge = experiment.judge
+    has_test = bool(experiment.judge or experiment.invariant or experiment.at_rest)
     random_state = random.getstate()
     try:
         result = _explore(experiment, bounds, stages)
@@ -144,7 +144,7 @@ def _search(
         return
     except LookupError as reason:
         is_failed_lookup = isinstance(reason, KeyError | IndexError)
-        if is_failed_lookup and _has_test(experiment):  # a mistake in the judge or in a condition
+        if is_failed_lookup and has_test:  # a mistake in the judge or in a condition
             raise
         # A stage's goal is unreachable. This deliberately includes PredicateError: goals such as
         # ``views["n1"]["promised"]`` read attributes that a correct answer need not expose.
@@ -161,7 +161,7 @@ def _search(
     current.completed = result.completed
     current.completed_calls = set(result.completed_calls)
     current.has_facts = result.has_facts
-    current.needs_operations = judge is not None
+    current.needs_operations = experiment.judge is not None
     _note_limits(result, experiment.system)
     _continue_undecided(experiment, result)
     has_reached_limit = not result.is_complete
@@ -169,9 +169,9 @@ def _search(
     if result.has_drawn or has_used_random_module:
         source = "self.random" if result.has_drawn else "the random module"
         current.caveats.append(f"the choices of {source} were sampled, not enumerated. {SAMPLING_ADVICE}")
-        if _has_test(experiment):
+        if has_test:
             result = replace(result, is_complete=False)
-    if _has_test(experiment) and result.has_drawn:
+    if has_test and result.has_drawn:
         _search_other_seeds(experiment, bounds, stages)
     current.evidence.append(searched(result, about))
 
@@ -196,10 +196,6 @@ def _continue_undecided(experiment: Experiment, found: Found) -> None:
         if not has_settled:
             note_unsettled(schedule)
             return
-
-
-def _has_test(experiment: Experiment) -> bool:
-    return bool(experiment.judge or experiment.invariant or experiment.at_rest)
 
 
 def _explore(experiment: Experiment, bounds: Bounds, stages: Sequence[Stage]) -> Found:

@@ -121,7 +121,9 @@ def simulate(
     clock, or of a variable that it shares with other nodes. Examine the run with
     ``check_linearizable(run, Register())``, ``spacetime(run)``, ``debug(run)`` or ``run.history.to_frame()``.
     """
-    if events_max is not None and not (isinstance(events_max, Real) and events_max >= 1):
+    has_default_limit = events_max is None
+    is_valid_limit = isinstance(events_max, Real) and events_max >= 1
+    if not (has_default_limit or is_valid_limit):
         raise ValueError(f"events_max must be a positive number, such as 100_000, not {events_max!r}")
     if gap_ms and rate_per_s is not None:
         raise TypeError("rate_per_s and gap_ms both say when operations start. Remove one of them")
@@ -132,12 +134,13 @@ def simulate(
     program = LocalProgram.of(*classes)
     options = {"seed": seed, "link": link_of(link)}
     last_arrival_ms = 0.0
-    if service_ms is None and rate_per_s is None:
+    is_measured = service_ms is not None or rate_per_s is not None
+    if not is_measured:
         run = NotebookSimulation(program, system, **options)
     else:
         initial = system if rate_per_s is None else replace(system, workload=())
         run = MeasuredSimulation(program, initial, service_ms=service_ms, **options)
-        if events_max is None:
+        if has_default_limit:
             run.renew_event_limit(run.events_max)
         if rate_per_s is not None:
             last_arrival_ms = run.offer(dict(system.workload), rate_per_s, until_ms or 0)
@@ -151,7 +154,7 @@ def simulate(
             run.run(partition_ms[1])
         if last_arrival_ms:
             run.run(last_arrival_ms)
-        return run.run_workload(extends_limit=events_max is None)
+        return run.run_workload(extends_limit=has_default_limit)
 
 
 def link_of(options: Mapping[str, Any]) -> Link:

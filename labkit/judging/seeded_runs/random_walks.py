@@ -88,8 +88,8 @@ def run_walks(
             has_settled = settle(world, schedule, experiment.at_rest, seed)
             unsettled = [] if has_settled else schedule
         violation = experiment.verdict(world)
-        may_concern_liveness = violation and not violation.safety and not world.violation
-        if violation and may_concern_liveness and current.is_own_test:
+        is_own_judgement = current.is_own_test and not world.violation  # by the judge, at the walk's end
+        if violation and is_own_judgement and not violation.safety:
             _fail_unless_cut_off(current, experiment.seeded(seed), world, schedule, violation)
         elif violation:
             world.close()
