@@ -52,6 +52,11 @@ def rows_of(chart):
     return (specification["layer"][-1].get("data") or specification["data"])["values"]
 
 
+def points_of(picture):
+    """Return the descriptions of a chart's points. Unlike their positions, these do not depend on fonts."""
+    return re.findall(r'aria-label="(throughput [^"]*)"', picture.read_text(encoding="utf-8"))
+
+
 @pytest.mark.parametrize("nodes", [1, 3])
 def test_the_baseline_is_linearizable(folder, nodes):
     from baseline import BaselineClient, Server
@@ -73,6 +78,10 @@ def test_the_sweep_saturates_where_the_page_says(folder):
     assert medians["chain", 2]["latency_ms"] == pytest.approx(names["frame"].latency_ms.median(), abs=0.01)
     for runs in names["sweep"].values():
         assert all(run.violation is None and check_linearizable(run, Register()) for run in runs)
+
+    names["chart"].save(folder / "drawn.svg")
+    assert len(points_of(folder / "drawn.svg")) >= 30
+    assert points_of(DOCS / "pictures" / "throughput.svg") == points_of(folder / "drawn.svg")
 
 
 @pytest.mark.ray

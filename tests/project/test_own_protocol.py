@@ -84,16 +84,22 @@ def test_the_protocol_runs_on_ray(tmp_path):
 
 
 def run_notebook(folder, cells):
-    """Return the text that each cell shows in a new kernel."""
+    """Return the text that each cell shows in a new kernel.
+
+    A cell is source text, or a function that returns it from the previous cell's output.
+    """
     import nbformat
     from nbclient import NotebookClient
 
-    notebook = nbformat.v4.new_notebook(cells=list(map(nbformat.v4.new_code_cell, cells)))
-    NotebookClient(notebook, timeout=300, resources={"metadata": {"path": str(folder)}}).execute()
-    return [
-        "\n".join(output.get("text") or output.data.get("text/plain", "") for output in cell.outputs)
-        for cell in notebook.cells
-    ]
+    notebook = nbformat.v4.new_notebook(cells=[nbformat.v4.new_code_cell() for _ in cells])
+    client = NotebookClient(notebook, timeout=300, resources={"metadata": {"path": str(folder)}})
+    texts = []
+    with client.setup_kernel():
+        for index, (cell, source) in enumerate(zip(notebook.cells, cells, strict=True)):
+            cell.source = source(texts[-1]) if callable(source) else source
+            outputs = client.execute_cell(cell, index).outputs
+            texts.append("\n".join(one.get("text") or one.data.get("text/plain", "") for one in outputs))
+    return texts
 
 
 @pytest.mark.slow
@@ -106,7 +112,13 @@ def test_the_readmes_example_finds_its_bug_and_runs_the_fix(tmp_path, monkeypatc
         "run = start_cluster(Replica, **setup, until_ms=2_000)\n"
         "run.is_on_ray, [send.peer for send in run.trace.of_kind('send') if send.node == 'c2']"
     )
-    output, routes = run_notebook(tmp_path, [example, again])
+
+    def printed_command(output):
+        return re.search(r"(?m)^ +debug +(.*)", output)[1]
+
+    output, debugger, routes = run_notebook(tmp_path, [example, printed_command, again])
+    assert debugger.startswith("Violation at the end: not linearizable")  # although the cell has fixed it
+    assert "Step 8 of 8: c3 receives Call(f='read', value=None" in debugger
     assert re.search(r"(?s)not linearizable.*None by c3.*search complete", output)
     assert output.count("linearizable: 3 operations") == 2
     assert "! " not in output

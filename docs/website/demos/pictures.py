@@ -5,7 +5,10 @@ The screenshots need Chromium, and the feedback page needs the grader's sandbox.
 
 from __future__ import annotations
 
+import re
 import shutil
+import subprocess
+import sys
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -23,6 +26,7 @@ from labkit.notebook.checking.suite import Job
 
 FOLDER = ROOT / "docs" / "pictures"
 SCALE = 1.5
+PYTHON = re.compile(r"(?s)```python\n(.*?)```")
 
 
 def counterexample_html() -> str:
@@ -64,9 +68,22 @@ def tour_screenshot(browser: Browser, path: Path) -> None:
     tab.locator(".lk-tour").screenshot(path=path)
 
 
+def save_throughput_chart(path: Path) -> None:
+    """Run the sweep of docs/final_project.md as a student would, and save its chart."""
+    tutorial = (ROOT / "docs" / "own_protocol.md").read_text(encoding="utf-8")
+    ((bug, fix),) = re.findall(r"```diff\n-(.*)\n\+(.*)\n```", tutorial)
+    baseline, sweep, *_ = PYTHON.findall((ROOT / "docs" / "final_project.md").read_text(encoding="utf-8"))
+    with TemporaryDirectory() as folder:
+        Path(folder, "chain.py").write_text(PYTHON.findall(tutorial)[0].replace(bug, fix), encoding="utf-8")
+        Path(folder, "baseline.py").write_text(baseline, encoding="utf-8")
+        script = f"{sweep.rstrip()}.save({str(path)!r})"  # the sweep ends in its chart
+        subprocess.run([sys.executable, "-c", script], cwd=folder, check=True)
+
+
 def main() -> None:
     """Write the pictures."""
     (FOLDER / "failover.svg").write_text(Animation(failover_run()).svg() + "\n", encoding="utf-8")
+    save_throughput_chart(FOLDER / "throughput.svg")
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=shutil.which("chromium"))
         screenshot(browser, counterexample_html(), 880, FOLDER / "counterexample.png")
