@@ -43,8 +43,8 @@ AUTHORS_HEAD = """\
 A lab imports only from `labkit`, `labkit.testing`, `labkit.figures` and `labkit.consistency`, never from
 their submodules. This page has the names that [the reference for students](kit.md) leaves out.
 
-[Later releases keep](releasing.md#compatibility) these names, their parameters, and the documented members of
-the objects that they return. The wording of messages may change.
+These names, their parameters, and the documented members of the objects that they return are
+[the public interface](releasing.md#two-promises). The wording of messages may change.
 `python -m grading build` generates this page from the docstrings.
 """
 

@@ -25,7 +25,7 @@ from labkit.reports.message_labels import message_label
 
 @dataclass(frozen=True, slots=True)
 class Results:
-    """A step's effects in order, and counts of what is not shown. A legacy step lacks these.
+    """A step's effects in order, and counts of what is not shown.
 
     The last two fields concern a given log.
     """
