@@ -84,7 +84,8 @@ class Excerpt:
 def _with_likeliest_causes(first_steps: Sequence[RunStep], failure: FailureSite) -> list[RunStep]:
     """Return `first_steps`, and then the steps with the highest scores, up to EXCERPT_MAX in all.
 
-    Any room that is left goes to the submissions of the log entries that `first_steps` apply.
+    Any room that is left goes to the submissions of the log entries that `first_steps` apply, and to the
+    client's last and first step of each failing operation. Clients' steps have no score.
     """
     suspicion = Suspicion(
         failure.steps, failure.servers, failure.suspects(), failure.subjects, failure.last_possible_cause()
@@ -95,7 +96,8 @@ def _with_likeliest_causes(first_steps: Sequence[RunStep], failure: FailureSite)
         if _is_informative(best, ranked):
             ranked.append(_at_leader(best))
     submissions = [step.cause for step in first_steps if step.applied and step.cause]
-    return _unique([*ranked, *submissions])[:EXCERPT_MAX]
+    at_clients = [step for path in failure.client_paths.values() for step in (path[-1], path[0])]
+    return _unique([*ranked, *submissions, *at_clients])[:EXCERPT_MAX]
 
 
 def _is_informative(step: RunStep, chosen: Sequence[RunStep]) -> bool:

@@ -12,11 +12,16 @@ From the strongest to the weakest, they are:
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from functools import cached_property
 from itertools import chain
 
-from labkit.diagnosis.ranking.operation_paths import ends_operation, operation_path, server_steps
+from labkit.diagnosis.ranking.operation_paths import (
+    client_steps,
+    ends_operation,
+    operation_path,
+    server_steps,
+)
 from labkit.diagnosis.ranking.subject_moves import SubjectMoves, find_rare_moves
 from labkit.diagnosis.ranking.subjects import Subjects
 from labkit.nodes.history import History, Operation
@@ -59,13 +64,25 @@ class FailureSite:
     def named_steps(self) -> list[RunStep]:
         """Return the steps that the failure is about, starting with its last symptom.
 
-        The others set the conflicting values, handled its operations last, or moved its value first.
+        The others set the conflicting values, handled its operations last, moved its value first, or show a
+        client's mistake.
         """
         symptom = self.invariant_violation or self._at_server(self.last_symptom)
         last_of_operations = [path[-1] for path in self.operation_paths]
         moves = [step for step in self.moves.steps if not step.is_first_boot]
         first_move = ([step for step in moves if step.node in self.servers] or moves)[:1]
-        return [symptom, *self.conflicting_steps(), *map(self._at_server, last_of_operations + first_move)]
+        at_servers = map(self._at_server, last_of_operations + first_move)
+        return [symptom, *self.conflicting_steps(), *at_servers, *self._client_mistakes()]
+
+    def _client_mistakes(self) -> Iterator[RunStep]:
+        """Yield the steps in which a client accepts a reply that predates its request, or stops retrying."""
+        for operation_id, path in self.client_paths.items():
+            invocation, last = path[0], path[-1]
+            if ends_operation(last, [operation_id]):
+                if last.cause and last.cause.number < invocation.number:
+                    yield last
+            elif last.time_us < self._last_quarter_us:
+                yield last
 
     def _at_server(self, step: RunStep) -> RunStep:
         """Replace a client's receipt of a reply with the step that sent it, which shows more."""
@@ -92,6 +109,12 @@ class FailureSite:
         """For each failing operation, the steps in which servers (or else its client) worked on it."""
         paths = (operation_path(operation, self.steps) for operation in self.operations)
         return [server_steps(path, self.servers) or path for path in paths if path]
+
+    @cached_property
+    def client_paths(self) -> dict[int, list[RunStep]]:
+        """The steps of each failing operation's client during that operation, by the operation's id."""
+        paths = {operation.id: client_steps(operation, self.steps) for operation in self.operations}
+        return {operation_id: path for operation_id, path in paths.items() if path}
 
     @cached_property
     def last_symptom(self) -> RunStep:
@@ -121,8 +144,11 @@ class FailureSite:
 
         changes = (step for step in self.steps if not step.keeps_attributes and not step.is_tick)
         last_change_us = max((step.time_us for step in changes if step.node in self.servers), default=0)
-        last_quarter_us = self.run.now_us * 3 // 4
-        return last_change_us < last_quarter_us
+        return last_change_us < self._last_quarter_us
+
+    @property
+    def _last_quarter_us(self) -> int:
+        return self.run.now_us * 3 // 4
 
     def last_possible_cause(self) -> RunStep:
         """Return the last step that can have contributed to the failure."""

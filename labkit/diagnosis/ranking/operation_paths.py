@@ -35,6 +35,17 @@ def operation_path(operation: Operation, steps: Sequence[RunStep]) -> list[RunSt
     return in_order({invocation, *first_delivery, *causes})
 
 
+def client_steps(operation: Operation, steps: Sequence[RunStep]) -> list[RunStep]:
+    """Return all steps of the operation's client, from the invocation to the end of the operation or run."""
+    own: list[RunStep] = []
+    for step in steps:
+        if step.node == operation.client and (own or _invokes(step, operation)):
+            own.append(step)
+            if ends_operation(step, [operation.id]):
+                break
+    return own
+
+
 def _invokes(step: RunStep, operation: Operation) -> bool:
     return step.event.kind == "invoke" and step.event.id == operation.id
 
