@@ -228,7 +228,8 @@ class NotebookReader:
     ) -> tuple[bytes, list[Cell]]:
         """Return the first of the two versions in a notebook with Git conflict markers, and add a warning.
 
-        This is safe only for a project whose program is in Python files. Otherwise, raise `conflict`.
+        This is safe only if the versions have the same text, and the project's program is in Python files.
+        Otherwise, raise `conflict`.
         """
         project = project_of(self.lab)
         if project is None or not saved_code(project, [], path.parent, self.lab.folder).file_text:
@@ -240,13 +241,9 @@ class NotebookReader:
         except ValueError:
             raise conflict from None
 
-        warning = f"{conflict.problem} The program in {project.file} is not affected."
-        if not _has_same_text(cells, second, path):
-            warning += (
-                " The notebook's two versions differ in their text, and only the first, after <<<<<<<, is "
-                "used. That may be your partner's, so resolve the conflict before you hand in."
-            )
-        self.warn(warning)
+        if not _has_same_text(cells, second, path):  # either design document may be the one to hand in
+            raise conflict
+        self.warn(f"{conflict.problem} The program in {project.file} is not affected.")
         return first, cells
 
 

@@ -314,14 +314,15 @@ def test_a_merge_conflict_in_the_notebook_stops_only_a_program_in_cells(copy, ru
 
 
 @pytest.mark.skipif(not shutil.which("git"), reason="needs git")
-def test_a_conflict_in_the_notebooks_text_is_not_resolved_silently(copy, run):
+def test_a_conflict_in_the_notebooks_text_stops_the_hand_in_but_not_the_checks(copy, run):
     folder = copy("team")
     text = (folder / NOTEBOOK).read_text()
     merge(folder, NOTEBOOK, *(text.replace("# Lab 91", f"# {who} 91") for who in ("Ada", "Bob")), "merge")
-    assert run(folder, "check", NOTEBOOK)[0] == 0
-    status, output = run(folder, "hand-in", NOTEBOOK)
-    assert (status, "two versions differ in their text" in output) == (0, True)
-    assert b"# Ada 91" in notebooks_in(folder / ARCHIVE)[NOTEBOOK]
+    for named in ([NOTEBOOK], []):
+        assert run(folder, "check", *named)[0] == 0
+        status, output = run(folder, "hand-in", *named)
+        assert (status, "unresolved git merge conflict" in output) == (2, True)
+        assert not (folder / ARCHIVE).exists()
 
 
 def test_a_merge_conflict_in_a_python_file_is_named(copy, run):
