@@ -13,7 +13,6 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from labkit.command.server import is_on_hub
 from labkit.command.server import start as _open
 from labkit.command.update.course_files import learners_files
 from labkit.command.update.folder import installed_version, renew, require_kit_for, update
@@ -162,8 +161,7 @@ def _update(source: Path, folder: Path, *, downgrade: bool) -> None:
     routine_count = 0
     backed_up = False
     try:
-        if not is_on_hub():  # a hub's administrator decides who may read the students' folders
-            folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         for notice in update(source, folder, installed_version(), downgrade=downgrade):
             routine_count += notice.routine
             backed_up |= notice.backed_up

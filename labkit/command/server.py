@@ -39,6 +39,7 @@ DEFAULT_WORKSPACE = "default-37a8.jupyterlab-workspace"
 PRIVATE_KERNELS = (
     "--MultiKernelManager.kernel_manager_class=labkit.command.private_kernels.PrivateKernelManager"
 )
+ENCRYPTED_KERNELS = "--MappingKernelManager.transport_encryption=auto"
 ALIASES = {"--notebook-dir": ROOT_DIR}
 
 
@@ -136,8 +137,8 @@ def arguments(labs: Path, page: str = FIRST_PAGE) -> list[str]:
     Add ``--allow-root`` if the current user is root.
     """
     defaults = [f"{ROOT_DIR}={labs}", f"{DEFAULT_URL}=/lab/tree/{quote(page)}"]
-    if sys.platform != "win32":  # Jupyter's kernels cannot use Unix sockets there
-        defaults.append(PRIVATE_KERNELS)
+    has_unix_sockets = sys.platform != "win32"
+    defaults.append(PRIVATE_KERNELS if has_unix_sockets else ENCRYPTED_KERNELS)
     is_root = hasattr(os, "getuid") and os.getuid() == 0
     if is_root:
         defaults.append("--allow-root")

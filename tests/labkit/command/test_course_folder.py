@@ -152,8 +152,8 @@ def test_copy_only_says_why_it_does_nothing(chemistry, opened, capsys, words, ca
     assert (snapshot(chemistry), opened) == (before, [])
 
 
-@pytest.mark.parametrize(("case", "mode"), [("new", 0o700), ("existing", 0o755), ("on a hub", 0o755)])
-def test_only_a_new_folder_outside_a_hub_is_made_private(home, opened, monkeypatch, case, mode):
+@pytest.mark.parametrize(("case", "mode"), [("new", 0o700), ("existing", 0o755), ("on a hub", 0o700)])
+def test_only_a_new_folder_is_made_private(home, opened, monkeypatch, case, mode):
     folder = home / "term" / "course"
     monkeypatch.delenv("JUPYTERHUB_API_URL", raising=False)
     umask = os.umask(0o022)

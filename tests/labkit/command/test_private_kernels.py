@@ -70,7 +70,15 @@ def test_the_users_choice_of_tcp_wins(setting: dict[str, str], tmp_path: Path) -
         assert runs_code(connection)
 
 
-def test_windows_keeps_jupyters_own_kernel_manager(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    assert jupyter.PRIVATE_KERNELS in jupyter.arguments(tmp_path)
-    monkeypatch.setattr(sys, "platform", "win32")
-    assert jupyter.PRIVATE_KERNELS not in jupyter.arguments(tmp_path)
+@pytest.mark.slow
+def test_the_arguments_for_windows_encrypt_tcp(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    with monkeypatch.context() as patch:
+        patch.setattr(sys, "platform", "win32")
+        arguments = jupyter.arguments(tmp_path)
+    with (
+        serving([sys.executable, "-m", "jupyterlab", *arguments], tmp_path, PYTHONPATH=str(ROOT)) as server,
+        kernel_of(server, tmp_path) as (_, connection),
+    ):
+        assert connection["transport"] == "tcp"
+        assert connection["curve_publickey"]
+        assert runs_code(connection)
