@@ -9,7 +9,7 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from labkit.judging.verdicts.check_types import Undecided
-from labkit.judging.verdicts.failed_assertions import assertion_summary, violation_of_assertion
+from labkit.judging.verdicts.failed_assertions import assertion_text, violation_of_assertion
 from labkit.judging.verdicts.trials import trial
 from labkit.nodes.facts import Violation
 from labkit.nodes.schedule_step import ScheduleStep
@@ -49,7 +49,7 @@ def _checked(function: UserCondition | None, argument: str, scope: str) -> Condi
         try:
             result: object = function(run)
         except AssertionError as error:
-            return violation_of_assertion(error, rule, assertion_summary(error))
+            return violation_of_assertion(error, rule, assertion_text(error))
         except KeyError as error:
             error.add_note(MISSING_KEY_NOTE)
             raise

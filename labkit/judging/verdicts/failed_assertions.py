@@ -13,16 +13,15 @@ from labkit.nodes.tracebacks import explain
 
 
 def assertion_text(error: AssertionError) -> str:
-    """Return the message of a failed assertion, followed by its traceback without the kit's frames."""
+    """Return the message of a failed assertion, followed by its traceback without the kit's frames.
+
+    The lines are not indented, so that a report names the rule, and not "an exception".
+    """
     traceback_text = explain(error).removeprefix(f"{type(error).__name__}: {error}")
     for file, _ in read_exception(traceback_text).frames:
         traceback_text = traceback_text.replace(file, PurePath(file).name)
-    return (str(error) or "an assertion failed") + traceback_text
-
-
-def assertion_summary(error: AssertionError) -> str:
-    """Like ``assertion_text``, but unindented. A report then names the rule, and not "an exception"."""
-    return "\n".join(line.strip() for line in assertion_text(error).splitlines())
+    text = (str(error) or "an assertion failed") + traceback_text
+    return "\n".join(line.strip() for line in text.splitlines())
 
 
 def violation_of_assertion(error: AssertionError, rule: str, message: str) -> Violation:

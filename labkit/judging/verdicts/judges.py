@@ -8,7 +8,7 @@ from typing import Any
 
 from labkit.consistency.linearizability.judgement import Judgement
 from labkit.judging.verdicts.check_types import Undecided
-from labkit.judging.verdicts.failed_assertions import assertion_summary, violation_of_assertion
+from labkit.judging.verdicts.failed_assertions import assertion_text, violation_of_assertion
 from labkit.judging.verdicts.trials import trial
 from labkit.nodes.facts import Violation
 from labkit.runs.schedules.experiment import Judge
@@ -30,7 +30,7 @@ def checked_judge(judge: Callable[[Any], object] | None) -> Judge | None:
         except AssertionError as error:
             if not is_own_test:
                 raise
-            return violation_of_assertion(error, "the judge's assertions must hold", assertion_summary(error))
+            return violation_of_assertion(error, "the judge's assertions must hold", assertion_text(error))
         return violation_from("a judge", result)
 
     return replace(judge, judge=checked) if isinstance(judge, JudgeWithView) else checked

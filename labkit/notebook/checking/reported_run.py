@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from contextlib import AbstractContextManager, nullcontext, redirect_stdout
 from dataclasses import dataclass, replace
 from io import StringIO
+from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 from zlib import crc32
 
@@ -100,7 +101,7 @@ def _checksums(run: Runtime) -> Iterator[tuple[int, str]]:
     """Yield the first row and the checksum of each step, and then those of the final state."""
     rows = run.trace.rows
     starts = [index for index, (_, kind, *_) in enumerate(rows) if kind in HANDLERS]
-    for start, end in zip(starts, [*starts[1:], len(rows)], strict=True):
+    for start, end in pairwise([*starts, len(rows)]):
         events = [
             (kind, node, peer, text(data, VALUE_CHARS_MAX))
             for _, kind, node, peer, data, _ in rows[start:end]

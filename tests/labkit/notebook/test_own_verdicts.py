@@ -456,3 +456,17 @@ class TestWallClock:
     @each_method
     def test_printing_it_and_durations_are_allowed(self, explore):
         assert outcome(explore, self.Printing, judge=LINEARIZABLE) == "passed"
+
+
+@pytest.mark.parametrize("until_ms", [None, 100])
+def test_a_failed_expectation_of_a_play_is_a_broken_rule_even_before_any_step(until_ms, capsys):
+    def play(run):
+        if until_ms:
+            run.run(until_ms)
+        expect(False, "the store is empty")
+
+    with pytest.raises(CheckViolation, match="the store is empty"):
+        scenarios(Store, 1, play=play)
+    report = capsys.readouterr().out
+    assert "broken rule" in report
+    assert "an exception was raised" not in report
