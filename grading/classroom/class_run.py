@@ -190,6 +190,7 @@ class ClassRun:
         details = self._details
         details.title = self._settings.adaptation.title
         details.warnings = self.policy.warnings
+        details.unmatched_extensions = self.policy.unmatched_extensions
         details.unused_marks = list(self._marks.problems())
         self.outcome.unused_marks = [message for _, message in details.unused_marks]
         details.without_submission = list(self._rescorer.without_submission(template_by_lab.values()))

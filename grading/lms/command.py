@@ -169,6 +169,7 @@ def _start_export(args: argparse.Namespace) -> tuple[list[Record], Export]:
     export = Export(
         notes=details.warnings,
         without_submission=details.without_submission,
+        unmatched_extensions=details.unmatched_extensions,
         may_replace=args.replace,
     )
 

@@ -51,6 +51,12 @@ class Policy:
         """Warnings about settings that have no effect, given the records seen so far."""
         return [*self._entries.warnings, *self._ineffective_setting_warnings()]
 
+    @property
+    def unmatched_extensions(self) -> list[tuple[str, str, str]]:
+        """The (lab, name, ISO date) of each extension that matches no submission. A gradebook may know it."""
+        entries = self._entries.unmatched_extensions
+        return [(entry.lab, entry.text, entry.value.isoformat()) for entry in entries]
+
     def register(self, record: Record) -> None:
         """Store a submission's time and score for the slip day calculation. `apply` stores them too."""
         self._ledger.register(self._adjusted(record))
@@ -89,7 +95,11 @@ class Policy:
         depends_on_earlier_labs = lateness.slip_days or (is_guess and lateness.days)
         slip_day_flags = list(self._ledger.unknown_slip_days(lab, student)) if depends_on_earlier_labs else []
         if is_guess and "adjustment" not in result:
-            result["penalty_guesses"] = [*_guesses(doubts, lateness.days), *slip_day_flags]
+            unmatched = [
+                f"{entry} matches nobody; if it is this student's, write {student!r} there"
+                for entry in self._entries.possible_extensions(record)
+            ]
+            result["penalty_guesses"] = [*_guesses(doubts, lateness.days), *unmatched, *slip_day_flags]
 
         flags = [
             *(doubt.text for doubt in doubts if not doubt.is_flagged),

@@ -78,6 +78,19 @@ class Entries:
         entry = self._resolved.get((lab, EXTENSIONS, student))
         return entry.value if entry else None
 
+    @property
+    def unmatched_extensions(self) -> list[Entry]:
+        """The extensions that match no student who has submitted anything."""
+        return [entry for entry in self._unmatched if entry.kind == EXTENSIONS]
+
+    def possible_extensions(self, record: Record) -> list[Entry]:
+        """Return the unmatched extensions that resemble the student's name, unless the student has one."""
+        lab = lab_of(record)
+        if self.extension(lab, record["student"]):
+            return []
+        entries = (entry for entry in self.unmatched_extensions if entry.lab == lab)
+        return [entry for entry in entries if _resembles(entry.text, _names_of(record))]
+
     def adjustment(self, lab: str, student: str) -> Adjustment:
         """Return the student's adjustment for a lab, or an empty dict if there is none."""
         entry = self._resolved.get((lab, ADJUSTMENTS, student))
@@ -107,7 +120,6 @@ class Entries:
         resemble the student's name.
         """
         lab = lab_of(record)
-        origin = record.get("origin", {})
         for kind in PER_STUDENT:
             entry = self._resolved.get((lab, kind, record["student"]))
             if entry and self._students.is_guess(entry.text):
@@ -116,7 +128,7 @@ class Entries:
                     f"if it is this student, write {record['student']!r} there"
                 )
 
-        names = [record["student"], origin.get("name", ""), origin.get("email", "")]
+        names = _names_of(record)
         for entry in self._unmatched:
             could_matter = entry.kind == ADJUSTMENTS or record.get("penalty") or record.get("slip_days")
             could_apply = entry.lab == lab and (lab, entry.kind, record["student"]) not in self._resolved
@@ -150,6 +162,11 @@ class Entries:
         if self._students.is_guess(entry.text) and (entry.lab, entry.kind, student) in self._resolved:
             return None
         return student
+
+
+def _names_of(record: Record) -> list[str]:
+    origin = record.get("origin", {})
+    return [record["student"], origin.get("name", ""), origin.get("email", "")]
 
 
 def _resembles(text: str, names: list[str]) -> bool:

@@ -147,7 +147,9 @@ def _ignored_extension(
 ) -> Iterator[Doubt]:
     if not class_due or extension < class_due:
         reason = "is before the lab's due date" if due else "is for a lab without a due date"
-        yield Doubt(f"the extension to {extension:%Y-%m-%d %H:%M} {reason}, so it was ignored")
+        text = f"the extension to {extension:%Y-%m-%d %H:%M} {reason}, so it was ignored"
+        has_wrong_year = class_due is not None and class_due - extension > PLAUSIBLE
+        yield Doubt(text, (0,) if has_wrong_year else (), "check its year")
 
 
 def _doubts_of_collect(record: Record, late: LatePolicy, timing: _Timing) -> Iterator[Doubt]:

@@ -15,7 +15,9 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
+from datetime import datetime
 
+from grading.classroom.people.identity import Origin
 from grading.classroom.records.record import (
     Record,
     awaits_python,
@@ -50,6 +52,8 @@ class Export:
     """The grades that could not be exported, each with the reason."""
     without_submission: list[Record] = field(default_factory=list)
     """Records of manually awarded points for students who have no submission for the lab."""
+    unmatched_extensions: list[tuple[str, str, str]] = field(default_factory=list)
+    """The (lab, name, ISO date) of each extension that ``grade`` could not match to a submission."""
     may_replace: bool = False
     """True if a grade may replace a different one in the gradebook (``--replace``)."""
 
@@ -63,7 +67,21 @@ class Export:
         )
         self.notes += matcher.notes
         self.problems += matcher.problems
+        self._leave_out_missed_extensions(matched, roster)
         return matched
+
+    def _leave_out_missed_extensions(self, matched: dict[int, Record], roster: Roster) -> None:
+        """Remove each late grade whose student has an extension under a name that only the roster knows."""
+        for lab, name, date in self.unmatched_extensions:
+            (match,) = roster.match([(name, Origin())])
+            if match.row is None or match.row not in matched:
+                continue
+            record = matched[match.row]
+            if lab_of(record) != lab or not record.get("days_late") or "adjustment" in record:
+                continue
+            if datetime.fromisoformat(date) > datetime.fromisoformat(record["due"]):
+                cause = f"the extension for {name!r} was not applied; write {record['student']!r} there"
+                self.leave_out_guess(matched.pop(match.row), [cause])
 
     def new_grade(
         self, record: Record, student_name: str, existing: str, maximum: float | None
