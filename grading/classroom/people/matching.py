@@ -28,6 +28,8 @@ NUMERIC_KINDS = frozenset({*SERVICE_KINDS, STUDENT_ID, GENERIC_ID})
 """Unlike an email address or a login, these identifiers can be equal by coincidence."""
 REUSED_KINDS = frozenset({"moodle"})
 """Moodle reuses its participant numbers for groups and for other assignments."""
+UNRELIABLE_KINDS = frozenset({*REUSED_KINDS, GENERIC_ID})
+"""These do not outweigh a different name. A student may have mistyped the ID in a file name."""
 PLACEHOLDER_NAME = re.compile(r"participant|[\d\W]*$")
 """Matches an anonymous name such as "participant 17", or a name without letters."""
 
@@ -244,8 +246,8 @@ def _evidence_from_ids(
 
     may_be_coincidence = NUMERIC_KINDS.issuperset(shared_kinds)
     if may_be_coincidence and names_differ(student, row):
-        shares_only_reused_number = REUSED_KINDS.issuperset(shared_kinds)
-        strength = Strength.NONE if shares_only_reused_number else Strength.ID
+        is_unreliable = UNRELIABLE_KINDS.issuperset(shared_kinds)
+        strength = Strength.NONE if is_unreliable else Strength.ID
         return Evidence(strength, f"the same {label} belongs to {row.name}")
 
     shares_service_id = shared_kinds[0] in SERVICE_KINDS  # KINDS lists those first
@@ -264,6 +266,8 @@ def _rejection(student: Person, row: Person, shared_kinds: list[str], differing_
 
 def _evidence_from_names(student: Person, row: Person) -> Evidence:
     """Rate two people who have no kind of unique identifier in common."""
+    if student.values(GENERIC_ID) & row.values(STUDENT_ID) and names_differ(student, row):
+        return Evidence(doubt=f"the same ID belongs to {row.name}")
     if _matches_alias(student, row) or _matches_alias(row, student):
         return Evidence(Strength.ALIAS)
 
