@@ -95,12 +95,12 @@ def hand_out(
 
     _require_no_secrets(folder, chosen_labs, files)
     _require_no_answers(folder, chosen_labs)
+    _require_no_added_secrets(files, folder)
     _require_current_imports(folder, chosen_labs, files)
     plan = HandoutPlan(chosen_labs, solved, files, hints, adaptation)
     yield from write_handout(root, folder, plan, replace=replace)
     yield from handout_settings.summary_lines(chosen_labs, adaptation, scales)
     yield from _warnings_about_strays(strays, folder)
-    yield from _warnings_about_added_files(files, folder)
     yield _summary(plan, folder)
 
 
@@ -134,7 +134,7 @@ def _require_no_answers(folder: Path, labs: Mapping[str, CourseLab]) -> None:
 
 def _solved_notebooks(folder: Path, labs: Mapping[str, CourseLab]) -> Iterator[Path]:
     """Yield the notebooks that contain answers, including Jupyter's checkpoints and an update's backups."""
-    for path in folder.rglob("*.ipynb"):
+    for path in filter(Path.is_file, folder.rglob("*.ipynb*")):  # also backups such as 01_rpc.ipynb.bak
         folder_names = path.relative_to(folder).parts
         own_labs = [lab for lab in labs.values() if lab.name in folder_names]
         for lab in own_labs or labs.values():
@@ -162,11 +162,15 @@ def _warnings_about_strays(strays: Collection[str], folder: Path) -> Iterator[st
             yield f"Warning: {folder / name} is still in the handout. Delete it unless students need it."
 
 
-def _warnings_about_added_files(course_files: Collection[str], folder: Path) -> Iterator[str]:
-    """Yield a warning for each secret in a file that was put into the handout itself."""
+def _require_no_added_secrets(course_files: Collection[str], folder: Path) -> None:
+    """Raise HandoutConflict if a file that was put into the handout itself has a secret."""
+    secrets: list[str] = []
     for name, path in learners_files(folder).items():
         if name not in course_files and path.name != "answers.json":
-            yield from (f"Warning: {secret}. Move it out of the handout." for secret in secrets_in_file(path))
+            secrets += secrets_in_file(path)
+    if secrets:
+        advice = f"Nothing was changed. Move these files out of {folder}, and run this command again."
+        raise HandoutConflict("\n".join([*secrets, advice]))
 
 
 def _summary(plan: HandoutPlan, folder: Path) -> str:

@@ -242,7 +242,7 @@ def test_untracked_notes_and_released_solutions_are_not_leaks(course):
     assert not (course.folder / "handout/labs/90_tiny/mine.txt").exists()
 
     course.append("../handout/labs/90_tiny/hidden.py", "")
-    assert "hidden.py: students would get" in course.run("handout", "handout")
+    assert "hidden.py: students would get" in course.run("handout", "handout", status=2)
 
 
 # -- Checks and their data -------------------------------------------------------------------------

@@ -173,3 +173,18 @@ def test_the_examples_in_the_default_settings_are_valid(tmp_path):
     settings = read_settings(ROOT, file=tmp_path / "all.toml")
     assert settings.late_policy.percent_per_day == 10
     assert set(dict(settings.labs)["01"]) == {"due", "scale", "max_slip_days", "extensions", "adjustments"}
+
+
+def test_a_secret_that_was_put_into_the_handout_is_an_error(instructor):
+    instructor.run("handout", "handout")
+    secrets = {
+        "hidden.py": "",
+        "mine.py": "### BEGIN SOLUTION",
+        f"{LAB}.ipynb.bak": instructor.notebook(**SOLVED),
+    }
+    for name, text in secrets.items():
+        write_files(f"handout/labs/{LAB}", {name: text})
+        assert name in instructor.run("handout", "handout", status=2)
+        Path("handout/labs", LAB, name).unlink()
+    write_files(f"handout/labs/{LAB}", {"syllabus.md": "Week 1", f"{LAB}.ipynb.bak": instructor.notebook()})
+    instructor.run("handout", "handout")
