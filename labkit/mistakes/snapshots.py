@@ -23,6 +23,7 @@ from contextlib import suppress
 from enum import Enum
 from functools import partial, update_wrapper
 from itertools import count
+from random import Random
 from types import BuiltinMethodType, CellType, GeneratorType, MappingProxyType, MethodType, MethodWrapperType
 from typing import Any
 
@@ -81,6 +82,8 @@ def _contents(value: Any) -> tuple[Any, list[Any]]:
         if frame is None:  # the generator has finished
             return None, []
         return frame.f_lasti, list(frame.f_locals.values())  # where it is suspended, and its variables
+    if isinstance(value, Random) and vars(value).get("is_shared_sequence"):
+        return value.getstate(), []
     if kind in _BOUND_METHODS:
         return None, [value.__self__]
     if kind in _WRAPPERS or kind.__module__ == "itertools":

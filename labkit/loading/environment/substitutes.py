@@ -174,6 +174,8 @@ class Random(random.Random, metaclass=_AcceptsOriginalInstances):
         super().__init__(x)
         is_in_handler = running.node is not None
         self._is_repeatable = x is not None and is_in_handler
+        self.is_shared_sequence = x is not None and not is_in_handler
+        """Whether nodes would draw equal numbers in separate processes, but not in a simulation."""
 
     def random(self) -> float:
         if not self._is_repeatable:

@@ -66,7 +66,7 @@ OUTPUT = {
 }  # fmt: skip
 WARNED = {
     "random.uniform()": case("self.wait = r.uniform(1, 2)", "import random as r"),
-    "random.Random": case("self.wait = R.randint(1, 2)", "import random\nR = random.Random(0)"),
+    "random.Random": case("self.wait = R.randint(1, 2)", "import random\nR = random.Random()"),
     "uuid.uuid4()": case("self.name = uuid.uuid4().hex", "import uuid"),
 }
 FAILING = {
@@ -90,6 +90,7 @@ FAILING = {
     "overwrites self.now_ms": case("self.now_ms = 0"),
     "overwrites self.id": case("self.id = 0" + BUG),
     "redefines Sum": case(top="@message\nclass Sum:\n total: int"),
+    "modified SEEDED": case("SEEDED.random()", "import random\nSEEDED = random.Random(0)"),
     "modified COUNT": case("global COUNT; COUNT += 1", "COUNT = 0"),
     "modified Counter.seen": case("self.seen.append(1)", members="seen = []"),
     "modified Counter.Inner.n": case("self.Inner.n += 1", members="class Inner:\n n = 0"),
