@@ -32,15 +32,18 @@ def build_site(out: Path, cache: Path, labs: Sequence[str] = (), address: str = 
     if find_spec("myst_nb") is None:
         raise SiteError("Sphinx and MyST-NB are not installed. Run `make site`, which installs them.")
     with TemporaryDirectory(prefix="labkit-site-") as work:
-        source, site = Path(work, "source"), Path(work, "site")
+        source, site, demonstrations = Path(work, "source"), Path(work, "site"), Path(work, "try")
+        demonstrations.mkdir()
         print("Building the demonstrations", flush=True)  # first, so that a missing sandbox is found early
         try:
-            demos.build(site / "try", cache)
+            demos.build(demonstrations, cache)
         except RuntimeError as error:  # the grader failed, for example because there is no sandbox
             raise SiteError(error) from error
         write_sources(source, folders, cache, address)
         print("Running Sphinx", flush=True)
         _run_sphinx(source, site, Path(work, "doctrees"), address)
+        # The pages in content/try/ are in the search index, and the demonstrations take their places.
+        shutil.copytree(demonstrations, site / "try", dirs_exist_ok=True)
         if broken := broken_links(site):
             raise SiteError("\n  ".join(["these links are broken:", *broken]))
         print("Searching for solutions, hidden checks and hints", flush=True)

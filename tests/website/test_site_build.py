@@ -10,6 +10,7 @@ import pytest
 import yaml
 
 from docs.website import SiteError, build
+from docs.website.demos import DEMOS
 from docs.website.links import broken_links
 from docs.website.navigation import (
     MANUAL_INDEX,
@@ -21,6 +22,7 @@ from docs.website.navigation import (
     notes_of,
     notes_toctree,
 )
+from docs.website.sources import CONTENT
 from tests.testkit.course_files import NOTEBOOKS, ROOT
 
 INDEX = """# Manual
@@ -70,6 +72,10 @@ def test_a_website_has_only_the_notes_that_its_labs_link_to():
     assert {path.suffix for path in notes_of(project)} == {".md", ".svg"}
     assert "\nNotes for lab 09: Raft </labs/notes/09_raft.md>\n" in notes_toctree(project)
     assert notes_toctree([]) == ""
+
+
+def test_every_demonstration_has_a_page_for_the_search_index():
+    assert {path.parent.name for path in CONTENT.glob("try/*/index.md")} == set(DEMOS)
 
 
 def test_labs_are_chosen_by_number():

@@ -107,6 +107,30 @@ def test_search_leads_to_a_page_with_the_term(browser, built_site, device, term,
         assert problems == []
 
 
+@pytest.mark.parametrize(
+    ("name", "demo"),
+    [
+        ("CAP explorer", "cap"),
+        ("Explore the CAP trade-offs", "cap"),
+        ("Debug a failing Raft run", "raft"),
+        ("Raft debugger", "raft"),
+        ("Classroom", "classroom"),
+        ("See a class as its instructor", "classroom"),
+    ],
+)
+def test_search_leads_to_a_demonstration_by_its_name(browser, built_site, name, demo):
+    with served(built_site) as base, watched_page(browser, base, WIDTHS["laptop"]) as (page, problems):
+        page.goto(base + "labs/GLOSSARY.html")
+        page.get_by_role("button", name="Search").filter(visible=True).first.click()
+        page.keyboard.type(name + "\n")
+        first = page.locator("#search-results li").first
+        expect(first.locator("a")).to_have_attribute("href", f"try/{demo}/index.html")
+        expect(first.locator(".context")).not_to_be_empty()
+        first.locator("a").click()
+        expect(page.get_by_role("navigation", name="Demonstrations")).to_be_visible()
+        assert problems == []
+
+
 def test_the_menu_on_a_phone_leads_to_a_lab(browser, built_site):
     with served(built_site) as base, watched_page(browser, base, WIDTHS["phone"]) as (page, problems):
         page.goto(base + "index.html")

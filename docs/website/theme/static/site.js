@@ -27,3 +27,9 @@ const scrolling = new ResizeObserver((entries) => {
 for (const box of document.querySelectorAll(".lk-output, .lk-as-text pre, .lk-answer pre, .formula")) {
   scrolling.observe(box);
 }
+
+// Sphinx's search gives many pages the same score, and sorts them by title. Among those, a demonstration comes first.
+
+if (window.Scorer) {
+  window.Scorer.score = ([page, , , , score]) => (page.startsWith("try/") ? score + 1 : score);
+}
