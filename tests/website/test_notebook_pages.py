@@ -15,7 +15,7 @@ from docs.website.notebooks import PageError, assets, execution, published
 from docs.website.notebooks.execution import cache_path
 from docs.website.notebooks.figures import diagram_data
 from docs.website.notebooks.outputs import NARROWED, WIDGET_NOTE
-from docs.website.notebooks.page import SHOWS_ANSWER, WIDGET_STATE, page_of
+from docs.website.notebooks.page import MISSING_CONTROLS, SHOWS_ANSWER, WIDGET_STATE, page_of
 from docs.website.notebooks.projects import WITHHELD
 from grading.authoring.build import build
 from grading.content.course import open_lab
@@ -118,6 +118,15 @@ def test_a_widget_becomes_a_picture_that_says_so_and_links_to_its_demonstration(
 def test_controls_without_a_picture_become_one_note():
     slider = {VIEW: {"model_id": "slider"}, "text/plain": "IntSlider()"}
     assert shown(("", slider, slider)).count("interactive controls") == 1
+
+
+def test_the_first_labs_page_leaves_out_only_the_instructions_for_controls_that_it_lacks():
+    student = nbformat.read(ROOT / "labs/00_start_here/00_start_here.ipynb", as_version=4)
+    page = page_of(open_lab("00"), student, student)
+    published_ids = {cell.id for cell in page.cells}
+    left_out = [cell.source for cell in student.cells if cell.id not in published_ids]
+    assert len(left_out) == len(MISSING_CONTROLS)
+    assert not re.search("Break things yourself|Continue", "".join(cell.source for cell in page.cells))
 
 
 def test_a_listing_has_no_style_that_would_affect_the_page():

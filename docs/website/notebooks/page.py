@@ -28,6 +28,8 @@ REVEALING = {"23": ["score"]}
 """By lab, the given functions that describe the reference solution once a student has solved the exercise."""
 HARMLESS = re.compile(r"\b(?:placement_chart|leaderboard\.table|reveal|score)\(")
 """These functions draw no part of an answer. Others can: 22a's timelines show where the replicas are."""
+MISSING_CONTROLS = ('Under "Break things yourself", click', "Click **Continue**")
+"""Instructions for controls that only a running notebook has. A page leaves out the cells that give them."""
 
 
 def published(notebook: Path, cache: Path) -> NotebookNode:
@@ -56,7 +58,7 @@ def published(notebook: Path, cache: Path) -> NotebookNode:
 def page_of(lab: CourseLab, student: NotebookNode, run: NotebookNode) -> NotebookNode:
     """Copy the text of the cells from `student`, and only the converted outputs from `run`.
 
-    Hint cells are left out, and so is given code that is close to an answer.
+    Hints, instructions for missing controls, and given code that is close to an answer are left out.
     """
     widgets = run.metadata.get("widgets", {}).get(WIDGET_STATE, {}).get("state", {})
     reference = Reference(lab.project.classes) if lab.project else None
@@ -70,7 +72,8 @@ def page_of(lab: CourseLab, student: NotebookNode, run: NotebookNode) -> Noteboo
     cells = []
     for cell in student.cells:
         if cell.cell_type == "markdown":
-            cells.append(new_markdown_cell(cell.source, id=cell.id))
+            if not any(instruction in cell.source for instruction in MISSING_CONTROLS):
+                cells.append(new_markdown_cell(cell.source, id=cell.id))
             continue
         result = next(results)
         if kind_of(cell.id) == "hint":
