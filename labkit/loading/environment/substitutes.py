@@ -174,7 +174,10 @@ class Random(random.Random, metaclass=_AcceptsOriginalInstances):
         super().__init__(x)
         is_in_handler = running.node is not None
         self._is_repeatable = x is not None and is_in_handler
-        self.is_shared_sequence = x is not None and not is_in_handler
+
+    def seed(self, a: Any = None, version: int = 2) -> None:  # the constructor calls this too
+        super().seed(a, version)
+        self.is_shared_sequence = a is not None and running.node is None
         """Whether nodes would draw equal numbers in separate processes, but not in a simulation."""
 
     def random(self) -> float:

@@ -91,6 +91,7 @@ FAILING = {
     "overwrites self.id": case("self.id = 0" + BUG),
     "redefines Sum": case(top="@message\nclass Sum:\n total: int"),
     "modified SEEDED": case("SEEDED.random()", "import random\nSEEDED = random.Random(0)"),
+    "modified LATER": case("LATER.random()", "import random\nLATER = random.Random()\nLATER.seed(0)"),
     "modified COUNT": case("global COUNT; COUNT += 1", "COUNT = 0"),
     "modified Counter.seen": case("self.seen.append(1)", members="seen = []"),
     "modified Counter.Inner.n": case("self.Inner.n += 1", members="class Inner:\n n = 0"),
