@@ -16,6 +16,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from grading.classroom.people.identity import Directory, Origin, identifiers, read_origin
+from grading.classroom.people.matching import GENERIC_ID, names_differ
 from grading.classroom.people.person import KINDS, SERVICE_KINDS, Person, conflict
 from grading.classroom.results import one_student
 from grading.lms.attribution.folder_names import without_versions
@@ -163,13 +164,20 @@ class StudentFolders:
         reliable_kinds = shared_kinds - STUDENT_ID_KINDS
         if reliable_kinds and conflicting_kind not in SERVICE_KINDS:
             return True
-        return bool(shared_kinds) and not conflicting_kind
+        return bool(shared_kinds) and not conflicting_kind and not _is_mistyped_id(person, other)
 
     def _is_someone_elses(self, person: Person, origin: Origin, folder: str, assignment: str) -> bool:
-        """Return True if `folder` has another section than `origin`, or a conflicting ID."""
+        """Return True if `folder` has another section than `origin`, or a conflicting ID or name."""
         other = self.origin(folder, assignment)
+        owner = Person.submitting(folder, other)
         sections = {origin.section, other.section} - {""}
-        return len(sections) > 1 or bool(conflict(person, Person.submitting(folder, other)))
+        return len(sections) > 1 or bool(conflict(person, owner)) or _is_mistyped_id(person, owner)
+
+
+def _is_mistyped_id(one: Person, other: Person) -> bool:
+    """Whether two people with wholly different names share only an ID that one of them may have typed."""
+    shared_kinds = {kind for kind, _ in _ids(one) & _ids(other)}
+    return shared_kinds == {GENERIC_ID} and names_differ(one, other)
 
 
 def _distinguishing_suffix(person: Person, origin: Origin) -> str:
