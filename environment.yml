@@ -18,6 +18,7 @@ dependencies:
       - edn-format>=0.8,<1
       - ipykernel>=7.4,<8
       - ipywidgets>=8.1,<9
+      - jupyter-server>=2.20; sys_platform == 'win32'
       - jupyterlab>=4.6,<5
       - markdown-it-py>=4.4,<5
       - msgpack>=1.2,<2

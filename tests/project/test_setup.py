@@ -221,3 +221,10 @@ def test_make_targets_run_the_expected_commands() -> None:
     assert "-m labkit lab . " in done.stdout
     assert '-m pytest -m "not slow and not browser"' in done.stdout
     assert "-m grading soak 05" in done.stdout
+
+
+def test_windows_gets_a_jupyter_server_that_can_encrypt_kernels() -> None:
+    (server,) = (one for one in map(Requirement, PROJECT["dependencies"]) if one.name == "jupyter-server")
+    assert server.marker
+    assert server.marker.evaluate({"sys_platform": "win32"})
+    assert "2.19.0" not in server.specifier  # it ignores transport_encryption
