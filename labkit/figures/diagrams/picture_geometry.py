@@ -16,6 +16,9 @@ from labkit.state.text import cut
 WIDTH = 760
 TOP = 50
 """The height of the space for the heading."""
+STEPS_HEIGHT_MAX = 310
+"""The lanes of a counterexample share this many pixels, so that it fits on a screen."""
+SPACING_MIN = 20
 LANE_END = WIDTH - 12.0
 """The x coordinate at which the lanes end."""
 RIGHT_MARGIN = 24
@@ -58,7 +61,7 @@ class DiagramGeometry:
         self.scene = scene
         self.axis = Axis.of(scene)
         self.is_dense = len(scene.arrows) > DENSE_ABOVE
-        self._lane_spacing = _lane_spacing(len(scene.nodes))
+        self._lane_spacing = _lane_spacing(scene)
 
         longest_name = max((len(cut(name, NAME_MAX)) for name in scene.nodes), default=2)
         self.left = 24.0 + 8 * longest_name
@@ -107,6 +110,10 @@ class DiagramGeometry:
         return placed
 
 
-def _lane_spacing(node_count: int) -> int:
+def _lane_spacing(scene: Scene) -> int:
     """Return the distance between adjacent lanes, which shrinks as the number of nodes grows."""
-    return min(96, 210 // max(1, node_count) + 16)
+    node_count = max(1, len(scene.nodes))
+    spacing = min(96, 210 // node_count + 16)
+    if scene.unit == "step" and node_count > 1:
+        return min(spacing, max(SPACING_MIN, STEPS_HEIGHT_MAX // (node_count - 1)))
+    return spacing
