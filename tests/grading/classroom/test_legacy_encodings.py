@@ -42,7 +42,7 @@ LAYOUTS = {
 
 def convert():
     """Run the manual's script as it says, and return its output."""
-    section = PAGE.read_text(encoding="utf-8").partition("#### Convert files to UTF-8")[2]
+    section = PAGE.read_text(encoding="utf-8").partition("### Convert files to UTF-8")[2]
     write_files(".", {"convert.py": re.search(r"(?s)```python\n(.*?)```", section)[1]})
     return subprocess.run([sys.executable, "convert.py"], capture_output=True, text=True, check=True).stdout
 

@@ -149,7 +149,7 @@ def test_unreadable_answers_are_reported(notebook, monkeypatch, capsys):
         raise PermissionError(errno.EACCES, "Permission denied", str(path))
 
     with monkeypatch.context() as patched:
-        patched.setattr(Path, "read_text", refuse)
+        patched.setattr(Path, "read_bytes", refuse)
         assert kept(load_lab("01"))["passed"] == {}
     assert "01.json (Permission denied).\n" in capsys.readouterr().out
 
