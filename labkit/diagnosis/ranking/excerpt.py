@@ -1,7 +1,8 @@
 """Choose the few steps of a long simulation that explain its failure.
 
 There is one ranking: the symptom, the other steps that the failure names, and then the highest scores from
-``Suspicion``, which favours rare steps. A report shows as much of its top as fits:
+``Suspicion``, which favours rare steps. If those are few, the steps that led to the symptom follow. A report
+shows as much of the top as fits:
 
     all         every step of the run             often thousands
     ranked      the steps that a report lists     at most 25
@@ -12,7 +13,7 @@ There is one ranking: the symptom, the other steps that the failure names, and t
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from functools import cached_property
 from itertools import chain
 
@@ -20,6 +21,7 @@ from labkit.diagnosis.ranking.failure_site import FailureSite
 from labkit.diagnosis.ranking.subjects import Subjects
 from labkit.diagnosis.ranking.suspicion import Suspicion
 from labkit.recording.run_step import RunStep, in_order, step_at_row
+from labkit.reports.counterexample_summary import SHOWN
 from labkit.runs.simulator.simulation import Simulation
 
 EXCERPT_MAX = 25
@@ -54,8 +56,8 @@ class Excerpt:
         self.is_safety_failure = failure.is_safety_failure
         self.has_stalled = not cycle and failure.has_stalled()
 
-        first_steps = self.cycle or failure.named_steps()
-        self.ranked = _with_likeliest_causes(_unique([*required, *first_steps]), failure)
+        first_steps = _unique([*required, *(self.cycle or failure.named_steps())])
+        self.ranked = _with_lead_up(_with_likeliest_causes(first_steps, failure), first_steps)
         """The chosen steps, most relevant first."""
         self.headline_step = self.ranked[0]
         """The one step that the report points to."""
@@ -98,6 +100,30 @@ def _with_likeliest_causes(first_steps: Sequence[RunStep], failure: FailureSite)
     submissions = [step.cause for step in first_steps if step.applied and step.cause]
     at_clients = [step for path in failure.client_paths.values() for step in (path[-1], path[0])]
     return _unique([*ranked, *submissions, *at_clients])[:EXCERPT_MAX]
+
+
+def _with_lead_up(chosen: Sequence[RunStep], symptoms: Sequence[RunStep]) -> list[RunStep]:
+    """Return `chosen`, and then steps that led to the `symptoms`, until there are enough for a diagram."""
+    ranked = list(chosen)
+    for step in _causal_past(symptoms):
+        if len(ranked) >= SHOWN:
+            break
+        if step.is_first_boot or step.is_background or step in ranked:
+            continue
+        if (step.changes_state or step.lost) and _is_informative(step, ranked):
+            ranked.append(step)
+    return ranked
+
+
+def _causal_past(last_steps: Sequence[RunStep]) -> Iterator[RunStep]:
+    """Yield `last_steps`, and those that precede them in Lamport's happens-before order, nearest first."""
+    reached, seen = list(last_steps), set(last_steps)
+    for step in reached:
+        yield step
+        for earlier in step.cause, step.previous:
+            if earlier and earlier not in seen:
+                seen.add(earlier)
+                reached.append(earlier)
 
 
 def _is_informative(step: RunStep, chosen: Sequence[RunStep]) -> bool:

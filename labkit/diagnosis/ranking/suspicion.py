@@ -38,7 +38,7 @@ CHANGES_SUBJECT = 2.0  # it changes what is stored about a failing key or value
 CARRIES_SUBJECT = 1.0  # its message contains such a key or value
 NAMED_MESSAGE = 1.5  # it receives or sends a class of message that the failure names
 LAST_CHANGE = 1.5  # no later step changes the same attribute
-LAST_SAVE = 2.5  # a restart reads what it saves
+BEFORE_RESTART = 2.5  # a restart reads what it saves, or undoes what it changes
 LAST_RECEIPT = 1.0  # no later step of the node receives the same class of message
 UNTIMELY = 2.0  # it acts on a duplicated or late message
 NOT_IDEMPOTENT = 3.0  # a duplicate changes the state again
@@ -69,7 +69,7 @@ class Suspicion:
         self._form_counts = Counter(self.forms.values())
         self._last_changes = self._find_last_changes()
         self._last_receipts = self._find_last_receipts()
-        self._last_saves = self._find_last_saves()
+        self._before_restarts = self._find_before_restarts()
         self._recency = self._find_recency()
 
     def queue(self) -> SuspiciousSteps:
@@ -84,7 +84,7 @@ class Suspicion:
             (CARRIES_SUBJECT, bool(self._mentions.within(step.visible_event.data))),
             (NAMED_MESSAGE, bool(self._failure_words & {form.trigger, *form.effects})),
             (LAST_CHANGE, step in self._last_changes),
-            (LAST_SAVE, step in self._last_saves),
+            (BEFORE_RESTART, step in self._before_restarts),
             (LAST_RECEIPT, step in self._last_receipts),
             (UNTIMELY, _is_untimely(step) and bool(form.changed or form.effects)),
             (NOT_IDEMPOTENT, _is_duplicate(step) and bool(form.changed)),
@@ -126,15 +126,17 @@ class Suspicion:
                 last_changes[step.node, attribute] = step
         return set(last_changes.values())
 
-    def _find_last_saves(self) -> set[RunStep]:
-        """Return the steps that saved the fields from which each server last restarted."""
-        last_restarts = {step.node: step.number for step in self.candidates if step.is_restart}
-        last_saves = {}
+    def _find_before_restarts(self) -> set[RunStep]:
+        """Return the steps whose saves each server's last restart read, or whose changes it undid."""
+        last_restarts = {step.node: step for step in self.candidates if step.is_restart}
+        last_writes = {}
         for step in self.candidates:
-            if step.number < last_restarts.get(step.node, 0):
-                for field in _saved_by(step):
-                    last_saves[step.node, field] = step
-        return set(last_saves.values())
+            restart = last_restarts.get(step.node)
+            if restart and step.number < restart.number:
+                undone = self.forms[step].changed & self.forms[restart].changed
+                for name in (*_saved_by(step), *undone):
+                    last_writes[step.node, name] = step
+        return set(last_writes.values())
 
     def _find_last_receipts(self) -> set[RunStep]:
         """Return the steps in which each server last received each class of message."""

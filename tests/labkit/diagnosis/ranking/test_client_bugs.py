@@ -87,4 +87,6 @@ def test_an_excerpt_with_room_shows_how_the_client_began_and_ended_the_operation
     run = recorded(Server).run(1_000)
     _, second = run.history
     at_client = [step for step in excerpt_about(second, run).steps if step.node == "c1"]
-    assert [step.event.kind for step in at_client] == ["invoke", "deliver"]
+    *_, invocation, receipt = (step.event for step in at_client)
+    assert (invocation.kind, invocation.id) == ("invoke", second.id)
+    assert (receipt.kind, receipt.data) == ("deliver", Echo("second"))

@@ -1,5 +1,6 @@
 """What an excerpt takes a failure to be about, and which step it points to first."""
 
+from labkit import Node, message
 from labkit.diagnosis.ranking.excerpt import Excerpt
 from labkit.diagnosis.ranking.excerpt_steps import format_with_notes
 from labkit.diagnosis.ranking.subjects import Subjects
@@ -8,6 +9,7 @@ from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.recording.linking import steps_of
 from labkit.recording.recorder import RecordingProgram
+from labkit.reports.counterexample_summary import SHOWN
 from labkit.runs.network import Link
 from labkit.runs.simulator.scripted import ScriptedSimulation
 from tests.testkit.debugged import PROGRAM, Voter, store_system
@@ -105,3 +107,45 @@ def test_a_stalled_operation_is_blamed_only_if_the_failure_names_no_operation_or
     assert excerpt_of(run).operations == [first]
     assert excerpt_of(run, about=(second,)).operations == [second]
     assert excerpt_of(run, about=("c1-0",)).operations == []
+
+
+@message
+class Increment:
+    pass
+
+
+class Forgetful(Node):
+    """Counts the messages that it receives, and saves nothing."""
+
+    def on_start(self):
+        self.total = 0
+
+    def on_message(self, source, increment):
+        self.total += 1
+
+
+class Feeder(Node):
+    def on_start(self):
+        self.set_timer("feed", 10)
+
+    def on_timer(self, name):
+        self.send("n1", Increment())
+        self.set_timer("feed", 10)
+
+
+def fed():
+    """n1 receives a message at 15 ms, and then every 10 ms."""
+    return recorded(LocalProgram.of(Forgetful, Feeder), System.of({"n1": "Forgetful", "n2": "Feeder"}))
+
+
+def test_the_last_change_that_a_restart_undoes_is_a_key_step():
+    run = fed()
+    excerpt = excerpt_of(run.at(28, run.crash, "n1").at(29, run.restart, "n1").run(46))
+    assert ("n1", 25) in [(step.node, step.at_ms) for step in excerpt.key_steps]
+
+
+def test_routine_steps_that_led_to_the_symptom_fill_the_diagram():
+    excerpt = excerpt_of(fed().run(1_000))
+    assert len(excerpt.ranked) == SHOWN
+    receipts = [step.at_ms for step in excerpt.steps if step.event.kind == "deliver"]
+    assert receipts[-8:] == list(range(925, 1_000, 10))
