@@ -84,6 +84,14 @@ def test_the_sweep_saturates_where_the_page_says(folder):
     assert points_of(DOCS / "pictures" / "throughput.svg") == points_of(folder / "drawn.svg")
 
 
+@pytest.mark.slow
+def test_the_sweep_rejects_a_chain_that_is_faster_because_any_replica_serves_reads(folder):
+    tutorial = (DOCS / "own_protocol.md").read_text(encoding="utf-8")
+    (folder / "chain.py").write_text(PYTHON.findall(tutorial)[0], encoding="utf-8")
+    with pytest.raises(AssertionError, match="chain: not linearizable"):
+        run_cells(folder, SWEEP.replace("for rate in rates", "for rate in rates[:2]"))
+
+
 @pytest.mark.ray
 @pytest.mark.slow
 def test_only_the_chain_serves_reads_after_the_crash_on_ray(folder, monkeypatch):
