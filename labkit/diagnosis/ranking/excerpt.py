@@ -89,8 +89,9 @@ def _with_likeliest_causes(first_steps: Sequence[RunStep], failure: FailureSite)
     Any room that is left goes to the submissions of the log entries that `first_steps` apply, and to the
     client's last and first step of each failing operation. Clients' steps have no score.
     """
+    horizon, moves = failure.last_possible_cause(), set(failure.moves.steps)
     suspicion = Suspicion(
-        failure.steps, failure.servers, failure.suspects(), failure.subjects, failure.last_possible_cause()
+        failure.steps, failure.servers, failure.suspects(), failure.subjects, horizon, moves
     )
     queue = suspicion.queue()
     ranked = list(first_steps[:EXCERPT_MAX])

@@ -14,7 +14,7 @@ from __future__ import annotations
 import math
 import re
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from itertools import accumulate
 from typing import Any, NamedTuple
 
@@ -49,7 +49,10 @@ INHERITED = 0.5
 
 
 class Suspicion:
-    """Scores the servers' steps up to `horizon`, the last step that can have contributed to the failure."""
+    """Scores the servers' steps up to `horizon`, the last step that can have contributed to the failure.
+
+    In the `moves`, a node gains or loses a value that the failure is about.
+    """
 
     def __init__(
         self,
@@ -58,6 +61,7 @@ class Suspicion:
         suspects: frozenset[str],
         subjects: Subjects,
         horizon: RunStep,
+        moves: Collection[RunStep],
     ) -> None:
         server_steps = [step for step in steps[: horizon.number] if step.node in servers]
         snapshots = set(_inexact_snapshots(server_steps))
@@ -65,7 +69,7 @@ class Suspicion:
         self.suspects = suspects or servers
         self._mentions = Mentions(subjects)
         self._failure_words = frozenset(re.findall(r"\w+", subjects.failure_message))
-        self.forms = {step: form_of(step) for step in self.candidates}
+        self.forms = {step: form_of(step, step in moves) for step in self.candidates}
         self._form_counts = Counter(self.forms.values())
         self._last_changes = self._find_last_changes()
         self._last_receipts = self._find_last_receipts()
@@ -80,7 +84,7 @@ class Suspicion:
     def _score(self, step: RunStep) -> float:
         form = self.forms[step]
         signs = [
-            (CHANGES_SUBJECT, self._changes_subject(step)),
+            (CHANGES_SUBJECT, form.moves_subject or self._changes_subject(step)),
             (CARRIES_SUBJECT, bool(self._mentions.within(step.visible_event.data))),
             (NAMED_MESSAGE, bool(self._failure_words & {form.trigger, *form.effects})),
             (LAST_CHANGE, step in self._last_changes),
@@ -268,14 +272,17 @@ class Form(NamedTuple):
     effects: frozenset[str]
     """The kinds of effect."""
     has_losses: bool
+    moves_subject: bool
+    """Among 200 sales, that of the seat which was sold twice is rare."""
 
 
-def form_of(step: RunStep) -> Form:
+def form_of(step: RunStep, moves_subject: bool) -> Form:
     return Form(
         trigger=step.trigger,
         changed=step.changed,
         effects=frozenset(kind_of(effect) for effect in step.effects if effect.kind != "apply"),
         has_losses=bool(step.lost),
+        moves_subject=moves_subject,
     )
 
 
