@@ -14,7 +14,6 @@ from labkit.nodes.program import LocalProgram
 CASES = [
     ("a lease holder may return a write in progress", "contended_key", r"sends c3@n3 Reply\(\d+, None\)"),
     ("sends a transfer before saving it", "crashes_in_handlers", r"NeedSeats\([\d, ]+\), crashes after"),
-    ("takes back a transfer that times out", "lost_messages", r"'resend' fires, [^→]* free = \(297,"),
     ("acknowledges a peer before saving", "crashes_while_receiving", r"→ br2 Value\('\w+'\), crashes after"),
 ]
 

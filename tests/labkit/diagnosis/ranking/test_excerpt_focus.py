@@ -149,3 +149,25 @@ def test_routine_steps_that_led_to_the_symptom_fill_the_diagram():
     assert len(excerpt.ranked) == SHOWN
     receipts = [step.at_ms for step in excerpt.steps if step.event.kind == "deliver"]
     assert receipts[-8:] == list(range(925, 1_000, 10))
+
+
+class Pipeline(Node):
+    """A message adds a number to one queue and drops one from the next. A timer moves one between them."""
+
+    def on_start(self):
+        self.first, self.second = list(range(1_000, 1_030)), list(range(970, 1_000))
+        self.set_timer("move", 10)
+
+    def on_message(self, source, increment):
+        self.first.append(self.first[-1] + 1)
+        self.second.pop(0)
+
+    def on_timer(self, name):
+        self.second.append(self.first.pop(0))
+        self.set_timer("move", 10)
+
+
+def test_every_move_of_a_numeric_subject_is_a_key_step_among_many_similar_steps():
+    run = recorded(LocalProgram.of(Pipeline, Feeder), System.of({"n1": "Pipeline", "n2": "Feeder"}))
+    key_steps = excerpt_of(run.run(2_000), about=(1_050,)).key_steps
+    assert {215, 510, 815} <= {step.at_ms for step in key_steps}
