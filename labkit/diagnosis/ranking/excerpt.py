@@ -18,6 +18,7 @@ from functools import cached_property
 from itertools import chain
 
 from labkit.diagnosis.ranking.failure_site import FailureSite
+from labkit.diagnosis.ranking.operation_paths import may_matter
 from labkit.diagnosis.ranking.subjects import Subjects
 from labkit.diagnosis.ranking.suspicion import Suspicion
 from labkit.recording.run_step import RunStep, in_order, step_at_row
@@ -111,7 +112,7 @@ def _with_lead_up(chosen: Sequence[RunStep], symptoms: Sequence[RunStep]) -> lis
             break
         if step.is_first_boot or step.is_background or step in ranked:
             continue
-        if (step.changes_state or step.lost) and _is_informative(step, ranked):
+        if may_matter(step) and _is_informative(step, ranked):
             ranked.append(step)
     return ranked
 

@@ -71,10 +71,11 @@ def server_steps(path: Sequence[RunStep], servers: Collection[str]) -> list[RunS
     Client steps are left out, because the server steps already show the request and the reply.
     """
     steps = [step for step in path if step.node in servers]
-    earlier_steps = [step for step in steps[:-1] if _may_matter(step)]
+    earlier_steps = [step for step in steps[:-1] if may_matter(step)]
     return earlier_steps + steps[-1:]
 
 
-def _may_matter(step: RunStep) -> bool:
+def may_matter(step: RunStep) -> bool:
+    """Whether the step loses a message or changes its node's state, or may have changed it."""
     is_state_unknown = not step.attributes_after
     return step.changes_state or bool(step.lost) or is_state_unknown

@@ -1,5 +1,7 @@
 """What an excerpt takes a failure to be about, and which step it points to first."""
 
+import pytest
+
 from labkit import Node, message
 from labkit.diagnosis.ranking.excerpt import Excerpt
 from labkit.diagnosis.ranking.excerpt_steps import format_with_notes
@@ -144,11 +146,14 @@ def test_the_last_change_that_a_restart_undoes_is_a_key_step():
     assert ("n1", 25) in [(step.node, step.at_ms) for step in excerpt.key_steps]
 
 
-def test_routine_steps_that_led_to_the_symptom_fill_the_diagram():
-    excerpt = excerpt_of(fed().run(1_000))
+@pytest.mark.parametrize("has_states", [True, False])
+def test_routine_steps_that_led_to_the_symptom_fill_the_diagram(has_states):
+    run = fed()
+    run.program.wants_state = lambda: has_states
+    excerpt = excerpt_of(run.run(1_000))
     assert len(excerpt.ranked) == SHOWN
-    receipts = [step.at_ms for step in excerpt.steps if step.event.kind == "deliver"]
-    assert receipts[-8:] == list(range(925, 1_000, 10))
+    symptom = excerpt.headline_step
+    assert {symptom.cause, symptom.previous, symptom.previous.previous} <= set(excerpt.ranked)
 
 
 class Pipeline(Node):
