@@ -25,6 +25,8 @@ from grading.untrusted.served_node import ServedNode
 from labkit.loading.loaded import Loaded
 from labkit.loading.sections import Section
 from labkit.mistakes import blocking
+from labkit.nodes import stops
+from labkit.nodes.history import judging_first_steps
 from labkit.nodes.program import HostedProgram
 
 CPU_S = 2.0
@@ -55,7 +57,8 @@ def run(
         problems = [*loaded.omissions, *loaded.problems]  # skipped statements, and load errors
         node = ServedNode(HostedProgram(loaded.namespace), LeftoverState(loaded.namespace), problems)
         timeout_message = "; ".join(loaded.problems) if timed_out else None
-        serve(channel, node, stopwatch, timeout_message)
+        with stops.muted(), judging_first_steps():  # as in a check at home (``trials.activated``)
+            serve(channel, node, stopwatch, timeout_message)
 
 
 def serve(

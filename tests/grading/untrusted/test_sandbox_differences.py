@@ -53,6 +53,8 @@ ALLOWED = {
         "@functools.singledispatch\ndef f(x): pass\n@f.register\ndef _(x: 'Integral'): return True"),
     "evaluated annotations": case("hints(Entry)", "from typing import get_type_hints as hints\n"
         "Index = int\nclass Entry:\n index: 'list[Index]'"),
+    "a checker on an empty history": case("assert check_linearizable(History(), Register())",
+        "from labkit import History, Register, check_linearizable"),
     "a class made by a call": case("assert Base.__subclasses__()",
         "class Base: pass\nGet = type('Get', (Base,), {})"),
 }  # fmt: skip

@@ -115,11 +115,12 @@ LABS = [id for id in all_labs() if open_lab(id).exercises]
 QUICK_LABS = ("01", "02", "24")
 
 
+@pytest.mark.parametrize("host", ["local", pytest.param("process", marks=pytest.mark.slow)])
 @pytest.mark.parametrize(
     "id", [pytest.param(id, marks=() if id in QUICK_LABS else pytest.mark.slow) for id in LABS]
 )
-def test_the_reference_solutions_get_full_marks(id, tmp_path):
-    record = graded(id, tmp_path, lambda cell: cell.solved, "local")
+def test_the_reference_solutions_get_full_marks(id, host, tmp_path):
+    record = graded(id, tmp_path, lambda cell: cell.solved, host)
     checks = [check for question in record["questions"].values() for check in question["checks"]]
     assert [(check["name"], check["what"]) for check in checks if check["status"] != "passed"] == []
     assert (record["score"], record["flags"]) == (record["max_score"], [])
