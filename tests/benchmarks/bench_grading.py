@@ -1,15 +1,14 @@
-"""CPU time of grading solved labs in the sandbox, as a ratio to release 622ba01. The target is 0.5.
+"""CPU time of grading each solved lab in the sandbox, hidden checks included.
 
     python tests/benchmarks/bench_grading.py [LAB ...]
 
-Both graders run the labs of 622ba01, so they do the same checks. A node's process is never waited
-for, so its time is missing from ``getrusage``. The script counts the CPU time of the whole process
-tree with perf_event_open(2), and falls back to the whole machine's, which must then be idle.
+A node's process is never waited for, so its time is missing from ``getrusage``. The script counts the CPU
+time of the whole process tree with perf_event_open(2), and falls back to the whole machine's, which must
+then be idle.
 """
 
 from __future__ import annotations
 
-import compileall
 import ctypes
 import json
 import os
@@ -18,17 +17,13 @@ import struct
 import subprocess
 import sys
 import tempfile
-from contextlib import contextmanager
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT))
 
-from grading.content.course import open_lab  # noqa: E402
+from grading.content.course import all_labs, open_lab  # noqa: E402
 from grading.untrusted import sandbox  # noqa: E402
-from tests.testkit.released_data import unpack  # noqa: E402
-
-RELEASE = "622ba01"
 
 
 def cpu_clock():
@@ -48,57 +43,30 @@ def cpu_clock():
     return busy_s
 
 
-def grading_s(clock, code, course, id, folder, *options):
-    """Grade a solved lab with the checkout `code`, assert full marks, and return the CPU seconds used."""
-    command = [sys.executable, "-m", "grading", "--root", str(course), "grade", str(folder / "class")]
-    command += ["--jobs", "1"]
-    command += ["--lab", id, "--out", str(folder / "out"), *options]
-    started = clock()
-    subprocess.run(command, cwd=code, check=True, stdout=subprocess.DEVNULL)
-    used = clock() - started
-    (record,) = json.loads((folder / "out" / "grades.json").read_text())
+def solved_s(clock, id, *options):
+    """Grade a solved lab, assert full marks, and return the CPU seconds used."""
+    lab = open_lab(id)
+    with tempfile.TemporaryDirectory() as temporary:
+        submissions, out = Path(temporary, "class"), Path(temporary, "out")
+        folder = submissions / "ada" / lab.name
+        folder.mkdir(parents=True)
+        for name, text in lab.notebooks(solved=True).items():
+            (folder / name).write_text(text, encoding="utf-8")
+        command = [sys.executable, "-m", "grading", "grade", str(submissions), "--jobs", "1"]
+        command += ["--lab", id, "--out", str(out), *options]
+        started = clock()
+        subprocess.run(command, cwd=ROOT, check=True, stdout=subprocess.DEVNULL)
+        used = clock() - started
+        (record,) = json.loads((out / "grades.json").read_text())
     assert record["score"] == record["max_score"], record["flags"]
     return used
 
 
-def solved_s(clock, code, course, id, *options):
-    """Return the CPU seconds that the grader in `code` takes to grade a solved lab of `course`."""
-    lab = open_lab(id, course)
-    with tempfile.TemporaryDirectory() as temporary:
-        folder = Path(temporary, "class", "ada", lab.name)
-        folder.mkdir(parents=True)
-        for name, text in lab.notebooks(solved=True).items():
-            (folder / name).write_text(text, encoding="utf-8")
-        return grading_s(clock, code, course, id, Path(temporary), *options)
-
-
-@contextmanager
-def checkout(release):
-    """Yield a temporary folder with a commit's files. Exit if there is no such commit, or no sandbox."""
-    if why := sandbox.lacking():
-        sys.exit(f"Skipped: {why}.")
-    with tempfile.TemporaryDirectory() as temporary:
-        archive = Path(temporary, "release.tar")
-        if subprocess.run(["git", "archive", "-o", str(archive), release], cwd=ROOT).returncode:
-            sys.exit(f"Skipped: this copy does not have commit {release}.")
-        old = unpack(archive, Path(temporary, "old"))
-        # The sandbox cannot write bytecode, so without this each process would compile its modules.
-        for root in (old, ROOT):
-            for package in ("labkit", "grading/untrusted"):
-                compileall.compile_dir(root / package, quiet=1)
-        yield old
-
-
 def main(labs):
-    with checkout(RELEASE) as old:
-        clock, totals = cpu_clock(), [0.0, 0.0]
-        print(f"lab  {RELEASE:>9} {'now':>9}  ratio")
-        for id in labs:
-            before, now = (solved_s(clock, code, old, id) for code in (old, ROOT))
-            totals = [totals[0] + before, totals[1] + now]
-            print(f"{id}   {before:7.1f} s {now:7.1f} s  {now / before:5.2f}", flush=True)
-        print(f"all  {totals[0]:7.1f} s {totals[1]:7.1f} s  {totals[1] / totals[0]:5.2f}")
+    clock = cpu_clock()
+    for id in labs:
+        print(f"lab {id}: {solved_s(clock, id):.1f} s", flush=True)
 
 
 if __name__ == "__main__":
-    main(sys.argv[1:] or ["01", "02", "04"])
+    main(sys.argv[1:] or all_labs()[1:])

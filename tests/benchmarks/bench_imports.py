@@ -30,6 +30,7 @@ def cpu_s():
 began = 0
 """
 EPILOGUE = """
+print()  # IPython may have left its prompt on this line
 print([cpu_s() - began, sum(name.partition(".")[0] == "labkit" for name in sys.modules)])
 assert sys.modules["labkit"].__path__ == [sys.argv[1]]
 """

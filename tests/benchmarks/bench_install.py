@@ -59,7 +59,7 @@ def measure(commit: str, folder: Path) -> dict[str, float]:
         seconds[start] = float(output(".venv/bin/python", "-c", FIRST_CLUSTER))
     seconds["clone to first cluster"] = seconds["installation"] + seconds["first start"]
     seconds["the tests' dependencies"] = timed("make", ".venv/dev")
-    seconds["grading lab 01"] = timed(".venv/bin/python", "tests/benchmarks/bench_grading_labs.py", "01")
+    seconds["grading lab 01"] = timed(".venv/bin/python", "tests/benchmarks/bench_grading.py", "01")
     return seconds
 
 

@@ -55,7 +55,7 @@ def main(labs):
     for id in labs:
         seconds = milestones_s(id)
         why = sandbox.lacking()
-        graded = f"skipped: {why}" if why else f"{solved_s(cpu_clock(), ROOT, ROOT, id):.0f} s"
+        graded = f"skipped: {why}" if why else f"{solved_s(cpu_clock(), id):.0f} s"
         slowest = max(seconds.values())
         print(
             f"lab {id}: public {seconds.total():.1f} s, slowest milestone {slowest:.1f} s, grading {graded}"
