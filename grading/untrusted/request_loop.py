@@ -13,6 +13,7 @@ A handler that loops forever is reported in three steps:
 from __future__ import annotations
 
 import os
+import random
 import signal
 import socket
 from collections.abc import Sequence
@@ -46,6 +47,7 @@ def run(
     `loaded` holds the code that the lab provides. The student's `sections` (notebook cells, or a main file)
     and `modules` are added to it.
     """
+    random.seed(0)  # each fork reseeds it, so a function that uses it could change a grade in a regrade
     with blocking.forbidden():  # make ``time.sleep`` and ``input`` raise in the student's code
         stopwatch = Stopwatch()
         loaded.add(sections, modules=modules)
