@@ -31,7 +31,7 @@ def read_results(out: Path, lab: str = "", students: Sequence[str] = ()) -> list
     as on the command line, only their records have to be up to date.
     """
     submissions_folder = verified_submissions_folder(out)
-    all_records = _read_grades(out, lab)
+    all_records = read_grades(out, lab)
     records = _of_lab(all_records, lab)
     chosen = {one_student(students_of(records), text) for text in students}
 
@@ -47,7 +47,7 @@ def read_results(out: Path, lab: str = "", students: Sequence[str] = ()) -> list
     return records
 
 
-def _read_grades(out: Path, required_lab: str) -> list[Record]:
+def read_grades(out: Path, required_lab: str) -> list[Record]:
     """Return the records of all labs. Raises CourseError if there are none, or none of `required_lab`."""
     try:
         stored = json.loads((out / "grades.json").read_bytes())

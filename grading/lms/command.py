@@ -12,11 +12,11 @@ from pathlib import Path
 
 from grading.classroom.configuration.settings import read_settings, settings_file
 from grading.classroom.last_run import RunDetails
-from grading.classroom.records.record import Record
+from grading.classroom.records.record import Record, lab_of
 from grading.classroom.records.record_text import printable
 from grading.classroom.records.safe_output import has_headings, require_replaceable
 from grading.classroom.records.tables import write_table
-from grading.classroom.results import NO_POINTS, read_results
+from grading.classroom.results import NO_POINTS, read_grades, read_results
 from grading.content.backups import keep_backup
 from grading.content.course import open_lab
 from grading.lms import collect_command
@@ -170,6 +170,9 @@ def _start_export(args: argparse.Namespace) -> tuple[list[Record], Export]:
         notes=details.warnings,
         without_submission=details.without_submission,
         unmatched_extensions=details.unmatched_extensions,
+        all_records={
+            (lab_of(record), record["student"]): record for record in read_grades(args.grades, args.lab)
+        },
         may_replace=args.replace,
     )
 

@@ -54,6 +54,8 @@ class Export:
     """Records of manually awarded points for students who have no submission for the lab."""
     unmatched_extensions: list[tuple[str, str, str]] = field(default_factory=list)
     """The (lab, name, ISO date) of each extension that ``grade`` could not match to a submission."""
+    all_records: dict[tuple[str, str], Record] = field(default_factory=dict)
+    """The records of every lab, exported or not, by (lab, student)."""
     may_replace: bool = False
     """True if a grade may replace a different one in the gradebook (``--replace``)."""
 
@@ -71,16 +73,19 @@ class Export:
         return matched
 
     def _leave_out_missed_extensions(self, matched: dict[int, Record], roster: Roster) -> None:
-        """Remove each late grade whose student has an extension under a name that only the roster knows."""
+        """Remove each late grade that depends on an extension under a name that only the roster knows."""
         for lab, name, date in self.unmatched_extensions:
             (match,) = roster.match([(name, Origin())])
             if match.row is None or match.row not in matched:
                 continue
             record = matched[match.row]
-            if lab_of(record) != lab or not record.get("days_late") or "adjustment" in record:
+            extended = self.all_records.get((lab, record["student"]))
+            if not extended or not _lateness_depends_on(record, extended):
                 continue
-            if datetime.fromisoformat(date) > datetime.fromisoformat(record["due"]):
-                cause = f"the extension for {name!r} was not applied; write {record['student']!r} there"
+            if datetime.fromisoformat(date) > datetime.fromisoformat(extended["due"]):
+                cause = (
+                    f"{name!r} in [labs.{lab}.extensions] was not applied; write {record['student']!r} there"
+                )
                 self.leave_out_guess(matched.pop(match.row), [cause])
 
     def new_grade(
@@ -211,6 +216,14 @@ class Export:
         """Yield the manually awarded points of students without a submission, for the labs in `records`."""
         labs = {lab_of(record) for record in records if not is_item(record)}
         return (record for record in self.without_submission if lab_of(record) in labs and has_grade(record))
+
+
+def _lateness_depends_on(record: Record, extended: Record) -> bool:
+    """Whether an extension for the same student's submission `extended` could change `record`'s lateness."""
+    if not record.get("days_late") or "adjustment" in record or "adjustment" in extended:
+        return False
+    lacked_slip_days = record.get("penalty") and record.get("slip_days_left") == 0
+    return lab_of(record) == lab_of(extended) or bool(lacked_slip_days and extended.get("slip_days"))
 
 
 def is_same_grade(existing: str, new: str) -> bool:

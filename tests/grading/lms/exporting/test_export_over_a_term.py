@@ -64,6 +64,29 @@ def test_slip_days_carry_over_and_an_extension_gives_them_back(two_labs):
     assert export(two_labs, "canvas", CANVAS)[1][2][-2:] == ["6", "5.4"]
 
 
+@pytest.mark.parametrize(
+    ("settings", "submitted", "grade"),
+    [
+        (SLIP_DAYS, "2027-02-11", ""),  # 5.4 with the extension, and 4.8 without it
+        (SLIP_DAYS, "2027-02-09", "6"),  # the last slip day is enough
+        (SLIP_DAYS + "max_slip_days = 0", "2027-02-11", "4.2"),
+        (LATE + "[labs.91]\ndue = 2027-02-08", "2027-02-11", "4.2"),
+        (SLIP_DAYS.replace("02-08", "01-28"), "2027-02-01", "5.4"),  # lab 91 is due first
+    ],
+    ids=["lacks slip days", "has enough", "may use none", "no slip days", "earlier lab"],
+)
+def test_an_extension_that_only_the_gradebook_matches_holds_back_the_penalties_that_it_can_change(
+    two_labs, settings, submitted, grade
+):
+    settings += '\n[labs.90.extensions]\n"S1" = 2027-02-02'
+    graded(two_labs, settings, late(ADA), options=times("2027-02-03 12:00"))
+    submit_second_lab(two_labs, late(ADA), f"{submitted} 12:00")
+    two_labs.grade()
+    printed, rows = export(two_labs, "canvas", CANVAS, "--lab", "91", status=0 if grade else 1)
+    assert grades(rows) == [grade, ""]
+    assert ("'S1' in [labs.90.extensions] was not applied" in printed) == (not grade)
+
+
 def test_slip_days_are_flagged_if_the_lateness_of_an_earlier_lab_is_unknown(two_labs):
     graded(two_labs, SLIP_DAYS, late(ADA))
     submit_second_lab(two_labs, late(ADA), "2027-02-11 12:00")
