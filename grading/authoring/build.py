@@ -153,7 +153,17 @@ def build(lab: CourseLab, declared: Mapping[str, Change] | None = None) -> list[
         path.unlink()
     for path in outdated:
         path.write_bytes(generated[path].encode())
+    if lab.project:
+        _ignore(f"/labs/{lab.id}_*/{lab.project.file}", lab.lab.root / ".gitignore")
     return list(generated)
+
+
+def _ignore(pattern: str, gitignore: Path) -> None:
+    """Add a missing line to ``.gitignore``, which keeps an author's attempt out of Git and of the package."""
+    rules = gitignore.read_bytes() if gitignore.exists() else b""
+    if pattern.encode() not in rules.splitlines():
+        with gitignore.open("ab") as file:
+            file.write(f"\n{pattern}\n".encode())
 
 
 def _obsolete_notebooks(lab: CourseLab) -> list[Path]:
