@@ -69,9 +69,9 @@ class SlipDayLedger:
         if "adjustment" not in record:  # with an adjustment, the instructor has decided on the grade
             doubts = time_doubts(record, settings, due, extension)
             days += [other for doubt in doubts for other in doubt.possible_days]
-            if due:
-                extensions = self._entries.possible_extensions(record)
-                days += [days_late(record, settings, max(due, entry.value)) for entry in extensions]
+        if due:  # a missed extension would return slip days to later labs, whatever this lab's grade is
+            extensions = self._entries.possible_extensions(record)
+            days += [days_late(record, settings, max(due, entry.value)) for entry in extensions]
         submitted = submitted_at(record, settings.timezone)
         submission = TimedSubmission(submitted, earned_score(record), due, tuple(days))
         self.submissions.setdefault(lab, {})[student] = (

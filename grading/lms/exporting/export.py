@@ -220,7 +220,7 @@ class Export:
 
 def _lateness_depends_on(record: Record, extended: Record) -> bool:
     """Whether an extension for the same student's submission `extended` could change `record`'s lateness."""
-    if not record.get("days_late") or "adjustment" in record or "adjustment" in extended:
+    if not record.get("days_late") or "adjustment" in record:
         return False
     lacked_slip_days = record.get("penalty") and record.get("slip_days_left") == 0
     return lab_of(record) == lab_of(extended) or bool(lacked_slip_days and extended.get("slip_days"))

@@ -87,6 +87,17 @@ def test_an_extension_that_only_the_gradebook_matches_holds_back_the_penalties_t
     assert ("'S1' in [labs.90.extensions] was not applied" in printed) == (not grade)
 
 
+@pytest.mark.parametrize(("name", "grade"), [("S1", ""), ("Ada Okafur", ""), ("48001", "5.4"), ("S2", "4.8")])
+def test_adjusting_the_lab_of_a_missed_extension_settles_no_later_lab(two_labs, name, grade):
+    entries = f'[labs.90.extensions]\n"{name}" = 2027-02-02\n[labs.90.adjustments]\n48001 = {{ points = -1 }}'
+    graded(two_labs, SLIP_DAYS + entries, late(ADA), options=times("2027-02-03 12:00"))
+    submit_second_lab(two_labs, late(ADA), "2027-02-11 12:00")
+    two_labs.grade()
+    assert grades(export(two_labs, "canvas", CANVAS, "--lab", "90")[1]) == ["5", ""]
+    rows = export(two_labs, "canvas", CANVAS, "--lab", "91", status=0 if grade else 1)[1]
+    assert grades(rows) == [grade, ""]
+
+
 def test_slip_days_are_flagged_if_the_lateness_of_an_earlier_lab_is_unknown(two_labs):
     graded(two_labs, SLIP_DAYS, late(ADA))
     submit_second_lab(two_labs, late(ADA), "2027-02-11 12:00")
