@@ -1,5 +1,5 @@
 # `make lab` opens the course, and `make test` runs the tests.
-# You need Python 3.11 or newer and make. The first run creates .venv and installs the
+# You need Python 3.14 or newer and make. The first run creates .venv and installs the
 # versions pinned in constraints.txt. After that, everything works offline.
 
 VENV := .venv
@@ -97,16 +97,16 @@ site: $(VENV)/site
 clean:
 	rm -rf $(VENV) build *.egg-info
 
-# Create the environment with the first Python in this list that is new enough.
+# Create the environment with the first Python in this list that is new enough. Only 3.14 has Ray.
 $(PY):
-	@for python in $(PYTHON) python3 python3.14 python3.13 python3.12 python3.11; do \
-	  "$$python" -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null || continue; \
+	@for python in $(PYTHON) python3.14 python3 python3.15; do \
+	  "$$python" -c 'import sys; sys.exit(sys.version_info < (3, 14))' 2>/dev/null || continue; \
 	  echo "Creating $(VENV) with $$("$$python" --version)"; \
 	  "$$python" -m venv $(VENV) && exit 0; \
 	  rm -rf $(VENV); \
 	  echo "$$python could not create $(VENV). On Debian and Ubuntu, run: apt install python3-venv" >&2; exit 1; \
 	done; \
-	echo "No Python 3.11 or newer was found on PATH. Install one, or run: make PYTHON=/path/to/python3" >&2; exit 1
+	echo "No Python 3.14 or newer was found on PATH. Install one, or run: make PYTHON=/path/to/python3" >&2; exit 1
 
 $(VENV)/lab: $(SETUP) | $(PY)
 	@echo "Installing the course's dependencies (first run only; this takes a few minutes) ..."

@@ -5,7 +5,7 @@ name: labkit
 channels:
   - conda-forge
 dependencies:
-  - python=3.11
+  - python=3.14
   - pip
   - pip:
       - -c constraints.txt
@@ -15,7 +15,7 @@ dependencies:
       - cloudpickle>=3.1.2,<4
       - cryptography>=50; sys_platform != 'darwin' or platform_machine != 'x86_64'
       - cryptography>=48,<49; sys_platform == 'darwin' and platform_machine == 'x86_64'
-      - edn-format>=0.8,<1
+      - edn-format>=0.11,<1
       - ipykernel>=7.4,<8
       - ipywidgets>=8.1,<9
       - jupyter-server>=2.20; sys_platform == 'win32'

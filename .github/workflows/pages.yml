@@ -47,7 +47,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version-file: .python-version
       - name: Install the sandbox, in which the sample class is graded
         run: |
           sudo apt-get -qq update && sudo apt-get -qq install --yes --no-install-recommends bubblewrap

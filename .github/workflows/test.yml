@@ -22,15 +22,18 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 120
     container:
-      image: debian:12
+      image: python:3.14-slim-bookworm
       # The tests of the sandbox, the hub and offline use create namespaces. --init reaps killed nodes.
       options: --privileged --init --shm-size=2g
     steps:
-      - name: Install git, so that the checkout is a clone
-        run: apt-get -qq update && apt-get -qq install --yes --no-install-recommends ca-certificates git
+      - name: Install git, so that the checkout is a clone, and a library that Node.js needs
+        run: apt-get -qq update && apt-get -qq install --yes --no-install-recommends ca-certificates git libatomic1
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - name: Let root own the clone, and let the hub's test accounts create user namespaces
         run: |
           chown -R root: .
@@ -55,7 +58,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version-file: .python-version
       - run: python .ci/student_path.py
       - if: runner.os == 'macOS'
         run: make test

@@ -17,7 +17,7 @@ ASK_FOR_ADDRESS = "`URL` is the address of the course's repository; ask your ins
 
 INSTRUCTIONS = "<!-- How to get the course; see repository.py. -->"
 CLONE = """\
-Clone [the repository]({address}). You need Python 3.11 or newer, Git and `make`.
+Clone [the repository]({address}). You need Python 3.14 or newer, Git and `make`.
 
 ```
 git clone {address} labkit
@@ -26,7 +26,7 @@ make lab
 ```"""
 ASK_FOR_COURSE = """\
 Ask your instructor for the course: this website has no downloads. In a clone of its repository, with
-Python 3.11 or newer and `make`, run:
+Python 3.14 or newer and `make`, run:
 
 ```
 make lab

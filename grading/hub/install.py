@@ -27,8 +27,8 @@ from labkit.notebook.course.location import PACKED
 HERE = Path(__file__).parent
 PACKAGES = ("jupyterhub", "jupyterhub-idle-culler")
 PROXY = "configurable-http-proxy"
-PROXY_VERSION = "5.3.0"
-NODE_MIN = 20
+PROXY_VERSION = "5.4.0"
+NODE_MIN = 26
 COPIED = ("jupyterhub_config.py", "namespaces.py", "limits.py", "cgroups.py")
 """The files copied into the installation: JupyterHub's configuration file, then its helper modules."""
 EXTRAS = "[databases]"
@@ -117,7 +117,7 @@ def install_packages(layout: Layout, python: str | None) -> None:
             return
 
         print(f"Installing labkit and JupyterHub in {layout.environment} ...", flush=True)
-        if not (layout.environment / "bin" / "pip").exists():
+        if not ((layout.environment / "bin" / "pip").exists() and _is_recent_python(layout.python)):
             advice = "On Debian and Ubuntu: apt install python3-venv"
             _run([_shared_python(python), "-I", "-m", "venv", "--clear", layout.environment], advice)
         stamp.unlink(missing_ok=True)
@@ -179,17 +179,17 @@ def _shared_python(named: str | None) -> str:
     """
     choices = [shutil.which(named) or named] if named else [sys.executable, "/usr/bin/python3"]
     for python in map(os.path.realpath, choices):
-        if students_can("-x", Path(python)) and os.path.isfile(python) and _is_recent_python(python):
+        if students_can("-x", Path(python)) and _is_recent_python(python):
             return python
     raise CourseError(
-        f"The hub needs a Python 3.11 or newer that every user can run; it tried {', '.join(choices)}. "
+        f"The hub needs a Python 3.14 or newer that every user can run; it tried {', '.join(choices)}. "
         "Name one with --python."
     )
 
 
-def _is_recent_python(python: str) -> bool:
-    version_test = "import sys; sys.exit(sys.version_info < (3, 11))"
-    return subprocess.run([python, "-I", "-c", version_test]).returncode == 0
+def _is_recent_python(python: str | Path) -> bool:
+    version_test = "import sys; sys.exit(sys.version_info < (3, 14))"
+    return os.path.isfile(python) and subprocess.run([python, "-I", "-c", version_test]).returncode == 0
 
 
 def _has_recent_node() -> bool:

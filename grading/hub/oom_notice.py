@@ -35,7 +35,7 @@ def count_kills() -> int:
     """Return the number of this student's processes that were killed for lack of memory."""
     try:
         match = re.search(r"(?m)^oom_kill (\d+)$", Path(os.environ["LABKIT_OOM_COUNTER"]).read_text())
-    except (KeyError, OSError):
+    except KeyError, OSError:
         return 0
     return int(match[1]) if match else 0
 

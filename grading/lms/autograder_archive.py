@@ -13,6 +13,7 @@ import hashlib
 import hmac
 import json
 import shutil
+import sysconfig
 import tomllib
 import zipfile
 from collections.abc import Iterator, Mapping
@@ -41,22 +42,14 @@ SETUP = """\
 #!/usr/bin/env bash
 set -euo pipefail
 cd "$(dirname "$0")"
-python=python3
-# To grade with a newer Python than the image has, install it here, with its venv module.
-for newer in python3.12 python3.13 python3.14 python3.15; do
-  if "$newer" -c 'import ensurepip' 2>/dev/null; then python=$newer; fi
-done
-if ! "$python" -c 'import sys, ensurepip; sys.exit(sys.version_info < (3, 11))'; then
+if ! python3 -c 'import ensurepip' 2>/dev/null; then
   apt-get update
-  if python3 -c 'import sys; sys.exit(sys.version_info < (3, 11))'; then
-    apt-get install --yes python3-venv
-  else
-    apt-get install --yes python3.11 python3.11-venv
-    python=python3.11
-  fi
+  apt-get install --yes python3-venv
 fi
-echo "Grading with $("$python" --version)"
-"$python" -m venv venv
+python3 -m venv installer
+installer/bin/python -m pip install uv
+# uv downloads this version of Python if the image lacks it.
+installer/bin/uv venv --python {python} --seed venv
 venv/bin/python -m pip install --requirement requirements.txt
 """
 RUN = """\
@@ -90,8 +83,9 @@ def write_autograder(
     lab_secret = hmac.new(settings.secret, f"autograder/{lab.id}".encode(), hashlib.sha256).hexdigest()
     (folder / "course-secret").write_text(lab_secret, encoding="utf-8")
     (folder / "requirements.txt").write_text("".join(map(_requirement_line, PACKAGES)), encoding="utf-8")
+    setup = SETUP.format(python=sysconfig.get_python_version())
     script = RUN.format(lab=lab.id, timeout=timeout)
-    for name, text in {"setup.sh": SETUP, "run_autograder": script}.items():
+    for name, text in {"setup.sh": setup, "run_autograder": script}.items():
         (folder / name).write_text(text, encoding="utf-8", newline="\n")
         (folder / name).chmod(0o755)
 
@@ -172,7 +166,7 @@ def _toml(value: object) -> str:
 
 
 def _requirement_line(package: str) -> str:
-    """Require the version that is installed here, or an earlier one if the image's Python needs that."""
+    """Require the version that is installed here, or an earlier one if the image's system needs that."""
     try:
         return f"{package}<={metadata.version(package)}\n"
     except metadata.PackageNotFoundError:

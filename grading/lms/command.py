@@ -214,7 +214,6 @@ def _export_autograder(args: argparse.Namespace) -> int:
         f"The autograder stops after {args.timeout * CHECKING_SHARE:g} minutes, and keeps the points earned "
         f"so far. For slower programs, export it with a larger --timeout (up to {TIMEOUT_MAX})."
     )
-    print("It uses the newest Python in Gradescope's image, which may be 3.11. See setup.sh to change that.")
     if settings.late_policy.slip_days:
         print("Warning: the autograder sees only one lab, so it applies no slip days.")
     print("It has no extensions or adjustments from course.toml. Grant those in Gradescope.")

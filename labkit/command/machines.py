@@ -26,14 +26,14 @@ PROCESSES = "plain processes, without Ray"
 UNTESTED = "not tested"
 
 MACHINES = {
-    "linux": Machine("Linux", "3.11 to 3.14", RAY, "tested on x86_64, not on ARM"),
+    "linux": Machine("Linux", "3.14", RAY, "tested on x86_64, not on ARM"),
     "linux new": Machine("Linux", "3.15", PROCESSES, "tested on x86_64, not on ARM"),
-    "darwin": Machine("macOS, Apple silicon", "3.11 to 3.14", RAY, UNTESTED),
+    "darwin": Machine("macOS, Apple silicon", "3.14", RAY, UNTESTED),
     "darwin new": Machine("macOS, Apple silicon", "3.15", PROCESSES, UNTESTED),
-    "darwin intel": Machine("macOS, Intel", "3.11 to 3.15", PROCESSES, UNTESTED),
-    "wsl": Machine("Windows with WSL2", "3.11 to 3.14", RAY, UNTESTED),
+    "darwin intel": Machine("macOS, Intel", "3.14 or 3.15", PROCESSES, UNTESTED),
+    "wsl": Machine("Windows with WSL2", "3.14", RAY, UNTESTED),
     "wsl new": Machine("Windows with WSL2", "3.15", PROCESSES, UNTESTED),
-    "win32": Machine("Windows without WSL2", "3.11 to 3.15", PROCESSES, "tested under Wine"),
+    "win32": Machine("Windows without WSL2", "3.14 or 3.15", PROCESSES, "tested under Wine"),
     "hub": Machine("JupyterHub, Binder or a container", "as for Linux", RAY, "only JupyterHub is tested"),
     "emscripten": Machine("Browser (Pyodide)", "none", "none", "not supported"),
 }

@@ -35,7 +35,7 @@ def pins() -> dict[str, str]:
 
 
 def pins_for(python: str) -> list[tuple[str, str]]:
-    """The packages and versions whose constraint applies to a Python version, such as "3.11"."""
+    """The packages and versions whose constraint applies to a Python version, such as "3.14"."""
     lines = [Requirement(line) for line in CONSTRAINTS.splitlines() if line and not line.startswith("#")]
     applying = [one for one in lines if not one.marker or one.marker.evaluate({"python_version": python})]
     return [(canonicalize_name(one.name), str(one.specifier).removeprefix("==")) for one in applying]
@@ -54,9 +54,9 @@ def requirements(*, site: bool = HAS_SITE_EXTRA) -> list[Requirement]:
     [
         ({"python_version": "3.14", "sys_platform": "linux", "platform_machine": "aarch64"}, True),
         ({"python_version": "3.14", "sys_platform": "darwin", "platform_machine": "arm64"}, True),
-        ({"python_version": "3.12", "sys_platform": "darwin", "platform_machine": "x86_64"}, False),
+        ({"python_version": "3.14", "sys_platform": "darwin", "platform_machine": "x86_64"}, False),
         ({"python_version": "3.15", "sys_platform": "linux", "platform_machine": "x86_64"}, False),
-        ({"python_version": "3.12", "sys_platform": "win32", "platform_machine": "AMD64"}, False),
+        ({"python_version": "3.14", "sys_platform": "win32", "platform_machine": "AMD64"}, False),
     ],
     ids=["Linux", "Mac", "Intel Mac", "Python 3.15", "Windows"],
 )
@@ -88,10 +88,10 @@ def test_each_pin_satisfies_the_projects_requirement() -> None:
     "site", [False, pytest.param(HAS_SITE_EXTRA, marks=pytest.mark.slow)], ids=["make test", "make check-all"]
 )
 def test_each_pin_supports_the_oldest_python(site: bool) -> None:
-    """Some releases require a later patch release of 3.11 than Debian 12 has."""
+    """Some releases require a later patch release than the first."""
     oldest = PROJECT["requires-python"].removeprefix(">=") + ".0"
     packages = transitive_dependencies(requirements(site=site)) & {
-        name for name, _ in set(pins_for("3.11")) & set(pins().items())
+        name for name, _ in set(pins_for("3.14")) & set(pins().items())
     }
     asked = {name: distribution(name).metadata.get("Requires-Python") for name in packages}
     late = {
@@ -122,7 +122,7 @@ def test_constraints_name_no_host() -> None:
     pin = r'[A-Za-z0-9._-]+==[0-9][A-Za-z0-9.]*(; [a-z0-9_ <>=!."]+)?'
     assert not [line for line in lines if not re.fullmatch(pin, line)]
     names = sorted({canonicalize_name(line.split("==")[0]) for line in lines})
-    for minor in range(11, 16):
+    for minor in (14, 15):
         assert sorted(name for name, _ in pins_for(f"3.{minor}")) == names, "pinned twice, or not at all"
 
 

@@ -115,9 +115,7 @@ def configure(machine, teachers):
 
 def borrow_dependencies(machine):
     """Start from an environment that has this one's packages, so that pip adds only JupyterHub."""
-    python = "/usr/bin/python{}.{}".format(*sys.version_info)
-    if not os.path.exists(python):
-        return
+    python = os.path.realpath(sys.executable)
     packages = Path(sysconfig.get_path("purelib")).relative_to(sys.prefix)
     script = f"""set -e; umask 022
         mkdir -p /srv/borrowed {PREFIX} && mkdir -m 700 {PREFIX}/hub

@@ -11,6 +11,7 @@ import pytest
 
 from grading.__main__ import _parser
 from grading.content.course import ROOT
+from grading.hub import install
 from grading.hub.command import listening_options, memory_limit
 from grading.hub.wheel import write_wheel
 from labkit.notebook.course.errors import CourseError
@@ -125,3 +126,21 @@ def test_an_unsuitable_prefix_is_left_unchanged(machine, mode, message):
     done = hub(machine, "start", "--prefix", f"/srv/{mode}")
     assert (done.returncode, message in done.stderr) == (2, True)
     assert os.listdir(folder) == ["thesis.tex"]
+
+
+@pytest.mark.parametrize(("python", "is_kept"), [("older", False), ("removed", False), ("recent", True)])
+def test_the_environment_is_replaced_only_if_its_python_is_unusable(tmp_path, monkeypatch, python, is_kept):
+    layout = install.Layout(tmp_path)
+    layout.state.mkdir()
+    layout.python.parent.mkdir(parents=True)
+    layout.python.with_name("pip").touch()
+    (layout.environment / "lib/python3/site-packages/labkit").mkdir(parents=True)
+    programs = {"older": shutil.which("false"), "removed": tmp_path / "gone", "recent": sys.executable}
+    layout.python.symlink_to(programs[python])
+    commands = []
+    monkeypatch.setattr(install, "_shared_python", lambda _: sys.executable)
+    monkeypatch.setattr(install, "_run", lambda command, advice: commands.append(command[3]))
+
+    install.install_packages(layout, None)
+
+    assert commands == (["pip", "pip"] if is_kept else ["venv", "pip", "pip"])
