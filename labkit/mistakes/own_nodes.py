@@ -14,10 +14,11 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterator
 from contextlib import contextmanager
-from inspect import isfunction, signature
+from inspect import isfunction
 from typing import Any
 
 from labkit.interpreter import running
+from labkit.interpreter.signatures import signature
 from labkit.mistakes.node_code import NodeCode
 from labkit.mistakes.shared import ProgramVariable, is_memo
 from labkit.mistakes.snapshots import snapshot

@@ -15,9 +15,9 @@ from collections.abc import Callable, Sequence
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from functools import cache, wraps
-from inspect import signature
-from typing import Any, Literal, TypeVar, cast
+from typing import Any, Literal, cast
 
+from labkit.interpreter.signatures import signature
 from labkit.nodes.history import History, Operation, judges_first_steps
 from labkit.nodes.plain_data.plain_text import counted
 
@@ -25,7 +25,6 @@ MAX_VALUE_LENGTH = 40  # the maximum length, in characters, of a value in a mess
 MAX_LISTED = 12  # the maximum number of operations to list in a message
 EVENT_SPACING = 2  # the minimum number of columns between two events in a timeline
 
-Checker = TypeVar("Checker", bound=Callable[..., "Judgement"])
 
 on_history_check: ContextVar[Callable[[], None]] = ContextVar("on_history_check", default=lambda: None)
 """Tells the running check that a checker has accepted a history, which may have been empty."""
@@ -162,7 +161,7 @@ def nothing_to_check(history: History) -> Judgement:
     return Judgement("unknown", reason)
 
 
-def needs_complete_run(checker: Checker) -> Checker:
+def needs_complete_run[Checker: Callable[..., Judgement]](checker: Checker) -> Checker:
     """Decorate a checker to accept a run or a cluster too, and never to pass one that stopped early.
 
     A violation in such a history still counts, unless the run stopped at an unwritten exercise.

@@ -18,6 +18,7 @@ from collections import deque
 from collections.abc import Iterable, Mapping
 from enum import Enum
 from functools import cache, partial
+from itertools import chain
 from types import FunctionType, MappingProxyType, ModuleType, SimpleNamespace
 from typing import Any, NamedTuple
 
@@ -178,8 +179,7 @@ class _Search:
     def _class_parts(self, cls: type) -> list[Any]:
         if issubclass(cls, Enum):
             return [*cls.__bases__, *(member._value_ for member in cls.__members__.values())]
-        defaults = [field.default for field in vars(cls).get("__dataclass_fields__", {}).values()]
-        annotations = vars(cls).get("__annotations__", {})
+        fields = [(field.default, field.type) for field in vars(cls).get("__dataclass_fields__", {}).values()]
         # A program may find its classes with ``__subclasses__()``. ``@message`` replaces a class with a copy,
         # which has ``__message_declaration__``. The discarded original may still be listed, and is skipped.
         subclasses = [
@@ -187,7 +187,7 @@ class _Search:
             for subclass in type.__subclasses__(cls)
             if "__message_declaration__" in vars(subclass) and subclass.__module__ in self.modules
         ]
-        return [*cls.__bases__, *_without_dunders(vars(cls)), *defaults, annotations, *subclasses]
+        return [*cls.__bases__, *_without_dunders(vars(cls)), *chain.from_iterable(fields), *subclasses]
 
     def _function_parts(self, function: FunctionType) -> list[Any]:
         cells = function.__closure__ or ()

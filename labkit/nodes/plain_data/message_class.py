@@ -30,6 +30,7 @@ from types import CodeType, MemberDescriptorType, MethodType, MethodWrapperType
 from typing import Any, ClassVar
 
 from labkit.interpreter.frozen_dataclass import OPTIONS, Frozen, frozen_dataclass, is_generated, template_for
+from labkit.interpreter.signatures import signature
 from labkit.nodes.plain_data.field_validators import (
     SMALL_INT_LIMIT,
     FieldCheck,
@@ -64,8 +65,8 @@ class _ConstructorSignature:
         for owner in cls.__mro__:
             custom_init = getattr(vars(owner).get("__init__"), "custom_init", None)
             if custom_init or "__dataclass_fields__" in vars(owner):
-                signature = inspect.signature(MethodType(custom_init or _standard_init(owner), cls))
-                return signature.replace(return_annotation=signature.empty)
+                declared = signature(MethodType(custom_init or _standard_init(owner), cls))
+                return declared.replace(return_annotation=declared.empty)
         return None
 
 
@@ -278,6 +279,7 @@ def _class_with_fields_of(cls: Any) -> type:
     """Return a class ``Fields`` that looks to ``dataclass`` like a frozen parent with the fields of `cls`."""
     empty_frozen_dataclass = template_for(shape=())
     members = {
+        "__annotations__": {name: field.type for name, field in cls.__dataclass_fields__.items()},
         "__dataclass_fields__": cls.__dataclass_fields__,
         "__dataclass_params__": empty_frozen_dataclass.__dataclass_params__,  # says frozen=True
     }

@@ -7,13 +7,14 @@ only if converting it makes the check pass.
 
 from __future__ import annotations
 
-import inspect
 import sys
+from annotationlib import Format, get_annotations
 from collections.abc import Callable
 from functools import wraps
 from types import NoneType, SimpleNamespace, UnionType
 from typing import Any, Union, get_args, get_origin, get_type_hints
 
+from labkit.interpreter.signatures import signature
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.notebook.checking.reruns import passes
 from labkit.notebook.checking.suite import Job
@@ -80,14 +81,14 @@ class AnswerCalls:
 
 def _refusal(function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> str:
     """Describe a call that does not fit the function's parameters, or return ""."""
-    signature = inspect.signature(function)
+    declared = signature(function)
     try:
-        signature.bind(*args, **kwargs)
+        declared.bind(*args, **kwargs)
     except TypeError:
-        header = f"{function.__name__}({', '.join(signature.parameters)})"
+        header = f"{function.__name__}({', '.join(declared.parameters)})"
         refusal = f"{header} was called with {counted(len(args) + len(kwargs), 'argument')}"
         is_method = _is_method(function, args)
-        if is_method and "self" not in signature.parameters:
+        if is_method and "self" not in declared.parameters:
             return f"{refusal}. Add self as its first parameter."
         return f"{refusal}{', including self' if is_method else ''}. Compare its parameters with that call."
     return ""
@@ -99,14 +100,15 @@ def _is_method(function: Callable[..., Any], args: tuple[Any, ...]) -> bool:
 
 def _lacks_self(function: Callable[..., Any], args: tuple[Any, ...]) -> bool:
     """Whether a method has no parameter at all, or uses ``self`` as a global name."""
-    has_parameters = bool(inspect.signature(function).parameters)
+    has_parameters = bool(signature(function).parameters)
     return _is_method(function, args) and (not has_parameters or "self" in function.__code__.co_names)
 
 
 def _result_types(function: Callable[..., Any]) -> tuple[type, ...]:
     """Return the classes in a function's return annotation, or () if there is nothing to compare."""
     try:
-        only_result = SimpleNamespace(__annotations__={"return": function.__annotations__["return"]})
+        annotations = get_annotations(function, format=Format.FORWARDREF)
+        only_result = SimpleNamespace(__annotations__={"return": annotations["return"]})
         hint = get_type_hints(only_result, function.__globals__)["return"]
         options = get_args(hint) if get_origin(hint) in (Union, UnionType) else (hint,)
         classes = tuple(get_origin(option) or option for option in options)

@@ -151,13 +151,13 @@ READERS = {
         def result():
             return HANDLERS == {int: handle}
         """,
-    "an unpacked annotation, and no leftover names": """
+    "an unpacked annotation": """
         Ts = typing.TypeVarTuple("Ts")
         class Plain:
             value: int = 0
             def method(self, *rest: *Ts) -> int: ...
         def result():
-            return not [name for name in dir(Plain) if name.startswith("__annotation_")]
+            return Plain.method.__annotations__["rest"] == typing.Unpack[Ts]
         """,
 }
 ANSWER = '\n@exercise("1.1")\ndef answer():\n    return result()\n'
@@ -199,6 +199,33 @@ def test_code_that_reads_annotations_gets_their_values(source, form):
 def test_postponed_annotations_stay_strings(form):
     source = "def result(a: int = 0):\n    return result.__annotations__"
     assert answer_of(source, form, "from __future__ import annotations") == {"a": "int"}
+
+
+@pytest.mark.parametrize("annotation", FAILING)
+def test_the_kit_reads_a_signature_whose_annotation_cannot_be_evaluated(annotation):
+    source = f"""
+        from labkit import History, Node, check_linearizable, simulate
+        class Model:
+            def apply(self, state: {annotation}, operation): ...
+        class Misspelt(Node):
+            def on_mesage(self, source, message: {annotation}): ...
+        @message
+        class Sent:
+            value: {annotation}
+        def refusal(call):
+            try:
+                call()
+            except TypeError as error:
+                return str(error)
+        def result():
+            calls = [lambda: check_linearizable(History(), Model), lambda: simulate(Misspelt)]
+            return [*map(refusal, calls), *inspect.signature(Sent).parameters]
+        """
+    assert answer_of(source, "main file") == [
+        "pass Model(), with parentheses, and not the class itself",
+        "the kit never calls Misspelt.on_mesage. Did you mean on_message?",
+        "value",
+    ]
 
 
 def test_a_name_that_only_a_type_checker_imports_is_not_reported_as_missing():

@@ -190,8 +190,9 @@ class TestReports:
         assert own.startswith(failure.check.look_at)
         assert "ballot is never used" in slip
 
-    def test_a_method_without_self_is_named_in_place_of_the_given_code(self):
-        report = report_of("1.6", edited("1.6", ("on_reply(self, ", "on_reply(")))
+    @pytest.mark.parametrize("annotation", ["Reply", "Undefined"])
+    def test_a_method_without_self_is_named_in_place_of_the_given_code(self, annotation):
+        report = report_of("1.6", edited("1.6", ("(self, reply: Reply", f"(reply: {annotation}")))
         assert look_at(report.first).startswith(
             "exercise 1.6: on_reply(reply) was called with 2 arguments. Add self as its first parameter."
         )
