@@ -17,7 +17,8 @@ program's. Here they count as the same, because their class names and attributes
 from __future__ import annotations
 
 import ast
-import copy
+import io
+import pickle
 from collections import deque
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from enum import Enum, EnumType
@@ -85,17 +86,18 @@ class ComparedProgram:
         if self._step_number not in self._compared_steps:
             return handler(*arguments)
 
-        # deepcopy(value, memo) substitutes memo[id(x)] for each object x that it meets. With this memo, the
-        # copy of an instance of the wrong program's Server class is an instance of the right program's.
-        memo: dict[int, Any] = dict(self._counterparts)
+        substitutes = dict(self._counterparts)
+        node = None
         if method != "start":  # "start" creates a new node
-            generator: Any = wrong.node.random
-            memo[id(generator)] = NodeRandom(generator.seed_text, generator.count)  # the same next numbers
-            right.node = copy.deepcopy(wrong.node, memo)
+            node = wrong.node
+            generator: Any = node.random
+            substitutes[id(generator)] = NodeRandom(generator.seed_text, generator.count)  # the same numbers
         # A handle reports each fact, such as "n1 leads term 3", only once. Both must omit the same ones.
-        right._stated = copy.deepcopy(wrong._stated, memo)
+        node, right._stated, copied_arguments = _copy_with((node, wrong._stated, arguments), substitutes)
+        if node is not None:
+            right.node = node
 
-        right_effects = getattr(right, method)(*copy.deepcopy(arguments, memo))
+        right_effects = getattr(right, method)(*copied_arguments)
         wrong_effects = handler(*arguments)
         if any(kind == "error" for kind, *_ in right_effects):
             return wrong_effects  # the right program cannot work with this state, so the step proves nothing
@@ -128,6 +130,31 @@ class _ComparedHandle:
 
     def invoke(self, operation: Operation, now_us: int | None) -> list[Effect]:
         return self._step("invoke", operation, now_us)
+
+
+def _copy_with(value: Any, substitutes: Mapping[int, Any]) -> Any:
+    """Return a deep copy of `value`, with each object whose id is in `substitutes` replaced.
+
+    So the copy of the wrong program's Server is an instance of the right program's. ``deepcopy`` cannot do
+    that, because it never replaces a class or a function.
+    """
+    shared: list[Any] = []
+
+    class Writer(pickle.Pickler):
+        def persistent_id(self, part: Any) -> int | None:
+            if id(part) not in substitutes and not isinstance(part, type | FunctionType):
+                return None
+            shared.append(substitutes.get(id(part), part))
+            return len(shared) - 1
+
+    class Reader(pickle.Unpickler):
+        def persistent_load(self, index: int) -> Any:
+            return shared[index]
+
+    stream = io.BytesIO()
+    Writer(stream).dump(value)
+    stream.seek(0)
+    return Reader(stream).load()
 
 
 def _counterparts(wrong: Mapping[str, Any], right: Mapping[str, Any]) -> Iterator[tuple[int, Any]]:
