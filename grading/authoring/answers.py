@@ -26,7 +26,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache, lru_cache
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from grading.authoring.edits import EditError, apply_edits, is_edit_list, without_docstrings
 from grading.content.course import CourseLab
@@ -36,7 +36,6 @@ from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.notebook.course.cell_answers import Definition, parameters
 
-F = TypeVar("F", bound=Callable[..., object])
 Names = str | tuple[str, ...]
 """The name of one check, or of several."""
 
@@ -48,7 +47,7 @@ KEYWORDS = {"misconception", "rejected_by", "variant"}
 """The decorator's keyword arguments."""
 
 
-def answer(
+def answer[F: Callable[..., object]](
     exercise: str, *, misconception: str = "", rejected_by: Names = "", variant: str = ""
 ) -> Callable[[F], F]:
     """Mark a function or class as an answer to `exercise`.

@@ -84,7 +84,7 @@ def _has_duplicate_ids(lab: CourseLab) -> bool:
             path = lab.lab.folder / name
             if path.exists():
                 ids += [cell["id"] for cell in json.loads(path.read_bytes())["cells"]]
-    except (CourseError, ValueError, KeyError, TypeError):  # a conflicted or damaged file
+    except CourseError, ValueError, KeyError, TypeError:  # a conflicted or damaged file
         return False
     return len(set(ids)) < len(ids)
 

@@ -13,7 +13,6 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 from pathlib import Path
-from typing import TypeAlias
 
 from grading.authoring.answers import AnswersError
 from grading.authoring.bugs import OUTCOMES, Bug, outcome, raised, read_bugs, until_rejected
@@ -37,7 +36,7 @@ from labkit.nodes.plain_data.plain_text import counted
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.display.report import Report
 
-Subcommands: TypeAlias = "argparse._SubParsersAction[argparse.ArgumentParser]"
+type Subcommands = "argparse._SubParsersAction[argparse.ArgumentParser]"
 LAB_HELP = "the lab's two-digit number"
 _BUDGET_FACTORS = ", ".join(f"{name} by {factor:g}" for name, factor in BUDGETS.items())
 BUDGET_HELP = f"scales the number of runs per check: {_BUDGET_FACTORS}"

@@ -99,7 +99,7 @@ def verified_submissions_folder(out: Path) -> Path | None:
         settings = _current_path(run["settings"], run.get("out"), out)
         submissions = _current_path(run["submissions"], run.get("out"), out)
         is_complete = run["complete"]
-    except (OSError, ValueError, KeyError, TypeError):  # earlier releases wrote no such file
+    except OSError, ValueError, KeyError, TypeError:  # earlier releases wrote no such file
         return None
 
     if not is_complete:

@@ -48,7 +48,7 @@ def on_ray(
     checks: Mapping[str, str],
     address: str,
     say: Callable[[str], None],
-) -> Generator[Record, None, None]:
+) -> Generator[Record]:
     """Grade submissions on Ray, and yield the records in completion order.
 
     `address` names a running cluster, or is "" to start Ray here. Ray retries the tasks of a failed machine.

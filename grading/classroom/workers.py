@@ -36,6 +36,6 @@ class Worker:
             return self.grading.grade(read_submission(location, lab, self.grading.settings.timezone))
 
 
-def in_processes(worker: Worker, locations: Iterable[Location], jobs: int) -> Generator[Record, None, None]:
+def in_processes(worker: Worker, locations: Iterable[Location], jobs: int) -> Generator[Record]:
     """Grade with `jobs` processes, and yield records in completion order. Workers exit with the parent."""
     return map_in_processes(worker.grade, locations, jobs)

@@ -76,7 +76,7 @@ def provenance_of(folder: Path) -> Provenance:
         return Provenance()
     try:
         return Provenance.from_record(json.loads(record.read_bytes()))
-    except (AttributeError, KeyError, TypeError, ValueError):
+    except AttributeError, KeyError, TypeError, ValueError:
         raise _damaged_record_error(record) from None
 
 

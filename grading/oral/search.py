@@ -94,7 +94,7 @@ class MutantSearch:
             with self._loader.loaded(with_probes(self.program, candidates)) as probed:
                 for check in self.checks:
                     runs += passed_sample(probed, check, self.seed("run", check.name))
-        except (ProgramError, RecursionError):
+        except ProgramError, RecursionError:
             return BaselineRuns()
         return BaselineRuns(runs)
 

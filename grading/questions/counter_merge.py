@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from grading.questions.crdt_steps import REPLICAS, CrdtStep, steps_table
 from grading.questions.drafting import Draft, Draw, RuleParagraph, integer, vector
@@ -135,7 +135,8 @@ def _answers_with_merge_rule(question: Question, merge: Callable[[int, int, bool
     """
     states = {replica: _CounterState() for replica in REPLICAS}
     final_receiver, final_sender = question.data["final_merge"]
-    for replica, action, argument in [*question.data["steps"], [final_receiver, "merge", final_sender]]:
+    steps: list[Any] = [*question.data["steps"], [final_receiver, "merge", final_sender]]
+    for replica, action, argument in steps:
         if action == "merge":
             receiver = states[replica]
             sender = states[argument]

@@ -16,12 +16,9 @@ from __future__ import annotations
 import hashlib
 import random
 from collections.abc import Container, Iterable, Sequence
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from labkit.notebook.study.question_format import Block, Part, Table
-
-T = TypeVar("T")
-U = TypeVar("U")
 
 
 class Draw:
@@ -44,7 +41,7 @@ class Draw:
         self.answer_selector = self.between(0, 3599)
         """The number behind `target`. Its 3600 values divide evenly among most small numbers of options."""
 
-    def target(self, options: Sequence[T]) -> T:
+    def target[T](self, options: Sequence[T]) -> T:
         """Choose the sort of answer beforehand. Unlike `pick`, this gives the same option on every call.
 
         The generator then rejects scenarios until one has that answer, so that common answers do not crowd
@@ -52,7 +49,7 @@ class Draw:
         """
         return options[self.answer_selector % len(options)]
 
-    def targets(self, first: Sequence[T], second: Sequence[U]) -> tuple[T, U]:
+    def targets[T, U](self, first: Sequence[T], second: Sequence[U]) -> tuple[T, U]:
         """Choose two independent targets, whatever their numbers of options."""
         quotient, remainder = divmod(self.answer_selector, len(first))
         return first[remainder], second[quotient % len(second)]
@@ -64,19 +61,19 @@ class Draw:
     def chance(self, probability: float) -> bool:
         return self.source.random() < probability
 
-    def pick(self, items: Iterable[T]) -> T:
+    def pick[T](self, items: Iterable[T]) -> T:
         pool = list(items)
         return pool[self.between(0, len(pool) - 1)]
 
-    def sample(self, items: Iterable[T], count: int) -> list[T]:
+    def sample[T](self, items: Iterable[T], count: int) -> list[T]:
         pool = list(items)
         return [pool.pop(self.between(0, len(pool) - 1)) for _ in range(count)]
 
-    def shuffled(self, items: Iterable[T]) -> list[T]:
+    def shuffled[T](self, items: Iterable[T]) -> list[T]:
         pool = list(items)
         return self.sample(pool, len(pool))
 
-    def variant_order(self, items: Iterable[T]) -> list[T]:
+    def variant_order[T](self, items: Iterable[T]) -> list[T]:
         """Return the items, shuffled in a way that depends only on them and on the variant."""
         pool = list(items)
         if not self.variant:

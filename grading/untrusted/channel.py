@@ -72,7 +72,7 @@ class Template:
         """
         try:
             return self._fork(given)
-        except (ProcessGone, OSError):  # without a sandbox, a node can kill the template
+        except ProcessGone, OSError:  # without a sandbox, a node can kill the template
             self.stop()
         try:
             return self._fork(given)

@@ -208,7 +208,7 @@ class _ObjectGraphWalker:
         if isinstance(value, types.BuiltinFunctionType):
             return [value.__self__]  # a module, or the list in ``take = ids.pop``
         if isinstance(value, _METHOD_WRAPPERS):
-            return list(filter(_is_not_a_lock, vars(value).values()))
+            return list(vars(value).values())
         if isinstance(value, functools._lru_cache_wrapper) and isinstance(value.__wrapped__, CachedFunction):
             self.cached_functions.append(value)
             return [value.__wrapped__.__wrapped__]  # the student's function, inside both wrappers
@@ -259,11 +259,6 @@ def _held_by(value: Any) -> list[Any]:
     attributes = getattr(value, "__dict__", None)  # Python creates this dict on first use, so get it first
     keys = list(value) if isinstance(value, dict) else []  # the garbage collector skips string keys
     return [attributes, *keys, *gc.get_referents(value)]
-
-
-def _is_not_a_lock(value: Any) -> bool:
-    """Before Python 3.12, a ``cached_property`` holds a lock."""
-    return type(value).__module__ != "_thread"
 
 
 class NamespaceCopies:

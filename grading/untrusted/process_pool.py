@@ -19,7 +19,7 @@ from concurrent.futures.process import BrokenProcessPool
 from contextlib import contextmanager
 from itertools import islice
 from queue import SimpleQueue
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from grading.untrusted.affinity import use_share_of_cores
 from labkit.cluster.processes.limits import MEGABYTE, worker_count
@@ -27,8 +27,6 @@ from labkit.cluster.processes.limits import MEGABYTE, worker_count
 if TYPE_CHECKING:
     from multiprocessing.sharedctypes import Synchronized
 
-Task = TypeVar("Task")
-Result = TypeVar("Result")
 TASKS_PER_PROCESS = 2
 """The limit on tasks in flight: one that runs, and one that is ready to follow it."""
 JOB_BYTES = 640 * MEGABYTE
@@ -48,9 +46,9 @@ def default_jobs() -> int:
     return min(worker_count(JOB_BYTES, JOB_THREADS), DEFAULT_JOBS_MAX)
 
 
-def map_in_processes(
+def map_in_processes[Task, Result](
     function: Callable[[Task], Result], tasks: Iterable[Task], jobs: int
-) -> Generator[Result, None, None]:
+) -> Generator[Result]:
     """Yield the result of each task in completion order. Each process gets one copy of `function`."""
     if jobs == 1:
         yield from map(function, tasks)

@@ -128,7 +128,7 @@ def _sysctl(name: str) -> str:
 def _bubblewrap_version() -> tuple[int, int] | None:
     try:
         output = subprocess.run(["bwrap", "--version"], capture_output=True, timeout=5, check=False).stdout
-    except (OSError, subprocess.TimeoutExpired):
+    except OSError, subprocess.TimeoutExpired:
         return None
     version = re.search(rb"(\d+)\.(\d+)", output)  # as in "bubblewrap 0.8.0"
     return (int(version[1]), int(version[2])) if version else None

@@ -111,7 +111,7 @@ def decoded(values: Mapping[str, Any]) -> Snapshot:
         }
         private_names = frozenset(map(_name, private))
         return Snapshot(Instance(attributes, private=private_names), declaration_builder.display())
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         return Snapshot()
 
 

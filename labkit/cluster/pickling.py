@@ -263,8 +263,6 @@ def _reduce_standard_object(value: Any) -> Any:
         if type(function).__name__ == "CachedFunction":  # the loader's wrapper, which only checks need
             function = function.__wrapped__
         return operator.call, (_Call(functools.lru_cache, *value.cache_parameters().values()), function)
-    if kind is functools.cached_property:  # before Python 3.12, it has a lock
-        return kind, (value.func,), {"attrname": value.attrname}
     is_single_dispatch = kind is FunctionType and {"dispatch", "registry"} <= vars(value).keys()
     if is_single_dispatch and is_own(value.__module__):
         return unpickling.dispatcher_of, (dict(value.registry),)

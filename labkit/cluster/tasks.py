@@ -105,7 +105,7 @@ def _result(reference: Any) -> Any:
 
     try:
         return ray.get(reference)
-    except (WorkerCrashedError, OutOfMemoryError, NodeDiedError, LocalRayletDiedError):
+    except WorkerCrashedError, OutOfMemoryError, NodeDiedError, LocalRayletDiedError:
         raise ClusterError(
             "A Ray worker died while running your code: it exited, was killed, or ran out of memory. "
             'Run the cell again, or run it in this kernel with on="here".'

@@ -5,13 +5,10 @@ from __future__ import annotations
 import inspect
 from collections.abc import Callable, Coroutine, Generator
 from functools import partial, wraps
-from typing import Any, ParamSpec, TypeVar
-
-P = ParamSpec("P")
-T = TypeVar("T")
+from typing import Any
 
 
-class Waiting(Coroutine[Any, Any, T]):
+class Waiting[T](Coroutine[Any, Any, T]):
     """A coroutine that is created only when it is awaited or run by asyncio."""
 
     def __init__(self, name: str, create_coroutine: Callable[[], Coroutine[Any, Any, T]]) -> None:
@@ -47,7 +44,7 @@ class Waiting(Coroutine[Any, Any, T]):
             print(self)
 
 
-def waiting(method: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, Coroutine[Any, Any, T]]:
+def waiting[**P, T](method: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, Coroutine[Any, Any, T]]:
     """Make an ``async`` method print a helpful message when it is called without ``await``."""
 
     @wraps(method)
@@ -61,5 +58,5 @@ def text_of(condition: Callable[[], Any]) -> str:
     """Return the source of `condition` for a timeout message, or its name if there is no source."""
     try:
         return inspect.getsource(condition).strip()
-    except (OSError, TypeError):
+    except OSError, TypeError:
         return getattr(condition, "__name__", "a condition")

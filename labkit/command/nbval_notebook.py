@@ -203,7 +203,7 @@ def _saved_outputs(cell_json: Mapping[str, Any]) -> list[Any]:
     cell = {"cell_type": "code", "metadata": {}, "outputs": cell_json.get("outputs", [])}
     try:
         return list(nbformat.v4.to_notebook({"cells": [cell], "metadata": {}}).cells[0].outputs)
-    except (AttributeError, TypeError):
+    except AttributeError, TypeError:
         return []
 
 

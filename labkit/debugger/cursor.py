@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 from labkit.debugger.steps import DebuggerError, Step
 from labkit.debugger.timeline import Timeline
@@ -22,14 +22,13 @@ from labkit.state.values import snapshot
 Number = int | str
 """A step's number, such as 120, or "120a" for a fault between steps 120 and 121."""
 
-T = TypeVar("T")
 MAX_LISTED = 40
 TARGET_PROPERTIES = {"fault": "is_fault", "loss": "is_loss", "print": "printed", "protocol": "is_protocol"}
 """For each target of ``forward``, the property of ``Step`` that is true where the cursor stops."""
 TARGET_NAMES = {"loss": "lost message", "protocol": "step of your protocol"}
 
 
-class Lines(list[T]):
+class Lines[T](list[T]):
     """A list that displays one item per line."""
 
     def __repr__(self) -> str:

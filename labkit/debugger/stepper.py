@@ -254,5 +254,5 @@ class EventTranslator:
         """
         try:
             return value if type(value) is str else decode(encode(value), self._program.classes)
-        except (ValueError, TypeError):
+        except ValueError, TypeError:
             return value

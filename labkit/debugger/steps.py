@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property, partial
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from labkit.nodes.message import NodeId
 from labkit.nodes.network_change import LinkEnds
@@ -66,10 +66,8 @@ class NodeState(NamedTuple):
 LazyState = NodeState | Callable[[], NodeState]
 """A state, or a function that computes it."""
 
-T = TypeVar("T")
 
-
-class _LazyField(Generic[T]):
+class _LazyField[T]:
     """A dataclass field that may be assigned a function, which computes its value on first use."""
 
     def __init__(self, default: T) -> None:

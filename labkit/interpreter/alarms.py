@@ -33,7 +33,7 @@ class SignalAlarm:
                 return False
             signal.signal(signal.SIGALRM, self._handler)
             self.ring_in(self._period_s)
-        except (AttributeError, ValueError, OSError):
+        except AttributeError, ValueError, OSError:
             return False
         return True
 

@@ -176,7 +176,7 @@ def _wrap_dispatch(dispatch: Callable[..., Any]) -> Callable[..., Any]:
         try:
             with at_prompt(debugger):
                 return dispatch(debugger, *arguments)
-        except (Exception, SystemExit):
+        except Exception, SystemExit:
             raise Interrupt from None
 
     return wrapped

@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 from functools import update_wrapper
-from typing import Any, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 
-def fast_init(cls: type[T]) -> type[T]:
+def fast_init[T](cls: type[T]) -> type[T]:
     """Make a frozen dataclass write its slots directly, instead of through ``object.__setattr__``.
 
     The class must have only positional fields, no default factories and no ``__post_init__``.

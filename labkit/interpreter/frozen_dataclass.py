@@ -24,8 +24,8 @@ from what the author wrote:
 
 from __future__ import annotations
 
+import annotationlib
 import inspect
-import sys
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from copy import copy
@@ -127,8 +127,6 @@ def _as_parameter(field: Field[Any]) -> str:
 
 RECREATED_MEMBERS = ("__dict__", "__weakref__", "__slots__", "__dataclass_fields__", "__dataclass_params__")
 """The members of a class that must not be carried over to its copy."""
-FORWARD_REFERENCES: dict[str, Any] = {"format": 3} if sys.version_info >= (3, 14) else {}
-"""Selects ``annotationlib.Format.FORWARDREF``, which tolerates annotations that cannot be evaluated yet."""
 
 
 def members_as_written(cls: type) -> dict[str, Any]:
@@ -150,7 +148,7 @@ def members_as_written(cls: type) -> dict[str, Any]:
 def _restore_field_specifiers(cls: type, members: dict[str, Any]) -> None:
     """Put the ``field(...)`` objects back into `members`, where ``dataclass`` left only their defaults."""
     declared = vars(cls)["__dataclass_fields__"]
-    for name in inspect.get_annotations(cls, **FORWARD_REFERENCES):
+    for name in annotationlib.get_annotations(cls, format=annotationlib.Format.FORWARDREF):
         if name not in declared:
             continue
         is_class_variable_with_value = declared[name] not in fields(cls) and name in members

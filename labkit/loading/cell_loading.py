@@ -31,8 +31,8 @@ from labkit.loading.analysis.statement_kinds import IMPORTS, first_line, importe
 from labkit.loading.analysis.statements import parsed
 from labkit.loading.analysis.syntax import find_nodes, package_of
 from labkit.loading.analysis.unrunnable_assignments import missing_input
-from labkit.loading.annotations import compile_statements
 from labkit.loading.guarded_execution import CPU_S, OutOfTime, prepare_undo, time_limit
+from labkit.loading.sections import compile_statements
 
 QUOTE_CHARS_MAX = 60
 UNDEFINED = "which the program does not define"

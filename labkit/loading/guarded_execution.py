@@ -40,7 +40,7 @@ def time_limit() -> Iterator[None]:
             signal.signal(signal.SIGPROF, interrupt)
             # The timer repeats, because a bare ``except`` in the statement may swallow OutOfTime.
             signal.setitimer(signal.ITIMER_PROF, CPU_S, TIMER_REPEAT_S)
-    except (AttributeError, ValueError, OSError):  # Windows, a browser, or not the main thread
+    except AttributeError, ValueError, OSError:  # Windows, a browser, or not the main thread
         owns_timer = False
     try:
         yield

@@ -15,7 +15,6 @@ from typing import Any
 
 from labkit.interpreter.source_files import file_name, label_of
 from labkit.loading.analysis.statements import parsed, statements
-from labkit.loading.annotations import compile_statements
 from labkit.loading.renamed import with_current_imports
 
 REFERENCE = "reference solution"
@@ -65,6 +64,11 @@ def _compiled_verbatim(source: str, name: str) -> types.CodeType:
 def run_own_file(source: str, name: str, namespace: dict[str, Any]) -> None:
     """Like ``run_text``, for a learner's main file or module. Its annotations may name undefined types."""
     exec(compiled_own_file(source, register_source(source, name)), namespace)
+
+
+def compile_statements(body: Sequence[ast.stmt], name: str) -> types.CodeType:
+    """Compile the statements of a learner's cell or file. `name` is the file name in tracebacks."""
+    return compile(ast.Module(list(body)), name, "exec", dont_inherit=True)
 
 
 @lru_cache(maxsize=256)

@@ -278,7 +278,7 @@ def syntax_tree(code: types.CodeType) -> tuple[ast.Module, int]:
     try:
         source = textwrap.dedent("".join(inspect.getblock(lines)))
         return ast.parse(source), code.co_firstlineno
-    except (SyntaxError, tokenize.TokenError):
+    except SyntaxError, tokenize.TokenError:
         return ast.Module(body=[], type_ignores=[]), 0
 
 

@@ -17,7 +17,7 @@ import math
 from collections.abc import Callable, Mapping
 from dataclasses import field
 from enum import Enum
-from typing import Any, TypeVar, dataclass_transform, overload
+from typing import Any, dataclass_transform, overload
 
 from labkit.nodes.plain_data.classes import is_value_class, name_of
 from labkit.nodes.plain_data.message_class import message_class
@@ -37,13 +37,11 @@ NodeId = str
 JSON_INT_LIMIT = 1 << 53
 """Every JSON reader represents an int of a smaller magnitude exactly. Other ints are encoded in hex."""
 
-T = TypeVar("T")
-
 
 @overload
-def message(cls: type[T], **options: bool) -> type[T]: ...
+def message[T](cls: type[T], **options: bool) -> type[T]: ...
 @overload
-def message(**options: bool) -> Callable[[type[T]], type[T]]: ...
+def message[T](**options: bool) -> Callable[[type[T]], type[T]]: ...
 @dataclass_transform(frozen_default=True, field_specifiers=(field,))
 def message(cls: Any = None, **options: bool) -> Any:
     """Class decorator that defines a message: an immutable, hashable dataclass, compared by value.

@@ -122,7 +122,7 @@ class Node:
         """
         try:
             least_us, most_us = delay_range_us(after_ms, or_up_to_ms)
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             raise ValueError(delay_error(self.id, name, after_ms, or_up_to_ms)) from None
         if type(name) is not str:
             plain(name, "a timer's name")

@@ -101,7 +101,7 @@ def _call_text(frame: FrameType) -> str:
     stores = ("STORE_FAST", "STORE_DEREF")
     reassigned: set[str] = set()
     for step in dis.get_instructions(code):
-        if step.opname.startswith(stores):  # from Python 3.13, an instruction can have two names
+        if step.opname.startswith(stores):  # an instruction can have two names
             reassigned.update(step.argval if isinstance(step.argval, tuple) else [step.argval])
     arguments = [
         f"{name}={'...' if name in reassigned else readable(frame.f_locals[name], ARGUMENT_MAX)}"

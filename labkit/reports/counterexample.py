@@ -22,7 +22,6 @@ import hashlib
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from itertools import starmap
 from pathlib import Path
 from typing import Any
 
@@ -248,11 +247,11 @@ class Counterexample:
         try:
             steps = tuple(FormattedStep.from_encoded(step, classes) for step in raw["steps"])
             if "results" in raw:
-                steps = tuple(starmap(_with_results, zip(steps, raw["results"], strict=True)))
+                steps = tuple(map(_with_results, steps, raw["results"], strict=True))
             if "leaders" in raw:
-                steps = tuple(starmap(_with_leaders, zip(steps, raw["leaders"], strict=True)))
+                steps = tuple(map(_with_leaders, steps, raw["leaders"], strict=True))
             if "labels" in raw:
-                steps = tuple(starmap(_with_labels, zip(steps, raw["labels"], strict=True)))
+                steps = tuple(map(_with_labels, steps, raw["labels"], strict=True))
             plain_fields = {name: raw[name] for name in ("check", "rule", "what", "events", "seed", "setup")}
             replicas = Comparison.from_encoded(raw["replicas"]) if "replicas" in raw else None
             evidence = tuple((str(label), str(text)) for label, text in raw.get("evidence", ()))

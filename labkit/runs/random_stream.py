@@ -11,9 +11,6 @@ from __future__ import annotations
 
 import random
 from collections.abc import Sequence
-from typing import TypeVar
-
-T = TypeVar("T")
 
 DRAW_BITS = 53
 DRAW_RANGE = 1 << DRAW_BITS
@@ -40,11 +37,11 @@ class Stream:
         """Return True with the given probability. A probability of 0 does not consume a random number."""
         return probability > 0 and self.bits(DRAW_BITS) < int(probability * DRAW_RANGE)
 
-    def choice(self, options: Sequence[T]) -> T:
+    def choice[T](self, options: Sequence[T]) -> T:
         """Return a random element of `options`."""
         return options[self.bits(DRAW_BITS) * len(options) >> DRAW_BITS]
 
-    def some(self, options: Sequence[T]) -> list[T]:
+    def some[T](self, options: Sequence[T]) -> list[T]:
         """Return a random non-empty subset of `options`, in random order."""
         remaining = list(options)
         size = self.between(1, len(remaining))

@@ -62,7 +62,7 @@ def verify_signature(signer: str, text: str, signature: str) -> bool:
     try:
         raw = bytes.fromhex(signature)
         _private_key(signer).public_key().verify(raw, text.encode())
-    except (InvalidSignature, ValueError):
+    except InvalidSignature, ValueError:
         return False
     return raw.hex() == signature
 

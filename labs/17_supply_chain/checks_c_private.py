@@ -153,7 +153,7 @@ def shown(result: Any) -> str:
     """Format a result of verify_disclosure. A dict reaches the checks as a tuple of pairs."""
     try:
         return repr(dict(result))
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return repr(result)
 
 

@@ -55,7 +55,8 @@ class Parties:
                 f"issue returned {brief(result)}, not (credential, disclosures)",
                 rule=Requirement("issue returns a credential and its disclosures"),
             )
-            wallets.append((self.holder_key, *result))
+            credential, disclosures = result
+            wallets.append((self.holder_key, credential, disclosures))
         return wallets
 
     def present(self, wallet: Wallet, names: tuple[str, ...], audience: str = "", nonce: bytes = b"") -> Any:

@@ -64,7 +64,7 @@ def verify_signature(public_key: bytes, signature: bytes, *values: Any) -> bool:
     """Return whether the owner of `public_key` signed exactly these values."""
     try:
         Ed25519PublicKey.from_public_bytes(public_key).verify(signature, serialize(*values))
-    except (InvalidSignature, ValueError):
+    except InvalidSignature, ValueError:
         return False
     return True
 

@@ -62,7 +62,7 @@ def labelled_log(seed: str = "practice") -> pd.DataFrame:
     """Return an access log with two more columns: each day's `situation`, and its type of `attack` or ""."""
     accesses, rng = model("accesses"), random.Random(f"episodes/{seed}")
     log, columns = accesses.generate(f"triage/{seed}"), accesses.COLUMNS.split(",")
-    rows = {
+    rows: dict[tuple[Any, ...], dict[str, Any]] = {
         row[:2]: dict(zip(columns, row, strict=True), situation="ordinary", attack="") for row in log.rows
     }
     for start, end, kind, account in log.incidents:

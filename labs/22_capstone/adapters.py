@@ -101,7 +101,7 @@ class RedisClient:
         wanted = self.wait_for if is_write else 0
         try:
             self.connection = self.connection or connect_to_redis(self.port, self.password, TIMEOUT_S)
-        except (redis.ConnectionError, redis.TimeoutError):
+        except redis.ConnectionError, redis.TimeoutError:
             return Response("redis", is_write, "refused", replicas_wanted=wanted), None
         try:
             if not is_write:

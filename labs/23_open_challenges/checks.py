@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from enum import Enum
 from random import Random
-from typing import Any, TypeVar
+from typing import Any
 
 from given import home_of
 
@@ -21,7 +21,6 @@ Costs = tuple[float, float]
 Samples = list[list[Costs]]
 """The costs of the scored runs, in groups. The group with the worst mean determines the score."""
 Call = tuple[str, Any, Any]
-T = TypeVar("T")
 
 FIVE_NODES = ("n1", "n2", "n3", "n4", "n5")
 CLIENT_DELAY_MS = 1
@@ -39,7 +38,7 @@ def system_of(
     return System.of(nodes, role, client=client, workload=workload, gap_ms=gap_ms)
 
 
-def run_scenario(
+def run_scenario[T](
     program: Program, system: System, play: Callable[[Simulation], T], runs: int, link: Link | None = None
 ) -> list[T]:
     """Run a scenario as `scenarios` does, and return the result of each run."""

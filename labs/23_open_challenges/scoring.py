@@ -66,7 +66,7 @@ def record_attempt(path: Path, result: Result) -> list[Result]:
         attempts = [Result(*map(float, row)) for row in json.loads(path.read_text(encoding="utf-8"))]
     except FileNotFoundError:
         attempts = []
-    except (OSError, ValueError, TypeError):
+    except OSError, ValueError, TypeError:
         print(f"Your earlier attempts in {path} cannot be read, so this one counts as the first.")
         attempts = []
     if attempts[-1:] != [result]:

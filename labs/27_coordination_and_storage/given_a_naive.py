@@ -36,7 +36,7 @@ class SimpleLock(FileWorker):
             if reply.error is None:
                 yield WaitForEvent()
 
-    def release(self, path: str) -> Generator[Any, ZkReply, None]:
+    def release(self, path: str) -> Generator[Any, ZkReply]:
         yield Delete(f"{path}/holder")
 
 

@@ -3,7 +3,7 @@
 Costs are given in iterations of that loop, timed just before and after each measurement, so that they are
 comparable across machines and loads. To measure only some labs' public checks: ``bench_speed.py 08 09``.
 
-The other simulators need ``pip install simloop seedloop`` (Python 3.12 or newer). All three run the
+The other simulators need ``pip install simloop seedloop``. All three run the
 election from seedloop's demo; simloop sends its messages as datagrams.
 """
 

@@ -242,7 +242,7 @@ def _wait_until_ready(lab: Lab, server: subprocess.Popen[bytes], log: Path) -> N
     while time.monotonic() < deadline and server.poll() is None:
         try:
             _call(lab, "GET", "/api/status")
-        except (urllib.error.URLError, ConnectionError, TimeoutError):
+        except urllib.error.URLError, ConnectionError, TimeoutError:
             time.sleep(0.1)
         else:
             return

@@ -80,7 +80,8 @@ def reader(readers: Iterator[Notebook]) -> Notebook:
 def show(reader: Notebook, notebook: Path) -> None:
     """Open a copy of a notebook, trusted as it would be for the user who ran it."""
     shutil.copy(notebook, reader.lab.root / "lab")
-    NotebookNotary(data_dir=str(reader.lab.data)).sign(nbformat.read(notebook, as_version=4))
+    with NotebookNotary(data_dir=str(reader.lab.data)) as notary:
+        notary.sign(nbformat.read(notebook, as_version=4))
     reader.turn_to(f"lab/{notebook.name}")
 
 

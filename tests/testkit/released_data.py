@@ -15,9 +15,6 @@ def unpack(archive: Path, folder: Path, under: str = "") -> Path:
     """Write the regular files of a tar archive into `folder`, owned by the current user. Return `folder`.
 
     With `under`, write only the contents of that folder of the archive.
-
-    This avoids ``extractall``: its ``filter`` argument does not exist before Python 3.11.4, but omitting the
-    argument causes a warning in 3.12 and 3.13.
     """
     with tarfile.open(archive) as members:
         for member in members:

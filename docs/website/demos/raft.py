@@ -119,7 +119,8 @@ def _state_at(view: ViewState, position: int) -> dict[str, Any]:
         return notice or position
 
     # Branches run the nodes' code, so the page has none.
-    state = look() | {"canBranch": False, "options": [], "line": "", "send": target("to_send")}
+    state = look()
+    state |= {"canBranch": False, "options": [], "line": "", "send": target("to_send")}
     effects = state["step"]["effects"]
     state["step"]["effects"] = [
         (text, link if link is None else target("link", link)) for text, link in effects

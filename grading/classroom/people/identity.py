@@ -117,7 +117,7 @@ def read_origin(folder: Path) -> Origin:
     path = origin_path(folder)
     try:
         return Origin(**json.loads(path.read_bytes())) if path.is_file() else Origin()
-    except (OSError, ValueError, TypeError):
+    except OSError, ValueError, TypeError:
         return Origin(notes=f"{path.name} is damaged; collect this submission again")
 
 

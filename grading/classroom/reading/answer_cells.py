@@ -181,7 +181,7 @@ def _syntax_problem(source: str) -> str:
         compile(statements(source), "cell", "exec", dont_inherit=True)
     except SyntaxError as error:
         return f"has a syntax error, line {error.lineno}: {error.msg}"
-    except (ValueError, RecursionError, MemoryError):
+    except ValueError, RecursionError, MemoryError:
         return "cannot be compiled"
     if source.lstrip().startswith("%%"):
         return "begins with a cell magic, so it is not Python"

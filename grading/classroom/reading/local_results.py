@@ -72,7 +72,7 @@ def read_local_results(notebook: Path) -> LocalResults:
     try:
         kernel_version = json.loads(data)["metadata"]["language_info"]["version"]
         return LocalResults(python=python_version(kernel_version), labkit="", results={})
-    except (ValueError, LookupError, TypeError, RecursionError):
+    except ValueError, LookupError, TypeError, RecursionError:
         return LocalResults(python="", labkit="", results={})
 
 

@@ -77,7 +77,7 @@ def lacks_time_zone(folder: Path) -> bool:
     """Whether a folder's ``timestamp.txt`` has a time with neither a zone nor an offset."""
     try:
         when = written_time(timestamp_text(folder))
-    except (OSError, NotUnicode):
+    except OSError, NotUnicode:
         return False
     return when is not None and when.tzinfo is None
 
@@ -224,5 +224,5 @@ def _zone(name: str) -> tzinfo | None:
         return timezone(distance if offset["sign"] == "+" else -distance)
     try:
         return ZoneInfo("UTC" if name == "Z" else name)
-    except (KeyError, ValueError, OSError):
+    except KeyError, ValueError, OSError:
         return None

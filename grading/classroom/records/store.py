@@ -118,7 +118,7 @@ def exclusive_run(out: Path) -> Iterator[None]:
             _lock(lock)
         except BlockingIOError:
             raise CourseError(f"Another run is grading into {out}. Wait for it, or stop it.") from None
-        except (OSError, ImportError):  # some platforms and network file systems have no locks
+        except OSError, ImportError:  # some platforms and network file systems have no locks
             pass
 
         lock.seek(0)

@@ -115,7 +115,7 @@ class History:
 def _written_time(folder: Path) -> str:
     try:
         return timestamp_text(folder)
-    except (OSError, NotUnicode):
+    except OSError, NotUnicode:
         return ""
 
 

@@ -90,7 +90,7 @@ def _write(path: Path, sources: Iterable[str]) -> bool:
         for source in sources:
             try:
                 text, _ = as_python(source)
-            except (SyntaxError, ValueError, RecursionError, MemoryError):
+            except SyntaxError, ValueError, RecursionError, MemoryError:
                 text = source
                 is_valid = False
             file.write(f"# %%\n{text.rstrip()}\n\n")

@@ -9,15 +9,12 @@ import random
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from itertools import zip_longest
-from typing import TypeVar
 
 from grading.authoring.mutant_records import MutationKind
 from grading.oral.changes.candidates import SAVES, Candidate
 from grading.oral.changes.runs import ScenarioResult
 
 OUTAGES = ("crash", "crash within a handler", "partition", "pause")
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,7 +91,7 @@ def _could_reveal(run: ScenarioResult, candidate: Candidate) -> bool:
     return True
 
 
-def _round_robin(queues: Iterable[Sequence[T]]) -> list[T]:
+def _round_robin[T](queues: Iterable[Sequence[T]]) -> list[T]:
     """Return the first item of every queue, then the second item of every queue, and so on."""
     items: list[T] = []
     for turn in zip_longest(*queues):

@@ -143,7 +143,7 @@ def _mutants_of(section: Section) -> Iterator[Mutant]:
             removes_setup = is_in_constructor and mutant.kind == MutationKind.STATEMENT_REMOVED
             if not removes_setup and mutant.before.count("\n") < CHANGED_LINES_MAX:
                 yield mutant
-    except (SyntaxError, ValueError, RecursionError):  # a scratch cell need not be valid Python
+    except SyntaxError, ValueError, RecursionError:  # a scratch cell need not be valid Python
         return
 
 

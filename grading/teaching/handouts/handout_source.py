@@ -59,7 +59,7 @@ def stored_source(folder: Path) -> HandoutSource | None:
     try:
         stored = json.loads((folder / SOURCE_FILE).read_bytes())
         return HandoutSource(stored["description"], stored["digest"])
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         return None
 
 

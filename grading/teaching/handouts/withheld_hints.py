@@ -140,7 +140,7 @@ def _level_in(lab_folder: Path) -> str | None:
             return "none"
         withholds_first_hint = 1 in withheld_numbers
         return "all" if withholds_first_hint else "last"
-    except (OSError, ValueError, TypeError, AttributeError):
+    except OSError, ValueError, TypeError, AttributeError:
         return None
 
 

@@ -73,8 +73,7 @@ def main() -> None:
     """Serve requests until the input closes."""
     gc.set_threshold(GC_ALLOCATIONS)  # set early, to speed up the program's imports too
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # interrupting a cell must not crash the node
-    with asyncio.Runner(loop_factory=windows.EventLoop if windows.IS_WINDOWS else None) as runner:
-        runner.run(_serve())
+    asyncio.run(_serve(), loop_factory=asyncio.SelectorEventLoop)  # not the default on Windows
 
 
 if __name__ == "__main__":

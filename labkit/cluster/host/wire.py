@@ -83,7 +83,7 @@ class Incoming(asyncio.Protocol):
                 self._accept_greeting(frames.pop(0))
             if frames:
                 _validate_frames(frames)
-        except (ValueError, TypeError):
+        except ValueError, TypeError:
             self._transport.abort()
             return
         if frames:

@@ -90,7 +90,7 @@ class PipedProcess:
         try:
             stdin.write(self._pack([request_id, command, args]))
             stdin.flush()
-        except (OSError, ValueError):  # the pipe is broken or closed
+        except OSError, ValueError:  # the pipe is broken or closed
             self._fail_request(request_id)
 
         if self.dead.is_set():  # the reader thread may have finished before this request was added

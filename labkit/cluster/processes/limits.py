@@ -229,5 +229,5 @@ def _unescaped(path: str) -> str:
 def _read_or_empty(path: Path) -> str:
     try:
         return os.fsdecode(path.read_bytes()).strip()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return ""

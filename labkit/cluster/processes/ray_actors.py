@@ -103,8 +103,9 @@ class RemoteMachine:
                 f"runs in an environment with this version of labkit. ({error})"
             ) from None
 
-        self._folder = responses[agent_name]
-        return self._folder
+        folder: str = responses[agent_name]
+        self._folder = folder
+        return folder
 
     def is_reachable(self) -> bool:
         """Whether the agent responds.  A machine that has not been used yet is assumed to be up."""

@@ -86,7 +86,7 @@ def _run(supervisor: Supervisor, lines: Iterator[bytes]) -> None:
                 _answer(supervisor, shlex.split(line.decode("latin-1")))
             except ValueError as error:
                 print(f"(error) {error}")
-    except (OSError, CancelledError):  # the terminal has closed, or the servers are stopping
+    except OSError, CancelledError:  # the terminal has closed, or the servers are stopping
         pass
     except Exception as error:
         supervisor.fail(error)

@@ -83,7 +83,7 @@ class Supervisor:
         for f, key, value in (*self.service.setup, ("get", "ready", None)):
             try:
                 await asyncio.wait_for(store.call(f, key, value), SETUP_TIMEOUT_S)
-            except (TimeoutError, ValueError):
+            except TimeoutError, ValueError:
                 self._setup_problem = f"Your store did not complete its first {f} in {SETUP_TIMEOUT_S} s."
                 return False
         await asyncio.start_server(self.gateway.serve, sock=endpoint.listener)

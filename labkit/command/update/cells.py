@@ -58,5 +58,5 @@ def was_released_as(cell: DigestedCell, source: str) -> bool:
     """Whether `source` was the cell's original text, according to the nbgrader checksum in its metadata."""
     try:
         return bool(checksum(source, cell.nbgrader["cell_type"], cell.nbgrader) == cell.nbgrader["checksum"])
-    except (KeyError, TypeError, ValueError):  # the nbgrader metadata is missing or malformed
+    except KeyError, TypeError, ValueError:  # the nbgrader metadata is missing or malformed
         return False

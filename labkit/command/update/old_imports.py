@@ -71,7 +71,7 @@ def migrated_notebook(content: bytes, renames: Mapping[str, str]) -> bytes:
     try:
         notebook = json.loads(content)
         cells = [migrated_cell(raw, renames) for raw in notebook["cells"]]
-    except (ValueError, LookupError, TypeError, AttributeError, RecursionError):
+    except ValueError, LookupError, TypeError, AttributeError, RecursionError:
         return content
     if cells == notebook["cells"]:
         return content

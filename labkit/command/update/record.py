@@ -60,7 +60,7 @@ def read_record(folder: Path) -> UpdateRecord:
     stored = _read_json_object(folder / RECORD)
     try:
         record = _parse_record(stored) if stored else _read_legacy_record(folder)
-    except (KeyError, TypeError, ValueError, AttributeError):
+    except KeyError, TypeError, ValueError, AttributeError:
         return UpdateRecord()
     record.known = {name: digests for name, digests in record.known.items() if _is_course_path(name)}
     return record
@@ -107,6 +107,6 @@ def _is_course_path(name: str) -> bool:
 def _read_json_object(path: Path) -> dict[str, Any]:
     try:
         content = json.loads(path.read_bytes())
-    except (OSError, ValueError, RecursionError):
+    except OSError, ValueError, RecursionError:
         return {}
     return content if isinstance(content, dict) else {}

@@ -43,7 +43,7 @@ def read_stamp(notebook: Mapping[str, Any]) -> Stamp:
         cells = dict(entry.split(":") for entry in stored["cells"].split())
         answered_stubs = dict(entry.split(":") for entry in stored.get("written", "").split())
         return Stamp(str(stored["version"]), cells, stored["outdated"].split(), answered_stubs)
-    except (KeyError, AttributeError, ValueError):
+    except KeyError, AttributeError, ValueError:
         return Stamp()
 
 

@@ -202,7 +202,7 @@ def parse_with_library(form: str) -> Any:
     # The library rejects tags that it does not know.
     untagged = STRUCTURE.sub(lambda token: " " if token[0].startswith("#") else token[0], form)
     try:
-        values = edn_format.loads_all(untagged, write_ply_tables=False)
+        values = edn_format.loads_all(untagged)
     except RecursionError:
         raise BadInput(TOO_DEEP) from None
     except (ValueError, TypeError, ArithmeticError) as error:

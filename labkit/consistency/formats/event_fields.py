@@ -49,7 +49,7 @@ def parse_time(time: Any, ticks_per_us: int) -> float:
         return float(time)
     try:
         moment = datetime.fromisoformat(time)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         raise BadInput(f"time is {short_json(time)}, but it must be a number or an ISO 8601 time") from None
     since_epoch = moment.replace(tzinfo=moment.tzinfo or UTC) - EPOCH
     return since_epoch // timedelta(microseconds=1) * ticks_per_us

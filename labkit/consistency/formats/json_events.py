@@ -14,7 +14,7 @@ from typing import Any, NoReturn
 from labkit.consistency.formats.event_fields import BadInput, Entry, short_json
 
 MAX_DEPTH = 100
-# The atomic group (?>...) prevents backtracking. The shorter form (...)*+ is broken in Python 3.11.2.
+# The atomic group (?>...) prevents backtracking.
 INSIDE_STRING = r'(?>(?:[^"\\]+|\\.)*)'
 STRING = re.compile(rf'(?<!\\)"{INSIDE_STRING}"')
 """Matches a string literal. The lookbehind avoids quadratic time on an unclosed string with escaped quotes.

@@ -129,7 +129,7 @@ def trace_call(
     if is_expression or not _is_student_code(frame):
         return None
     tracer = _FrameTracer(frame, conditions)
-    frame.f_trace = tracer  # Python 3.13 reports instructions only if this is set first
+    frame.f_trace = tracer  # Python reports instructions only if this is set first
     frame.f_trace_opcodes = True
     return tracer
 

@@ -263,7 +263,7 @@ class Panel:
         picture = self._picture()
         try:
             widget = self.start()._widget
-        except (ImportError, RuntimeError):  # no anywidget or no event loop: show the static image
+        except ImportError, RuntimeError:  # no anywidget or no event loop: show the static image
             return picture._repr_mimebundle_()
         return widget.bundle(picture.still(), picture._repr_mimebundle_())
 

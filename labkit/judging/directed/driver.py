@@ -28,7 +28,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from inspect import isroutine
 from types import ModuleType
-from typing import Any, TypeVar
+from typing import Any
 
 from labkit.judging.directed.client_operations import ClientOperations
 from labkit.judging.directed.message_selection import (
@@ -393,10 +393,7 @@ def _require_goal_string(goal: object) -> None:
         raise TypeError('describe the goal first, as in driver.require("a reply is lost", lambda: ...)')
 
 
-D = TypeVar("D", bound=Driver)
-
-
-def drive(
+def drive[D: Driver](
     program: Program,
     system: System,
     scenario: Callable[[D], object] | Series,

@@ -29,9 +29,9 @@ from labkit.loading.analysis.statement_kinds import IMPORTS, LOADED_BY_DEFAULT, 
 from labkit.loading.analysis.syntax import find_nodes, names_in
 
 ANNOTATION_GLOBALS = frozenset({"__annotations__", "__annotate__", "__conditional_annotations__"})
-"""Names that Python creates implicitly for annotations (the last two from 3.14). They are ignored."""
+"""Names that Python creates implicitly for annotations. They are ignored."""
 GLOBAL_LOADS = ("LOAD_GLOBAL", "LOAD_NAME", "LOAD_FROM_DICT_OR_GLOBALS")
-"""The instructions that read a global. From Python 3.14, the annotations in a class use the last one."""
+"""The instructions that read a global. The annotations in a class use the last one."""
 COMPREHENSIONS = ("<listcomp>", "<setcomp>", "<dictcomp>", "<genexpr>")
 
 

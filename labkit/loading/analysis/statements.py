@@ -15,13 +15,11 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterable, Mapping
 from functools import lru_cache
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from labkit.loading.analysis.cell_text import as_python
 from labkit.loading.analysis.def_use import TopLevelStatement, analyse
 from labkit.loading.analysis.statement_kinds import first_line, is_always_loaded
-
-Located = TypeVar("Located", bound=ast.stmt | ast.expr)
 
 
 class Parsed(NamedTuple):
@@ -77,7 +75,7 @@ def statements(source: str) -> ast.Module:
     return ast.Module([statement for statement in tree.body if is_always_loaded(statement)], type_ignores=[])
 
 
-def rewritten(source: str, replacements: Mapping[Located, str]) -> str:
+def rewritten[Located: ast.stmt | ast.expr](source: str, replacements: Mapping[Located, str]) -> str:
     """Replace non-overlapping syntax nodes in `source` with one-line strings, preserving line numbers."""
     if not replacements:
         return source

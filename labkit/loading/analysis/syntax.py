@@ -4,12 +4,9 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterable, Iterator
-from typing import TypeVar
-
-SyntaxNode = TypeVar("SyntaxNode", bound=ast.AST)
 
 
-def find_nodes(kind: type[SyntaxNode], *trees: ast.AST) -> Iterator[SyntaxNode]:
+def find_nodes[SyntaxNode: ast.AST](kind: type[SyntaxNode], *trees: ast.AST) -> Iterator[SyntaxNode]:
     """Yield the nodes of the type `kind` at any depth of each tree, in the order of ``ast.walk``."""
     for tree in trees:
         for node in ast.walk(tree):

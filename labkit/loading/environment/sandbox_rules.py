@@ -12,7 +12,6 @@ from __future__ import annotations
 import importlib
 import os
 import sys
-import threading
 from collections.abc import Callable, Sequence
 from functools import cache, partial, wraps
 from pathlib import Path
@@ -70,7 +69,7 @@ _FORBIDDEN_EVENTS = {
     "os.rmdir": ("deletes a folder", _FILE_ADVICE),
     "os.rename": ("renames a file", _FILE_ADVICE),
     "_thread.start_new_thread": ("starts a thread", _CONCURRENCY_ADVICE),
-    "_thread.start_joinable_thread": ("starts a thread", _CONCURRENCY_ADVICE),  # Python 3.13 and later
+    "_thread.start_joinable_thread": ("starts a thread", _CONCURRENCY_ADVICE),
     "os.fork": ("starts a process", _CONCURRENCY_ADVICE),
     "os.posix_spawn": ("starts a process", _CONCURRENCY_ADVICE),
     "os.system": ("starts a process", _CONCURRENCY_ADVICE),
@@ -129,14 +128,6 @@ def restricted_open(*args: Any, **kwargs: Any) -> Any:
 def _start_auditing() -> None:
     """Add the audit hook. It cannot be removed and slows Python down, so it is added on demand."""
     sys.addaudithook(_audit)
-    if sys.version_info < (3, 12):  # Python 3.11 has no audit event for a new thread
-        start = vars(threading)["_start_new_thread"]
-
-        def audited_start(*args: Any) -> Any:
-            _audit("_thread.start_new_thread", args)
-            return start(*args)
-
-        vars(threading)["_start_new_thread"] = audited_start
 
 
 def _audit(event: str, arguments: tuple[Any, ...]) -> None:

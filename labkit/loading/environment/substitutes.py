@@ -4,7 +4,7 @@ The loader installs ``Substitutes`` as the program's ``__import__``. The substit
 modules, with these differences:
 
 - Calls that read the wall clock or use unseeded randomness are recorded, so that a check can report them.
-- ``random`` behaves the same on every version of Python.
+- ``random`` has the same methods as a node's ``self.random``.
 - ``time.sleep`` raises during a check.
 - ``functools.lru_cache`` remembers mutable results, so that a check can tell whether a node modified one.
 - ``pdb.set_trace`` and its relatives are ignored where no debugger can open.
@@ -13,11 +13,9 @@ modules, with these differences:
 
 from __future__ import annotations
 
-import enum
 import functools
 import inspect
 import random
-import sys
 from collections.abc import Callable, Iterable, Sequence
 from functools import cache
 from importlib import import_module
@@ -40,7 +38,6 @@ class Substitutes:
     def __init__(self, other_import: Callable[..., Any]) -> None:
         self._other_import = other_import
         self._logging = PrivateLogging()
-        _backport_enum_contains()
 
     def __call__(
         self, name: str, globals: Any = None, locals: Any = None, fromlist: Sequence[str] = (), level: int = 0
@@ -54,21 +51,6 @@ class Substitutes:
             if name in PRIVATE_MODULES:
                 return self._logging.import_copy(name, fromlist)
         return self._other_import(name, globals, locals, fromlist, level)
-
-
-@cache
-def _backport_enum_contains() -> None:
-    """Make ``1 in Role`` work as it does from Python 3.12, where 3.11 raises TypeError.
-
-    This patches ``enum`` for the whole process, once. A substitute would not be enough, because the code
-    that the lab provides defines enums with the real module.
-    """
-
-    def contains(cls: Any, value: object) -> bool:
-        return isinstance(value, cls) or any(value == member.value for member in cls.__members__.values())
-
-    if sys.version_info < (3, 12):
-        enum.EnumType.__contains__ = contains  # type: ignore[method-assign]
 
 
 @cache

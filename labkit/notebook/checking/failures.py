@@ -64,7 +64,7 @@ def path_of(lab: Lab, exercise: str, name: str, file: str | Path | None) -> Path
     if not name:
         try:
             name = _latest_file(lab, exercise).read_text(encoding="utf-8").strip()
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return _newest(lab, exercise)
         if not name:
             raise CourseError(

@@ -91,7 +91,7 @@ def _read_sources(path: Path) -> list[ImportSource]:
         return [ImportSource(str(name), str(module), str(location)) for name, module, location in sources]
     except OSError as error:
         raise CourseError(f"{path} cannot be read: {error.strerror}; run the test again") from None
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         raise CourseError(
             f"{path.name} is not the saved run of a test. For the failure of a check, also pass its "
             'exercise, as in debug("9.1", file=...)'

@@ -91,10 +91,9 @@ def _default_size(stops_at_failure: bool) -> int:
 
 def _is_observed() -> bool:
     """Whether a debugger, a coverage tool or a profiler watches this process, and would miss a worker."""
-    if sys.version_info >= (3, 12):
-        tools = (sys.monitoring.DEBUGGER_ID, sys.monitoring.COVERAGE_ID, sys.monitoring.PROFILER_ID)
-        if any(map(sys.monitoring.get_tool, tools)):
-            return True
+    tools = (sys.monitoring.DEBUGGER_ID, sys.monitoring.COVERAGE_ID, sys.monitoring.PROFILER_ID)
+    if any(map(sys.monitoring.get_tool, tools)):
+        return True
     return bool(sys.gettrace() or sys.getprofile()) or is_editor_attached()
 
 

@@ -118,7 +118,7 @@ def requirements_in(source: str) -> set[tuple[str, ...]]:
     try:
         with warnings.catch_warnings(action="ignore"):  # the learner's code may contain invalid escapes
             body = ast.parse(source).body
-    except (SyntaxError, ValueError, RecursionError, MemoryError):
+    except SyntaxError, ValueError, RecursionError, MemoryError:
         return set()
 
     requirements: set[tuple[str, ...]] = set()

@@ -46,7 +46,7 @@ def released_files(lab: Path) -> dict[str, list[str]]:
                 digests = versions.get("", ())  # the key "" stands for the whole file
                 files[name.removeprefix(prefix)] = [str(digest) for digest in digests]
         return files
-    except (OSError, ValueError, LookupError, TypeError, AttributeError):
+    except OSError, ValueError, LookupError, TypeError, AttributeError:
         return {}
 
 
@@ -55,7 +55,7 @@ def delivered_digest(path: Path) -> str:
     try:
         record = json.loads((path.parents[2] / RECORD).read_bytes())
         return str(record["delivered"][f"labs/{path.parent.name}/{path.name}"])
-    except (OSError, ValueError, LookupError, TypeError):
+    except OSError, ValueError, LookupError, TypeError:
         return ""
 
 

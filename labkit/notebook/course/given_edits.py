@@ -106,7 +106,7 @@ def _git(folder: Path, *arguments: str) -> bytes:
     """Return the output of a Git command, or nothing if it fails or Git is not installed."""
     try:
         return subprocess.run(["git", *arguments], cwd=folder, capture_output=True, check=True).stdout
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         return b""
 
 
@@ -153,7 +153,7 @@ def _normalized(data: bytes, *, with_imports: bool = True) -> str:
     """Return a form of Python source that a formatter or an import sorter does not change."""
     try:
         tree = ast.parse(data)
-    except (SyntaxError, ValueError):
+    except SyntaxError, ValueError:
         return repr(data)
     if not with_imports:
         tree.body = [statement for statement in tree.body if not _is_import(statement)]

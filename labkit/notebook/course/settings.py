@@ -42,7 +42,7 @@ def read_course_settings(course: Path) -> CourseSettings:
         stored = json.loads(path.read_bytes())
         settings = CourseSettings(stored["title"], stored["optional"], stored["points"])
         _validate(settings)
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return CourseSettings()
     except (OSError, ValueError, LookupError, TypeError, AttributeError, RecursionError) as error:
         raise CourseError(

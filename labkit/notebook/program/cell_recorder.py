@@ -103,7 +103,7 @@ def _original_ids_in(path: Path) -> dict[str, str]:
     """Map the source of each cell that came with a notebook to the cell's id."""
     try:
         return {_comparable(cell.source): cell.id for cell in read_notebook(path) if kind_of(cell.id) != OWN}
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return {}
 
 

@@ -28,7 +28,7 @@ class Dataflow:
         self.assigned: dict[str, bool] = {}
         try:
             statements = ast.parse(source).body
-        except (SyntaxError, ValueError):
+        except SyntaxError, ValueError:
             return
         for statement in statements:
             self._visit(statement, is_computed=True)

@@ -20,19 +20,18 @@ import re
 from collections.abc import Callable, Iterable
 from contextvars import ContextVar
 from itertools import pairwise
-from typing import Any, TypeVar
+from typing import Any
 
 from labkit.loading.loaded import loading
 from labkit.mistakes.lint import advice_on
 from labkit.nodes.node import Node
 from labkit.nodes.node_class_rules import why_it_never_runs
 
-F = TypeVar("F", bound=Callable[..., Any])
 answer_wrapper: ContextVar[Callable[[str, Any], Any] | None] = ContextVar("answer_wrapper", default=None)
 """If it is set, ``@exercise`` installs ``wrapper(id, function)`` for each function, to observe calls."""
 
 
-def exercise(id: str, into: type | None = None) -> Callable[[F], F]:
+def exercise[F: Callable[..., Any]](id: str, into: type | None = None) -> Callable[[F], F]:
     """Decorator that marks a function or a node class as the answer to exercise `id`.
 
     With `into`, the function becomes a method of that class.

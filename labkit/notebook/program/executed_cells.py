@@ -54,7 +54,7 @@ class SavedCells(NamedTuple):
     def read(cls, file: Path | None) -> SavedCells:
         try:
             return cls(file_time=file.stat().st_mtime, cells=read_notebook(file)) if file else cls()
-        except (OSError, ValueError):  # the file is being saved, or is too large
+        except OSError, ValueError:  # the file is being saved, or is too large
             return cls()
 
     def with_edits(self, executed: Sequence[ExecutedCell], question: str) -> list[Cell]:

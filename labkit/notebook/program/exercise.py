@@ -11,13 +11,10 @@ Importing ``exercise`` or ``check`` from labkit calls ``record_cells``, which ho
 """
 
 from __future__ import annotations
-import __future__
 
-import ast
 import sys
 from typing import Any
 
-from labkit.loading.annotations import with_safe_annotations
 from labkit.nodes import stops
 from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.errors import CourseError
@@ -39,7 +36,6 @@ def record_cells() -> None:
     _require_matching_kit()
     shell._labkit_records = True
     sys.meta_path.append(GivenFinder())
-    shell.ast_transformers.append(_SafeAnnotations(shell))
     explain_self(shell)
     # Use the raw history, because IPython's ``In`` list has magics already translated to Python.
     # Its first entry is an empty placeholder, and its last is the cell that is running now.
@@ -100,14 +96,3 @@ def _after_cell(result: Any, shell: Any, pending: Pending) -> None:
         print(failure)
     stops.cell = None
     show_if_edited(Cell(editor_id, source), notebook_file(shell))
-
-
-class _SafeAnnotations(ast.NodeTransformer):
-    """Makes the kernel treat a cell's annotations as a check does."""
-
-    def __init__(self, shell: Any) -> None:
-        self._shell = shell
-
-    def visit_Module(self, node: ast.Module) -> ast.Module:
-        is_postponed = self._shell.compile.flags & __future__.annotations.compiler_flag  # by an earlier cell
-        return node if is_postponed else ast.Module(with_safe_annotations(node.body), [])

@@ -87,7 +87,7 @@ def parsed_manifest(manifest: bytes) -> dict[str, Any]:
     """Return the content of an untrusted manifest, or {} if it is not one."""
     try:
         content = json.loads(manifest) if len(manifest) <= MANIFEST_BYTES_MAX else None
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return {}
     return content if isinstance(content, dict) and content.get("format") == FORMAT else {}
 

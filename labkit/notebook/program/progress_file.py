@@ -17,7 +17,7 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from functools import cache
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from labkit.interpreter.atomic_file import open_atomic
 from labkit.interpreter.decoding import read_text
@@ -32,7 +32,6 @@ except ImportError:  # browsers and Windows lack fcntl, so concurrent notebooks 
     fcntl = None  # type: ignore[assignment]
 
 
-T = TypeVar("T")
 EMPTY: dict[str, Any] = {"attempts": {}, "passed": {}, "hints": {}, "predictions": {}, "answers": {}}
 """The sections that every progress file has. Other modules add their own through ``remember``.
 
@@ -129,7 +128,7 @@ def _parse(lab: Lab, path: Path) -> tuple[dict[str, Any], list[str]]:
     """Return the usable data of a progress file, and a notice for each damaged part."""
     try:
         stored = {**json.loads(read_text(path))}  # TypeError unless it is an object
-    except (ValueError, TypeError, RecursionError):
+    except ValueError, TypeError, RecursionError:
         stored = None
     if stored is None or not isinstance(stored.get("answers", {}), dict):
         notice = (
@@ -200,7 +199,7 @@ def _copy_damaged(path: Path) -> Path:
     return target
 
 
-def _update_file(lab: Lab, change: Callable[[dict[str, Any]], T]) -> T:
+def _update_file[T](lab: Lab, change: Callable[[dict[str, Any]], T]) -> T:
     """Lock the lab's progress file, apply `change` to the data, and save. Return the result of `change`."""
     path = _path(lab)
     if is_under_nbgrader():

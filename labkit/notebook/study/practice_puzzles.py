@@ -80,12 +80,12 @@ def read_puzzles(lab: Lab) -> list[Puzzle]:
         return [_decode_puzzle(stored) for stored in unpack_json(packed)]
     except OSError as error:
         raise CourseError(f"{path} cannot be read: {error.strerror}") from None
-    except (ValueError, KeyError, TypeError, zlib.error):
+    except ValueError, KeyError, TypeError, zlib.error:
         raise CourseError(f"{path} is damaged. Replace it with a fresh copy from the course.") from None
 
 
 def _decode_puzzle(stored: dict[str, Any]) -> Puzzle:
-    fields = stored | {"model": ProtocolModel(**stored["model"])}
+    fields: dict[str, Any] = stored | {"model": ProtocolModel(**stored["model"])}
     return Puzzle(**fields)
 
 

@@ -18,7 +18,7 @@ import os
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple, Protocol, TypeVar
+from typing import Any, NamedTuple, Protocol
 
 from labkit.figures.guide import duration
 from labkit.nodes.history import Operation, call_text
@@ -28,7 +28,6 @@ from labkit.nodes.trace import Event
 from labkit.notebook.tour.failure import StepFailed
 from labkit.state.conflicts import Mark
 
-T = TypeVar("T")
 State = Mapping[str, Any]
 
 POLL_S = 0.04
@@ -270,7 +269,9 @@ class Run:
 
     # -- waiting and judging --------------------------------------------------------------------
 
-    async def until(self, condition: Callable[[], T | None], what: str, *, timeout_s: float = TIMEOUT_S) -> T:
+    async def until[T](
+        self, condition: Callable[[], T | None], what: str, *, timeout_s: float = TIMEOUT_S
+    ) -> T:
         """Wait until ``condition()`` returns a true value, and return it.
 
         `what` completes "Waiting for ...". The step fails if an invariant is violated, or after `timeout_s`

@@ -159,8 +159,9 @@ def _freeze_object(value: Any, name: str, seen: dict[int, object]) -> _Reduced:
     try:
         recipe = value.__reduce_ex__(_PICKLE_PROTOCOL)
         # The last three of a recipe's five parts are optional.
-        constructor, arguments, state, items, pairs = (*recipe, None, None, None)[:5]
-    except (TypeError, ValueError):
+        padded: tuple[Any, ...] = (*recipe, None, None, None)
+        constructor, arguments, state, items, pairs = padded[:5]
+    except TypeError, ValueError:
         raise NotComparable(
             f"{name} holds a {type(value).__name__}. Use numbers, strings, tuples, lists, sets or dicts."
         ) from None

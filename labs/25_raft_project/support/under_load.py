@@ -92,7 +92,7 @@ async def _kill_leader(cluster: Any, after: int) -> None:
 def _redacted(recording: Recording) -> Recording:
     """Keep only given messages, roles and client operations: storage and timers would reveal a solution."""
     rows = [
-        tuple(event)
+        event[:]
         for event in recording.trace
         if event.kind in ("start", "crash", "invoke", *ENDS)
         or (event.kind in ("send", "deliver", "drop") and hasattr(given, type(event.data).__name__))

@@ -261,6 +261,6 @@ def _redacted(recording: Recording) -> Recording:
     return replace(
         recording,
         bundle=Bundle(given=recording.bundle.given),
-        trace=Trace(recording.trace.nodes, list(map(tuple, events))),
+        trace=Trace(recording.trace.nodes, [event[:] for event in events]),
         observations={id: {} for id in recording.observations},
     )

@@ -58,7 +58,7 @@ def start(design: Design, clients: Sequence[str], cache_ms: float = 10, **settin
 
 def messages(run: Simulation) -> Trace:
     """Return a trace with only the messages of a run."""
-    return Trace(run.trace.nodes, [tuple(event) for event in run.trace.of_kind("send", "deliver")])
+    return Trace(run.trace.nodes, [event[:] for event in run.trace.of_kind("send", "deliver")])
 
 
 def last_result(run: Any) -> Any:

@@ -3,18 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TypeVar
 
 from given_observations import Ops, State, finding_error
 
 from labkit import Requirement, expect
 from labkit.testing import Program, ProgramError
 
-Input = TypeVar("Input", Ops, State)
 VALID_RESULT = Requirement("an oracle returns a description of the violation, or None")
 
 
-def finding_of(
+def finding_of[Input: (Ops, State)](
     program: Program, oracle: str, observation: Input, listing: Callable[[Input], str]
 ) -> str | None:
     try:

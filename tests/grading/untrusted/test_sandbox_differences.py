@@ -36,7 +36,7 @@ ALLOWED = {
     "a file of Python": case("open(os.__file__).close()", "import os"),
     "a dataset": case("len(ROWS)", "from labkit.testing import dataset_path\n"
         "ROWS = dataset_path('region_round_trips').read_text()"),
-    "an import by compiled code": case("datetime.strptime('1', '%d'), pickle.loads(pickle.dumps(request))",
+    "an import by compiled code": case("datetime.strptime('1', '%m'), pickle.loads(pickle.dumps(request))",
         "import os, pickle\nfrom datetime import datetime"),
     "an optional package": case("tool", "try:\n import mine as tool\nexcept ImportError:\n tool = None"),
     "a lock": case("with threading.Lock(): pass", "import threading"),

@@ -6,7 +6,7 @@ import nbformat
 import pytest
 from jupyter_core.utils import ensure_async
 from jupyter_server.services.contents.largefilemanager import AsyncLargeFileManager, LargeFileManager
-from nbformat.sign import NotebookNotary
+from nbformat.sign import MemorySignatureStore, NotebookNotary
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook, new_output
 
 from labkit.notebook import home_link
@@ -22,7 +22,9 @@ def result(call):
 
 @pytest.mark.parametrize("kind", [LargeFileManager, AsyncLargeFileManager])
 def test_the_link_changes_only_in_the_browser_and_outputs_stay_trusted(tmp_path, kind):
-    manager = kind(root_dir=str(tmp_path), notary=NotebookNotary(db_file=":memory:", secret=b"test"))
+    manager = kind(
+        root_dir=str(tmp_path), notary=NotebookNotary(store_factory=MemorySignatureStore, secret=b"test")
+    )
     home_link.install(manager)
     cells = [
         new_markdown_cell(MAP_LINK, id="text-01-links_top_0"),
@@ -62,7 +64,7 @@ def course(tmp_path):
         path.parent.mkdir(parents=True, exist_ok=True)
         path.with_name("lab.toml").write_text(f'title = "A <b>]"\ngroup = "{group}"')
         nbformat.write(new_notebook(cells=[new_markdown_cell(links, id="text-01-links_top_0")]), path)
-    notary = NotebookNotary(db_file=":memory:", secret=b"test")
+    notary = NotebookNotary(store_factory=MemorySignatureStore, secret=b"test")
     manager = LargeFileManager(root_dir=str(tmp_path), notary=notary)
     home_link.install(manager)
     return manager

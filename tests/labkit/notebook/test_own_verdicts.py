@@ -57,7 +57,7 @@ def outcome(explore, server, *, client=User, workload=WRITE_AND_READ, **options)
 def result_of(call):
     try:
         result = call()
-    except (Undecided, NotExercised):
+    except Undecided, NotExercised:
         return "inconclusive"
     except CheckViolation:
         return "failed"

@@ -14,7 +14,7 @@ from labkit.notebook.saving import STATE, VIEW
 SETTINGS = {"ContentsManager": {"pre_save_hook": "labkit.notebook.saving.drop_dead_widgets"}}
 """How older config files name the hook.  test_jupyter.py tests it as a server extension."""
 SIGNATURES = {"NotebookNotary": {"store_factory": MemorySignatureStore}}
-"""The default store is a SQLite file that nobody closes, which is a ResourceWarning from Python 3.13 on."""
+"""The default store is a SQLite file that nobody closes, which is a ResourceWarning."""
 DEAD = {VIEW: {"model_id": "dead"}, "text/plain": "a slider"}
 
 

@@ -76,7 +76,7 @@ def location_of(name: str) -> Path | None:
     """Return the path from which this process would import a top-level module, without importing it."""
     try:
         spec = find_spec(name)
-    except (ImportError, ValueError):
+    except ImportError, ValueError:
         return None
     paths = [spec.origin, *(spec.submodule_search_locations or ())] if spec else []
     return next(map(Path, filter(None, paths)), None)

@@ -69,7 +69,7 @@ def syntax_error(source: str, *, is_whole: bool = False) -> str:
                 f"line {line}: this is an unresolved git merge conflict. Resolve it and delete its markers."
             )
         return f"line {error.lineno or 1}: {type(error).__name__}: {error.msg}"
-    except (ValueError, RecursionError, MemoryError):
+    except ValueError, RecursionError, MemoryError:
         return "line 1: the code cannot be compiled"
     return ""
 
