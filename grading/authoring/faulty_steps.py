@@ -17,20 +17,20 @@ program's. Here they count as the same, because their class names and attributes
 from __future__ import annotations
 
 import ast
-import io
-import pickle
 from collections import deque
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from enum import Enum, EnumType
-from types import FunctionType, MethodType
+from types import BuiltinFunctionType, FunctionType, MethodType
 from typing import Any
 
+from labkit.interpreter.iterators import recipe_of
 from labkit.nodes.capture.node_state import snapshot_of
 from labkit.nodes.events import Effect
 from labkit.nodes.handle import LocalHandle
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import NodeRandom
+from labkit.nodes.plain_data.classes import SCALARS
 from labkit.nodes.program import LocalProgram
 
 _KIT_ATTRIBUTES = frozenset({"_effects", "_handler_args", "_system", "storage", "random"})
@@ -93,7 +93,7 @@ class ComparedProgram:
             generator: Any = node.random
             substitutes[id(generator)] = NodeRandom(generator.seed_text, generator.count)  # the same numbers
         # A handle reports each fact, such as "n1 leads term 3", only once. Both must omit the same ones.
-        node, right._stated, copied_arguments = _copy_with((node, wrong._stated, arguments), substitutes)
+        node, right._stated, copied_arguments = _Copier(substitutes).copy((node, wrong._stated, arguments))
         if node is not None:
             right.node = node
 
@@ -132,29 +132,44 @@ class _ComparedHandle:
         return self._step("invoke", operation, now_us)
 
 
-def _copy_with(value: Any, substitutes: Mapping[int, Any]) -> Any:
-    """Return a deep copy of `value`, with each object whose id is in `substitutes` replaced.
+class _Copier:
+    """Makes deep copies in which each object whose id is in `substitutes` is replaced.
 
     So the copy of the wrong program's Server is an instance of the right program's. ``deepcopy`` cannot do
     that, because it never replaces a class or a function.
     """
-    shared: list[Any] = []
 
-    class Writer(pickle.Pickler):
-        def persistent_id(self, part: Any) -> int | None:
-            if id(part) not in substitutes and not isinstance(part, type | FunctionType):
-                return None
-            shared.append(substitutes.get(id(part), part))
-            return len(shared) - 1
+    def __init__(self, substitutes: Mapping[int, Any]) -> None:
+        self._copies = dict(substitutes)
+        self._originals: list[Any] = []  # keeps temporary objects alive, so that no id is reused
 
-    class Reader(pickle.Unpickler):
-        def persistent_load(self, index: int) -> Any:
-            return shared[index]
+    def copy(self, value: Any) -> Any:
+        if id(value) in self._copies:
+            return self._copies[id(value)]
+        if type(value) in SCALARS or isinstance(value, type | FunctionType | BuiltinFunctionType):
+            return value
+        if type(value) is tuple:
+            return tuple(map(self.copy, value))
 
-    stream = io.BytesIO()
-    Writer(stream).dump(value)
-    stream.seek(0)
-    return Reader(stream).load()
+        constructor, arguments, state, items, pairs = recipe_of(value)
+        self._originals.append(value)
+        copied = self._copies[id(value)] = self.copy(constructor)(*self.copy(arguments))
+        if state is not None:
+            _set_state(copied, self.copy(state))
+        for item in items or ():
+            copied.append(self.copy(item))
+        for key, item in pairs or ():
+            copied[self.copy(key)] = self.copy(item)
+        return copied
+
+
+def _set_state(target: Any, state: Any) -> None:
+    if hasattr(target, "__setstate__"):
+        target.__setstate__(state)
+        return
+    for attributes in state if isinstance(state, tuple) else [state]:  # a tuple is (__dict__, slots)
+        for name, value in (attributes or {}).items():
+            object.__setattr__(target, name, value)
 
 
 def _counterparts(wrong: Mapping[str, Any], right: Mapping[str, Any]) -> Iterator[tuple[int, Any]]:

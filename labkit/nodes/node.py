@@ -20,6 +20,7 @@ from functools import lru_cache
 from types import MemberDescriptorType
 from typing import Any, ClassVar
 
+from labkit.interpreter import iterators  # noqa: F401 - makes them copyable wherever a node runs
 from labkit.interpreter.portable_random import portable
 from labkit.nodes.events import Effect
 from labkit.nodes.history import Operation
@@ -240,7 +241,7 @@ class Storage:
         return is_log
 
 
-@portable  # its methods behave the same on every version of Python
+@portable
 class NodeRandom(random.Random):
     """A counter-based random number generator, so that node states are cheap to compare and restore.
 

@@ -22,6 +22,7 @@ from collections.abc import Iterable
 from enum import Enum
 from typing import Any, NamedTuple
 
+from labkit.interpreter.iterators import recipe_of
 from labkit.nodes.history import Operation
 
 _ATOMS = (type(None), bool, int, float, str, bytes, type, Operation, Enum)
@@ -30,7 +31,6 @@ _ATOM_SET = frozenset(_ATOMS)
 _MUTABLE_CONTAINERS = frozenset({list, set, dict})
 _new_record = tuple.__new__
 """A function that creates a named tuple twice as fast as the normal constructor."""
-_PICKLE_PROTOCOL = 4
 _OWNER = 0
 """The key of the node among the objects seen so far. No object has this address."""
 
@@ -157,10 +157,7 @@ def _are_immutable(values: Iterable[Any]) -> bool:
 def _freeze_object(value: Any, name: str, seen: dict[int, object]) -> _Reduced:
     """Freeze any other object through ``__reduce_ex__``, the protocol that ``copy`` and ``pickle`` use."""
     try:
-        recipe = value.__reduce_ex__(_PICKLE_PROTOCOL)
-        # The last three of a recipe's five parts are optional.
-        padded: tuple[Any, ...] = (*recipe, None, None, None)
-        constructor, arguments, state, items, pairs = padded[:5]
+        constructor, arguments, state, items, pairs = recipe_of(value)
     except TypeError, ValueError:
         raise NotComparable(
             f"{name} holds a {type(value).__name__}. Use numbers, strings, tuples, lists, sets or dicts."
