@@ -16,6 +16,8 @@ import linecache
 import marshal
 import operator
 import sys
+import typing
+from annotationlib import Format, ForwardRef, get_annotations
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from enum import Enum
@@ -23,7 +25,7 @@ from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
 from types import CodeType, FunctionType, ModuleType
-from typing import Any, NewType
+from typing import Any, NewType, TypeAliasType, TypeVar
 
 import cloudpickle
 
@@ -67,6 +69,7 @@ class ProgramPickler(cloudpickle.Pickler):  # type: ignore[misc]
         self.modules: dict[int, _Call] = {}
         """The learner's modules that have been reached, by the id of their globals."""
         self._files: set[str] = set()
+        self._aliases: set[TypeAliasType] = set()
         self._library_members = _library_members()
         _send_own_modules_by_value()
 
@@ -76,6 +79,10 @@ class ProgramPickler(cloudpickle.Pickler):  # type: ignore[misc]
         if reduced := _reduce_standard_object(value):
             return reduced
         kind = type(value)
+        if kind is FunctionType and is_own(value.__module__):
+            _make_annotations_readable(value)
+        if kind is TypeAliasType:
+            return self._reduce_alias(value)
         if kind is CodeType:
             return self._reduce_code(value)
         if issubclass(kind, ModuleType):
@@ -83,6 +90,15 @@ class ProgramPickler(cloudpickle.Pickler):  # type: ignore[misc]
         if issubclass(kind, type):
             return self._reduce_class(value)
         return self._reduce_function(value) if _is_own_code(value) else super().reducer_override(value)
+
+    def _reduce_alias(self, alias: TypeAliasType) -> Any:
+        """Send the result of a ``type`` statement, or ``Any`` if its value contains itself or raises."""
+        if alias not in self._aliases:
+            self._aliases.add(alias)
+            create = functools.partial(TypeAliasType, type_params=alias.__type_params__)
+            with suppress(Exception):
+                return create, (alias.__name__, alias.__value__)
+        return getattr, (typing, "Any")
 
     def _reduce_code(self, code: CodeType) -> Any:
         """Keep the file name, which cloudpickle drops, and send the lines that a traceback shows."""
@@ -268,8 +284,10 @@ def _reduce_standard_object(value: Any) -> Any:
         return unpickling.dispatcher_of, (dict(value.registry),)
     if kind is NewType:
         return kind, (value.__name__, value.__supertype__)
-    if kind.__name__ == "TypeAliasType":  # from a ``type`` statement
-        return kind, (value.__name__, value.__value__)
+    if kind is ForwardRef:  # it holds all the globals of its module
+        return kind, (value.__forward_arg__,)
+    if kind is TypeVar and value.__infer_variance__:  # as in ``def f[T: Bound]``, whose bound may raise
+        return kind, (value.__name__,)
 
     # A loaded project has its own copy of ``logging``, so its objects are recognized by name.
     if kind.__module__ == "logging" and kind.__name__ in ("Logger", "RootLogger"):
@@ -280,6 +298,14 @@ def _reduce_standard_object(value: Any) -> Any:
     if is_logging_function and value.__qualname__.isidentifier():  # not a method or a nested function
         return getattr, (_Call(unpickling.logging_at, value.__globals__["root"].level), value.__name__)
     return None
+
+
+def _make_annotations_readable(function: FunctionType) -> None:
+    """Turn annotations that raise into forward references, because cloudpickle reads them."""
+    try:
+        get_annotations(function)
+    except Exception:
+        function.__annotations__ = get_annotations(function, format=Format.FORWARDREF)
 
 
 def _is_own_code(member: Any) -> bool:

@@ -52,6 +52,39 @@ SAME = {
     "a class": ([K, "probe(K)"], "1"),
     "an attribute": ([K, "K.Q = 2\nprobe(K)"], "2"),
     "a private attribute": ([node("self._q", "_q = 1"), "setattr(K, '_q', 2)\nprobe(K)"], "2"),
+    "a forward reference": (
+        [CONFIG + "    next: Config | None = None", node("Config(2).q"), "probe(K)"],
+        "2",
+    ),
+    "undefined annotations": (
+        [
+            CONFIG + "    next: Undefined = None",
+            "import functools\n@functools.cache\ndef f[T: Undefined](q: T) -> Undefined: return q",
+            node(
+                "f(Config(2).q) + self.R", "@functools.cached_property", "def R(self) -> Undefined: return 1"
+            ),
+            "probe(K)",
+        ],
+        "3",
+    ),
+    "type aliases": (
+        [
+            "type Json = int | tuple[Json, ...]\ntype Lost = Undefined\ntype Pair[T] = tuple[T, T]",
+            "@message\nclass M:\n    a: Json\n    b: Lost\n    c: Pair[int]",
+            node("M(2, 0, (0, 0)).a"),
+            "probe(K)",
+        ],
+        "2",
+    ),
+    "a count and a cycle": (
+        [
+            "import itertools\nIDS, TURNS = itertools.count(1), itertools.cycle([10, 20])",
+            "first = next(IDS), next(TURNS)",
+            node("next(IDS) + next(TURNS)"),
+            "probe(K)",
+        ],
+        "22",
+    ),
     "a sweep": ([K, "for K.Q in (2, 3):\n    probe(K)"], "2 3"),
     "a global": ([node("Q"), "for Q in (2, 3):\n    probe(K)"], "2 3"),
     "a base": ([K, "class L(K): pass", "K.Q = 2\nprobe(L)"], "2"),
