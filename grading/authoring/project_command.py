@@ -36,7 +36,7 @@ from labkit.nodes.plain_data.plain_text import counted
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.display.report import Report
 
-type Subcommands = "argparse._SubParsersAction[argparse.ArgumentParser]"
+type Subcommands = argparse._SubParsersAction[argparse.ArgumentParser]
 LAB_HELP = "the lab's two-digit number"
 _BUDGET_FACTORS = ", ".join(f"{name} by {factor:g}" for name, factor in BUDGETS.items())
 BUDGET_HELP = f"scales the number of runs per check: {_BUDGET_FACTORS}"

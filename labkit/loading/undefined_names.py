@@ -35,7 +35,7 @@ def undefined_names(namespace: Mapping[str, Any], answers: Iterable[str]) -> Ite
 
 def _global_names(value: Any, module: Any) -> Iterator[str]:
     for function in _functions(value, module):
-        yield from global_names(function.__code__)
+        yield from global_names(function.__code__, include_annotations=False)
 
 
 def _functions(value: Any, module: Any) -> Iterator[types.FunctionType]:

@@ -49,6 +49,7 @@ def message(cls: Any = None, **options: bool) -> Any:
     Fields must hold plain data (None, bool, int, float, str, bytes, Enum, tuple, frozenset or other
     messages) and match their annotations. Both are checked when a message is created, so a type error
     shows up at the sender: NotPlainData names the field and suggests a replacement.
+    An alias from a ``type`` statement accepts any plain data, so write ``Term = int`` to have it checked.
 
     Everything else works as with ``@dataclass(frozen=True)``, including its `options`, such as
     ``@message(order=True)``. Only ``frozen=False`` and ``eq=False`` are refused.

@@ -116,7 +116,7 @@ def _intended_name(error: BaseException, frames: list[FrameType]) -> str:
     frame = frames[-1]
     if label_of(frame.f_code.co_filename).startswith(NON_LEARNER_PREFIXES):
         return ""
-    # A comprehension or a lambda has its own frame, such as "<genexpr>", without the method's variables.
+    # A generator expression or a lambda has its own frame, without the method's variables.
     function = next((outer for outer in reversed(frames) if outer.f_code.co_name.isidentifier()), frame)
     variables = {**function.f_locals, **frame.f_locals}
     owner = variables.get("self")

@@ -32,7 +32,8 @@ ANNOTATION_GLOBALS = frozenset({"__annotations__", "__annotate__", "__conditiona
 """Names that Python creates implicitly for annotations. They are ignored."""
 GLOBAL_LOADS = ("LOAD_GLOBAL", "LOAD_NAME", "LOAD_FROM_DICT_OR_GLOBALS")
 """The instructions that read a global. The annotations in a class use the last one."""
-COMPREHENSIONS = ("<listcomp>", "<setcomp>", "<dictcomp>", "<genexpr>")
+IMMEDIATE_SCOPES = ("<genexpr>", "<generic parameters of ")
+"""The start of the name of each function that Python generates and calls at once."""
 
 
 class TopLevelStatement(NamedTuple):
@@ -77,7 +78,9 @@ def _compile_quietly(module: ast.Module, flags: int) -> types.CodeType:
     return code
 
 
-def global_names(code: types.CodeType, *, include_functions: bool = True) -> Iterator[str]:
+def global_names(
+    code: types.CodeType, *, include_functions: bool = True, include_annotations: bool = True
+) -> Iterator[str]:
     """Yield the global names that `code` reads.
 
     Class bodies and comprehensions count as running immediately. Nested functions run only when they are
@@ -90,9 +93,13 @@ def global_names(code: types.CodeType, *, include_functions: bool = True) -> Ite
     for inner in code.co_consts:
         if not isinstance(inner, types.CodeType):
             continue
+        if inner.co_name == "__annotate__" and not include_annotations:
+            continue
         is_class_body = not inner.co_flags & inspect.CO_OPTIMIZED
-        if include_functions or is_class_body or inner.co_name in COMPREHENSIONS:
-            yield from global_names(inner, include_functions=include_functions)
+        if include_functions or is_class_body or inner.co_name.startswith(IMMEDIATE_SCOPES):
+            yield from global_names(
+                inner, include_functions=include_functions, include_annotations=include_annotations
+            )
 
 
 def _stored_names(statement: ast.stmt, instructions: list[dis.Instruction]) -> set[str]:

@@ -36,6 +36,7 @@ READING_METHODS = frozenset({"copy", "count", "get", "index", "items", "keys", "
 MUTATING_FUNCTIONS = frozenset({
     "delattr", "delitem", "heapify", "heappop", "heappush", "heappushpop", "heapreplace", "insort",
     "insort_left", "insort_right", "setattr", "setitem", "shuffle",
+    "heapify_max", "heappop_max", "heappush_max", "heappushpop_max", "heapreplace_max",
 })  # fmt: skip
 """Functions that mutate their first argument."""
 LOGGING_SETUP = frozenset({"addHandler", "basicConfig", "dictConfig", "setFormatter", "setLevel"})

@@ -11,7 +11,7 @@ import ast
 ASSIGNMENTS = (ast.Assign, ast.AnnAssign, ast.AugAssign)
 DEFINITIONS = (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef)
 IMPORTS = (ast.Import, ast.ImportFrom)
-LOADED_BY_DEFAULT = (*ASSIGNMENTS, *IMPORTS, *DEFINITIONS)
+LOADED_BY_DEFAULT = (*ASSIGNMENTS, *IMPORTS, *DEFINITIONS, ast.TypeAlias)
 """The types of statement that are loaded by default."""
 NOTEBOOK_API = {
     "check", "debug", "hand_in", "hint", "panel", "predict", "progress", "replay", "show_source",

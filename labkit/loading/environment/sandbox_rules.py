@@ -45,9 +45,10 @@ REFUSAL = "which the grader does not allow"
 
 _IMPORTABLE = frozenset({*sys.stdlib_module_names, *PACKAGES, "labkit"})
 _SYSTEM_MODULES = frozenset({
-    "_thread", "asyncio", "builtins", "bz2", "codecs", "concurrent", "configparser", "dbm", "fileinput",
-    "gzip", "http", "io", "lzma", "multiprocessing", "numpy", "os", "pandas", "pathlib", "shelve", "shutil",
-    "socket", "sqlite3", "subprocess", "tarfile", "tempfile", "threading", "urllib", "xml", "zipfile",
+    "_thread", "asyncio", "builtins", "bz2", "codecs", "compression", "concurrent", "configparser", "dbm",
+    "fileinput", "gzip", "http", "io", "lzma", "multiprocessing", "numpy", "os", "pandas", "pathlib",
+    "shelve", "shutil", "socket", "sqlite3", "subprocess", "tarfile", "tempfile", "threading", "urllib",
+    "xml", "zipfile",
 })  # fmt: skip
 """A program is audited once it has imported one of these modules, or has called ``open``."""
 _TOOLING_MODULES = (

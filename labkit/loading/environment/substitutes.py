@@ -142,7 +142,7 @@ class _AcceptsOriginalInstances(type):
         return type.__instancecheck__(cls, instance)  # a learner's subclass gets the ordinary test
 
 
-@portable  # its methods behave the same on every version of Python
+@portable
 class Random(random.Random, metaclass=_AcceptsOriginalInstances):
     """A generator whose use is recorded, unless a node created it with a seed (`x`) during a run.
 

@@ -63,6 +63,7 @@ FORBIDDEN = [
     ("writes a file", case("LOG.close()", "LOG = open('debug.txt', 'w')")),
     ("writes a file", case("tempfile.TemporaryFile().close()", "import tempfile")),
     ("writes a file", case("sqlite3.connect('a.db').close()", "import sqlite3")),
+    ("writes a file", case("gzip.open('a.gz', 'wb').close()", "from compression import gzip")),
     ("reads limit.txt", case("open('limit.txt').close()")),
     ("reads limit.txt", case("LIMIT", "from pathlib import Path\nLIMIT = Path('limit.txt').read_text()")),
     ("limit.txt", case("numpy.loadtxt('limit.txt')", "import numpy")),

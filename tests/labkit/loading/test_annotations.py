@@ -151,6 +151,20 @@ READERS = {
         def result():
             return HANDLERS == {int: handle}
         """,
+    "a generic class that reads a conditional name": """
+        if True:
+            N = 3
+        class Log[T]:
+            LIMIT = N
+        def result():
+            return True
+        """,
+    "an alias of a class whose calls depend on the run": """
+        import random
+        type Generator = random.Random | None
+        def result():
+            return Generator.__value__ == random.Random | None
+        """,
     "an unpacked annotation": """
         Ts = typing.TypeVarTuple("Ts")
         class Plain:
@@ -229,7 +243,7 @@ def test_the_kit_reads_a_signature_whose_annotation_cannot_be_evaluated(annotati
 
 
 def test_a_name_that_only_a_type_checker_imports_is_not_reported_as_missing():
-    source = "class A:\n    a: UUID\n    def method(self, b: UUID): ..."
+    source = "class A:\n    a: UUID\n    def method(self, b: UUID):\n        def nested(c: UUID): ..."
     assert Bundle("", (Section("cell 1", source),)).load().missing_names() == []
 
 

@@ -270,3 +270,13 @@ def test_an_undefined_name_in_a_decorated_method_is_listed_and_the_answer_still_
     assert loaded.missing_names() == ["missing (in Helper)"]
     assert loaded.problems == []
     assert answer_of(loaded) == answer_of(load(ANSWER))
+
+
+@pytest.mark.parametrize("call", ["heappush(HEAP, 0)", "heappush_max(HEAP, 3)", "heapify_max(HEAP)"])
+def test_a_heap_that_a_cell_changes_is_loaded_as_it_ran(call):
+    source = f"import heapq\nHEAP = [1, 2]\nheapq.{call}\n"
+    ran = {}
+    exec(source, ran)
+    answer = 'from labkit import exercise\n@exercise("1.1")\ndef heap():\n    return HEAP'
+    loaded = Bundle("", (Section("cell 1", source + answer),)).load()
+    assert loaded.namespace["heap"]() == ran["HEAP"] != [1, 2]
