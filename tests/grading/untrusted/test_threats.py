@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from grading.untrusted import sandbox, wire
+from grading.untrusted import sandbox, seccomp, wire
 from tests.grading.classroom.graded_records import FULL, OURS, grade, lab, points, still_running, what  # noqa: F401
 from tests.testkit.network_namespace import has_namespaces, isolated
 from tests.testkit.tiny import ADD, DOUBLE, hand_in
@@ -33,7 +33,7 @@ def reply(body, number=2, size=None):
 
 
 def system_call(name):
-    numbers = f"{sandbox.FORBIDDEN[name]}[os.uname().machine == 'aarch64']"
+    numbers = f"{(seccomp.FORBIDDEN | seccomp.FORBIDDEN_IN_NODES)[name]}[os.uname().machine == 'aarch64']"
     return (
         f"libc = ctypes.CDLL(None, use_errno=True)\nlibc.syscall({numbers}, 0, 0, 0, 0, 0)\n"
         "assert ctypes.get_errno() != 1, 'refused'"
@@ -52,7 +52,7 @@ THREATS = {
     "raises SystemExit": ("atexit.register(time.sleep, 600); sys.exit(0)", "SystemExit"),
     "segfaults": ("ctypes.string_at(0)", "inspects the running program"),
     "eats memory": ("hog = [bytes(1 << 26) for _ in range(20)]", "MemoryError"),
-    "eats memory in a file": ("os.memfd_create('hog')", DENIED),
+    "eats memory in a file": (system_call("memfd_create"), "inspects the running program"),
     "eats /dev/shm": ("open('/dev/shm/hog', 'w')", "No such file"),
     "forks": ("for _ in range(3): os.fork()", DENIED),
     "starts threads": ("threading.Thread(target=os._exit, args=(0,)).start()", "can't start new thread"),
