@@ -12,6 +12,7 @@ A handler that loops forever is reported in three steps:
 
 from __future__ import annotations
 
+import gc
 import os
 import random
 import signal
@@ -59,6 +60,7 @@ def run(
         problems = [*loaded.omissions, *loaded.problems]  # skipped statements, and load errors
         node = ServedNode(HostedProgram(loaded.namespace), LeftoverState(loaded.namespace), problems)
         timeout_message = "; ".join(loaded.problems) if timed_out else None
+        gc.freeze()  # so that the collection before each run does not scan the program
         with stops.muted(), judging_first_steps():  # as in a check at home (``trials.activated``)
             serve(channel, node, stopwatch, timeout_message)
 

@@ -11,6 +11,7 @@ The other requests are *queries* about the node or the program. ``PROTOCOL.md`` 
 
 from __future__ import annotations
 
+import gc
 import random
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -100,6 +101,7 @@ class ServedNode:
         random.seed(f"{seed}/{node_id}/{incarnation}")  # keep runs deterministic if code bypasses self.random
         self._sent_logs.clear()
         self.handle = self.program.handle(role, node_id, peers, system, seed)
+        gc.collect()  # Python counts objects, not bytes, so the garbage of earlier runs could fill the memory
         return self.handle.start(dict(storage), incarnation, now_us)
 
     def _pack_effects(self, effects: list[Any]) -> bytes:

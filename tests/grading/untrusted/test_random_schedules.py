@@ -163,6 +163,7 @@ def test_a_program_passes_if_only_one_of_its_nodes_fits_in_a_process(host):
     "code",
     [
         {"start": "self._big, self._cycle = bytes(8 << 20), self.on_timer"},
+        {"start": "self._big, self._cycle = bytes(100 << 20), self.on_timer"},
         {"receive": "garbage = [bytes(2 << 20)]; garbage.append(garbage)"},
     ],
 )
