@@ -148,9 +148,11 @@ def test_conda_installs_a_python_that_the_project_supports() -> None:
 
 @pytest.mark.slow
 @pytest.mark.skipif(shutil.which("repo2docker") is None, reason="needs repo2docker")
-def test_repo2docker_accepts_the_environment() -> None:
+def test_repo2docker_accepts_the_environment(tmp_path: Path) -> None:
+    for file in filter(Path.is_file, ROOT.iterdir()):  # it would refuse the links in .venv
+        shutil.copy(file, tmp_path)
     student = ["--user-id=1000", "--user-name=student"]
-    command = ["repo2docker", "--no-build", "--debug", *student, str(ROOT)]
+    command = ["repo2docker", "--no-build", "--debug", *student, str(tmp_path)]
     done = subprocess.run(command, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
     assert "environment.yml" in done.stdout + done.stderr
