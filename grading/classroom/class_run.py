@@ -12,6 +12,7 @@ since the last run, Ada has resubmitted and Bo has been given an extension:
 from __future__ import annotations
 
 import sys
+import threading
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing
 from dataclasses import dataclass
@@ -279,6 +280,7 @@ def progress_bar(total: int) -> tqdm:
     """Return a progress bar with the time remaining. It is shown only if stderr is a terminal."""
     # Disable tqdm's monitor thread, because forking a multithreaded process is unsafe.
     tqdm.monitor_interval = 0
+    tqdm.set_lock(threading.RLock())  # its default lock starts a Python that imports from the current folder
     disable = None if total else True  # with None, tqdm tests for a terminal
     return tqdm(total=total, bar_format=BAR, smoothing=0, leave=False, disable=disable)
 

@@ -58,7 +58,8 @@ def map_in_processes[Task, Result](
     pending = iter(tasks)
     context = multiprocessing.get_context("spawn")
     scratch = tempfile.gettempdir()
-    started_count = context.Value("i", 0)  # an integer in shared memory
+    with _safe_import_path():  # this starts multiprocessing's resource tracker
+        started_count = context.Value("i", 0)  # an integer in shared memory
     setup = function, scratch, started_count, jobs
     with ProcessPoolExecutor(jobs, context, initializer=_start, initargs=setup) as pool:
         # Ctrl-C within ``futures.wait`` can leave the futures locked, so that the pool never shuts down.
@@ -80,10 +81,21 @@ def map_in_processes[Task, Result](
 
 def _submit(pool: ProcessPoolExecutor, tasks: list[Any], finished: SimpleQueue[Future[Any]]) -> int:
     """Submit tasks, and return their number. Each one's future is put in `finished` when it is done."""
-    with starting_workers():  # postpones Ctrl-C, because submitting may start a process
+    with starting_workers(), _safe_import_path():  # submitting may start a process
         for task in tasks:
             pool.submit(_call, task).add_done_callback(finished.put)
     return len(tasks)
+
+
+@contextmanager
+def _safe_import_path() -> Iterator[None]:
+    """Keep a Python that starts in the block from importing a student's file in the current folder."""
+    before = os.environ.get("PYTHONSAFEPATH", "")  # empty means off
+    os.environ["PYTHONSAFEPATH"] = "1"
+    try:
+        yield
+    finally:
+        os.environ["PYTHONSAFEPATH"] = before
 
 
 _function: Callable[[Any], Any]

@@ -84,9 +84,11 @@ def test_the_installed_grader_grades_and_hides_its_own_solutions(grader, tmp_pat
     )
     (tmp_path / "course.toml").write_text('[grading]\nsecret = "key"\n[labs.01]\nscale = 2')
     (tmp_path / "key").write_text("hush")
-    (tmp_path / "json.py").write_text("raise SystemExit('imported from the current folder')")
-    done = run(grader, tmp_path, "labkit-grader", "grade", "class", "--out", "out", "--budget", "small")
-    assert done.returncode == 0, done.stderr
+    for module in ("json", "pickle", "signal"):
+        (tmp_path / f"{module}.py").write_text("raise SystemExit('imported from the current folder')")
+    options = ["--out", "out", "--budget", "small", "--jobs", "2"]
+    done = run(grader, tmp_path, "labkit-grader", "grade", "class", *options)
+    assert (done.returncode, "current folder" in done.stderr) == (0, False), done.stderr
     ada, eve = json.loads((tmp_path / "out" / "grades.json").read_text())
     assert (ada["score"], ada["secret"], eve["score"]) == (20, True, 0)
     assert "No such file" in eve["questions"]["1.1"]["checks"][0]["what"]
