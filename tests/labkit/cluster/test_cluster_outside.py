@@ -148,8 +148,16 @@ def test_links_can_be_changed_through_the_same_api_as_in_a_simulation(beats: Clu
     beats.network.set_link("n3", "n2", loss=1)
     assert beats.network.cuts == {("n1", "n2")}
     cut_us = beats.now_ms * 1000
+
+    def losing() -> set[str]:
+        return {e.peer for e in beats.trace.of_kind("drop") if e.node == "n2" and e.time_us > cut_us}
+
+    wait(beats, lambda: losing() == {"n1", "n3"})
     wait(beats, heard(beats, "n1", 10))
-    assert not [e for e in beats.trace.of_kind("deliver") if e.node == "n2" and e.time_us > cut_us]
+    late = [e for e in beats.trace.of_kind("deliver") if e.node == "n2" and e.time_us > cut_us]
+    # A cut also drops the messages in flight, but loss applies when a message is sent.
+    sent_before = {e.id for e in beats.trace.of_kind("send") if e.node == "n3" and e.time_us <= cut_us}
+    assert {e.id for e in late} <= sent_before
     beats.network.heal("n1", "n2")
     assert not beats.network.is_cut("n1", "n2")
     wait(beats, heard(beats, "n2"))
