@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 import subprocess
+import sys
 import zipfile
 
 import pytest
@@ -74,7 +75,8 @@ def test_the_installed_grader_gives_points_under_nbval(grader, tmp_path):
 
 
 @pytest.mark.skipif(bool(sandbox.lacking()), reason="needs a sandbox")
-def test_the_installed_grader_grades_and_hides_its_own_solutions(grader, tmp_path):
+@pytest.mark.parametrize("workers", ["--jobs=2", pytest.param("--ray", marks=pytest.mark.ray)])
+def test_the_installed_grader_grades_and_hides_its_own_solutions(workers, grader, tmp_path):
     (source,) = grader.glob(f"lib/*/site-packages/grading/{LAB.name}/source.py")
     reads = prefixed(LAB.exercises["1.1"].solved, f"open({str(source)!r})")
     save(solved(2), tmp_path / "class" / "ada" / LAB.name)
@@ -84,9 +86,9 @@ def test_the_installed_grader_grades_and_hides_its_own_solutions(grader, tmp_pat
     )
     (tmp_path / "course.toml").write_text('[grading]\nsecret = "key"\n[labs.01]\nscale = 2')
     (tmp_path / "key").write_text("hush")
-    for module in ("json", "pickle", "signal"):
+    for module in (*sys.stdlib_module_names, "grading", "labkit", "nbformat"):
         (tmp_path / f"{module}.py").write_text("raise SystemExit('imported from the current folder')")
-    options = ["--out", "out", "--budget", "small", "--jobs", "2"]
+    options = ["--out", "out", "--budget", "small", workers]
     done = run(grader, tmp_path, "labkit-grader", "grade", "class", *options)
     assert (done.returncode, "current folder" in done.stderr) == (0, False), done.stderr
     ada, eve = json.loads((tmp_path / "out" / "grades.json").read_text())

@@ -11,6 +11,7 @@ from __future__ import annotations
 import logging
 import os
 import secrets
+import sys
 import time
 from typing import Any
 
@@ -98,9 +99,9 @@ def _start_local(session: ClusterSession, cpus: int, retries: bool) -> Any:
     os.environ.update(LOCAL_SETTINGS)
     os.environ["RAY_AUTH_TOKEN"] = TOKEN
     os.environ.pop("RAY_ADDRESS", None)
-    options = {"num_cpus": cpus, **LOCAL_OPTIONS}
     with explain_start_failures():
         ray = _import_ray()
+        options = {"num_cpus": cpus, "job_config": _job_config(), **LOCAL_OPTIONS}
         refuse_automatic_start()
         with without_services(EXTRAS):
             try:
@@ -126,8 +127,20 @@ def _connect(address: str) -> Any:
         if not ray.is_initialized():
             require_membership(address)
             refuse_automatic_start()
-            ray.init(address=address, log_to_driver=False, logging_level=logging.ERROR)
+            ray.init(address, job_config=_job_config(), log_to_driver=False, logging_level=logging.ERROR)
     return ray
+
+
+def _job_config() -> Any:
+    """Let Ray's workers import from the current folder only if this process does.
+
+    By default, they search it first, so the grader's workers would run a student's ``json.py`` outside the
+    sandbox. Ray leaves that folder out for a job of Ray Client (``ray/_private/worker.py``, ``connect``).
+    """
+    from ray.job_config import JobConfig
+
+    imports_from_here = os.getcwd() in map(os.path.realpath, sys.path)
+    return JobConfig(_client_job=not imports_from_here)
 
 
 def _import_ray() -> Any:

@@ -113,6 +113,28 @@ def test_inherited_settings_do_not_override_ours() -> None:
     assert done.stdout.splitlines()[-3:] == ["idle 0", "a stranger refused", "up True"], done.stderr[-2000:]
 
 
+IMPORTS = """
+import os
+from importlib.util import find_spec
+from labkit.cluster.processes.launchers import launcher_for
+folder, *entries = sys.argv[1:]
+os.chdir(folder)
+sys.path[:] = [*entries, *filter(None, sys.path)]
+launcher_for("ray", "")
+import ray
+print(ray.get(ray.remote(lambda: find_spec("beside") is not None).remote()))
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("entries", "is_found"), [([], False), ([""], True)])
+def test_workers_import_from_the_current_folder_only_if_the_driver_does(entries, is_found, tmp_path) -> None:
+    """Ray adds that folder to the workers' path, unless the job has ``_client_job``."""
+    (tmp_path / "beside.py").touch()
+    done = fresh(IMPORTS, str(tmp_path), *entries)
+    assert done.stdout.splitlines()[-1] == str(is_found), done.stderr[-2000:]
+
+
 ERRORS = """
 import time
 with Cluster(Beat, System.of(1, "Beat")):
