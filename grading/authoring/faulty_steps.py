@@ -23,7 +23,7 @@ from enum import Enum, EnumType
 from types import BuiltinFunctionType, FunctionType, MethodType
 from typing import Any
 
-from labkit.interpreter.iterators import recipe_of
+from labkit.interpreter.iterators import recipe_of, restore_state
 from labkit.nodes.capture.node_state import snapshot_of
 from labkit.nodes.events import Effect
 from labkit.nodes.handle import LocalHandle
@@ -155,21 +155,12 @@ class _Copier:
         self._originals.append(value)
         copied = self._copies[id(value)] = self.copy(constructor)(*self.copy(arguments))
         if state is not None:
-            _set_state(copied, self.copy(state))
+            restore_state(copied, self.copy(state))
         for item in items or ():
             copied.append(self.copy(item))
         for key, item in pairs or ():
             copied[self.copy(key)] = self.copy(item)
         return copied
-
-
-def _set_state(target: Any, state: Any) -> None:
-    if hasattr(target, "__setstate__"):
-        target.__setstate__(state)
-        return
-    for attributes in state if isinstance(state, tuple) else [state]:  # a tuple is (__dict__, slots)
-        for name, value in (attributes or {}).items():
-            object.__setattr__(target, name, value)
 
 
 def _counterparts(wrong: Mapping[str, Any], right: Mapping[str, Any]) -> Iterator[tuple[int, Any]]:

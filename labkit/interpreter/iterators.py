@@ -23,6 +23,17 @@ def recipe_of(value: Any) -> Recipe:
     return (*recipe, None, None, None)[:5]
 
 
+def restore_state(instance: Any, state: Any) -> None:
+    """Set an object's state as ``pickle`` does: with its ``__setstate__``, or attribute by attribute."""
+    if hasattr(type(instance), "__setstate__"):
+        instance.__setstate__(state)
+        return
+    has_slots = isinstance(state, tuple) and len(state) == 2
+    attributes, slots = state if has_slots else (state, None)
+    for name, value in {**(attributes or {}), **(slots or {})}.items():
+        object.__setattr__(instance, name, value)
+
+
 def _reduce_count(counter: itertools.count[Any]) -> Recipe:
     """Read the position and the step from a text such as "count(3, 2)"."""
     try:

@@ -22,7 +22,7 @@ from collections.abc import Iterable
 from enum import Enum
 from typing import Any, NamedTuple
 
-from labkit.interpreter.iterators import recipe_of
+from labkit.interpreter.iterators import recipe_of, restore_state
 from labkit.nodes.history import Operation
 
 _ATOMS = (type(None), bool, int, float, str, bytes, type, Operation, Enum)
@@ -190,20 +190,9 @@ def _rebuild_object(
     """Build an object from the five parts of its ``__reduce_ex__`` recipe."""
     instance = constructor(*arguments)
     if state is not None:
-        _restore_state(instance, state)
+        restore_state(instance, state)
     for item in items:
         instance.append(item)
     for key, value in pairs:
         instance[key] = value
     return instance
-
-
-def _restore_state(instance: Any, state: Any) -> None:
-    """Set an object's state as ``pickle`` does: with its ``__setstate__``, or attribute by attribute."""
-    if hasattr(type(instance), "__setstate__"):
-        instance.__setstate__(state)
-        return
-    has_slots = isinstance(state, tuple) and len(state) == 2
-    attributes, slots = state if has_slots else (state, None)
-    for name, value in {**(attributes or {}), **(slots or {})}.items():
-        object.__setattr__(instance, name, value)
