@@ -12,6 +12,8 @@ and finally print the tables.
 from __future__ import annotations
 
 import os
+import shlex
+import sys
 import warnings
 from collections.abc import Generator, Iterable, Iterator
 from contextlib import ExitStack
@@ -178,6 +180,14 @@ def pytest_sessionstart(session: pytest.Session) -> None:
     except CourseError as error:
         raise pytest.UsageError(str(error)) from None
     config.args = []
+
+
+@pytest.hookimpl(optionalhook=True)
+def pytest_xdist_setupnodes(specs: Iterable[Any]) -> None:
+    """Start xdist's workers with ``-P``, or they would import a student's file in the current folder."""
+    for spec in specs:
+        if spec.popen:
+            spec.python = f"{spec.python or shlex.quote(sys.executable)} -P"
 
 
 def pytest_report_header(config: pytest.Config) -> str | None:

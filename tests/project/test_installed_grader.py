@@ -25,6 +25,11 @@ def solved(count):
     return with_answers(LAB, lambda cell: cell.solved if cell.name in first else cell.released)
 
 
+def shadow_modules(folder):
+    for module in (*sys.stdlib_module_names, "grading", "labkit", "nbformat"):
+        (folder / f"{module}.py").write_text("raise SystemExit('imported from the current folder')")
+
+
 @pytest.fixture(scope="module")
 def kit(tmp_path_factory):
     return install(tmp_path_factory.mktemp("kit"))
@@ -75,6 +80,17 @@ def test_the_installed_grader_gives_points_under_nbval(grader, tmp_path):
 
 
 @pytest.mark.skipif(bool(sandbox.lacking()), reason="needs a sandbox")
+@pytest.mark.parametrize("workers", ["0", "2"])
+def test_nbval_imports_nothing_from_the_current_folder(workers, grader, tmp_path):
+    save(solved(1), tmp_path / "class" / "ada" / LAB.name)
+    shadow_modules(tmp_path)
+    command = ["python", "-P", "-m", "pytest", "--nbval-lax", "class", "-k", "setup or exercise or check"]
+    done = run(grader, tmp_path, *command, "-n", workers)
+    assert "current folder" not in done.stdout + done.stderr
+    assert re.search(rf"^ +3 of +\d+  ada/{LAB.name}/", done.stdout, re.MULTILINE), done.stdout
+
+
+@pytest.mark.skipif(bool(sandbox.lacking()), reason="needs a sandbox")
 @pytest.mark.parametrize("workers", ["--jobs=2", pytest.param("--ray", marks=pytest.mark.ray)])
 def test_the_installed_grader_grades_and_hides_its_own_solutions(workers, grader, tmp_path):
     (source,) = grader.glob(f"lib/*/site-packages/grading/{LAB.name}/source.py")
@@ -86,8 +102,7 @@ def test_the_installed_grader_grades_and_hides_its_own_solutions(workers, grader
     )
     (tmp_path / "course.toml").write_text('[grading]\nsecret = "key"\n[labs.01]\nscale = 2')
     (tmp_path / "key").write_text("hush")
-    for module in (*sys.stdlib_module_names, "grading", "labkit", "nbformat"):
-        (tmp_path / f"{module}.py").write_text("raise SystemExit('imported from the current folder')")
+    shadow_modules(tmp_path)
     options = ["--out", "out", "--budget", "small", workers]
     done = run(grader, tmp_path, "labkit-grader", "grade", "class", *options)
     assert (done.returncode, "current folder" in done.stderr) == (0, False), done.stderr
