@@ -102,6 +102,7 @@ class ServedNode:
         self._sent_logs.clear()
         self.handle = self.program.handle(role, node_id, peers, system, seed)
         gc.collect()  # Python counts objects, not bytes, so the garbage of earlier runs could fill the memory
+        gc.freeze()  # so that the next collection scans only what this run creates
         return self.handle.start(dict(storage), incarnation, now_us)
 
     def _pack_effects(self, effects: list[Any]) -> bytes:
