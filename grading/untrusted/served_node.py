@@ -100,9 +100,12 @@ class ServedNode:
         role, node_id, peers, system, seed = identity
         random.seed(f"{seed}/{node_id}/{incarnation}")  # keep runs deterministic if code bypasses self.random
         self._sent_logs.clear()
-        self.handle = self.program.handle(role, node_id, peers, system, seed)
+
+        vars(self).pop("handle", None)  # a frozen handle could keep its node from ever being collected
         gc.collect()  # Python counts objects, not bytes, so the garbage of earlier runs could fill the memory
         gc.freeze()  # so that the next collection scans only what this run creates
+
+        self.handle = self.program.handle(role, node_id, peers, system, seed)
         return self.handle.start(dict(storage), incarnation, now_us)
 
     def _pack_effects(self, effects: list[Any]) -> bytes:

@@ -159,11 +159,16 @@ def test_a_program_passes_if_only_one_of_its_nodes_fits_in_a_process(host):
     assert (verdict[0], len(runs)) == ("passed", 8)
 
 
+CATCH = "\n        try: 1 / 0\n        except Exception as error: "
+
+
 @pytest.mark.parametrize(
     "code",
     [
         {"start": "self._big, self._cycle = bytes(8 << 20), self.on_timer"},
         {"start": "self._big, self._cycle = bytes(100 << 20), self.on_timer"},
+        {"start": f"self._big = bytes(100 << 20){CATCH}self._error = error"},
+        {"start": f"self._big, self._cycle = bytes(100 << 20), self.on_timer{CATCH}last = error"},
         {"receive": "garbage = [bytes(2 << 20)]; garbage.append(garbage)"},
     ],
 )
