@@ -189,7 +189,7 @@ class ControlPipe:
         return ControlPipe(local_end)
 
     def fork(self) -> ControlPipe:
-        """Fork the other process, and return a pipe to its child. Raises ProcessGone if the fork fails."""
+        """Fork the other process, and return a pipe to its child. Raises ProcessGone if it has ended."""
         local_end, pid = self._send_new_socket(wire.FORK)
         return ControlPipe(local_end, pid, command_timeout_s=CALL_S)
 
@@ -208,10 +208,18 @@ class ControlPipe:
 
         That process acknowledges the socket with its pid. On Linux, the pid comes from the kernel
         (SCM_CREDENTIALS) instead, because a process knows only its pid inside the sandbox's namespace.
+
+        Raises HostFailed if the operating system refuses the socket or the fork.
         """
         if hasattr(socket, "SO_PASSCRED"):
             self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_PASSCRED, 1)
-        local_end, remote_end = socket.socketpair(type=kind)
+        try:
+            local_end, remote_end = socket.socketpair(type=kind)
+        except OSError as error:  # a running check would report an OSError as its own verdict
+            raise HostFailed(
+                f"this machine refused to open a socket for the submission: {error.strerror}. "
+                "Raise the limit on open files (ulimit -n)."
+            ) from error
         # Keep the remote end open until it is acknowledged: macOS can lose a descriptor closed in flight.
         with remote_end:
             try:
@@ -226,6 +234,12 @@ class ControlPipe:
                 local_end.close()
                 raise ProcessGone(str(error)) from error
 
+        if pid_bytes == wire.FORK_REFUSED:
+            local_end.close()
+            raise HostFailed(
+                "this machine refused to start a process for the submission. Grade fewer submissions "
+                "at a time, or raise the limit on processes (ulimit -u or pids.max)."
+            )
         if ancillary:
             _level, _type, credentials = ancillary[0]
             pid_bytes = credentials[: wire.PID_BYTES]

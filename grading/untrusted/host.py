@@ -160,7 +160,13 @@ def fork_on_request(control: socket.socket, then: Callable[[socket.socket], NoRe
             if command == wire.LOAD_GIVEN:
                 _acknowledge(control)
                 _given.replace(channel)
-            elif os.fork() == 0:
+                continue
+            try:
+                is_child = os.fork() == 0
+            except OSError:
+                control.sendall(wire.FORK_REFUSED)
+                continue
+            if is_child:
                 _acknowledge(control)
                 control.close()
                 then(channel)

@@ -79,6 +79,9 @@ class RemoteProgram:
             classes = stand_ins.read_classes(contents.get("classes"), given)
             omissions = map(Omission, reply_validation.read_texts(contents.get("omissions", [])))
             return classes, [*omissions, *reply_validation.read_texts(contents.get("problems"))]
+        except HostFailed:
+            self.close()
+            raise
         except (NodeFailed, ProgramError, ValueError, AttributeError) as error:
             self.close()
             reason = str(error) if isinstance(error, ProgramError) else f"it {error}"

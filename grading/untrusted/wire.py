@@ -24,6 +24,7 @@ NO_TIME = -(1 << 63)
 FORK = b"f"
 LOAD_GIVEN = b"g"  # load the code that the lab provides
 PID_BYTES = 4
+FORK_REFUSED = bytes(PID_BYTES)  # sent instead of a pid if the operating system refuses to fork
 
 
 def encodable(text: str) -> str:
