@@ -22,16 +22,13 @@ from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any
 
 from grading.untrusted.affinity import use_share_of_cores
-from labkit.cluster.processes.limits import MEGABYTE, worker_count
+from labkit.cluster.processes.limits import JOB_BYTES, JOB_THREADS, worker_count
 
 if TYPE_CHECKING:
     from multiprocessing.sharedctypes import Synchronized
 
 TASKS_PER_PROCESS = 2
 """The limit on tasks in flight: one that runs, and one that is ready to follow it."""
-JOB_BYTES = 640 * MEGABYTE
-JOB_THREADS = 100
-"""The size of a worker with its sandboxed nodes. Grading lab 09 peaks at 520 MB and 80 threads."""
 DEFAULT_JOBS_MAX = 61
 """``ProcessPoolExecutor`` accepts no more workers on Windows."""
 DEFAULT_JOBS_HELP = "(default: as many as fit the cores and the memory)"

@@ -39,9 +39,6 @@ GRADER_OPTIONS = (
     "--students-csv",
 )
 GRADER_FOLDER = Path(__file__).resolve().parents[2] / "grading"
-WORKER_BYTES = 600_000_000
-"""The memory of one xdist worker, with its kernel or its judge and their nodes."""
-WORKER_THREADS = 64
 
 breakpoints.remember_terminal()  # pytest imports this module before it starts to capture output
 
@@ -77,12 +74,12 @@ def pytest_xdist_auto_num_workers(config: pytest.Config) -> int | None:
     """Fit ``-n auto`` to the allowed cores and memory, for course notebooks. None leaves it to xdist."""
     if not _uses_nbval(config.option) or "PYTEST_XDIST_AUTO_NUM_WORKERS" in os.environ:
         return None
-    from labkit.cluster.processes.limits import worker_count
+    from labkit.cluster.processes.limits import JOB_BYTES, JOB_THREADS, worker_count
     from labkit.command.pytest_paths import has_course_file
 
     is_grading = hasattr(config.option, "lab_host")
     if is_grading or has_course_file(_existing_paths(config.args)):
-        return worker_count(WORKER_BYTES, WORKER_THREADS)
+        return worker_count(JOB_BYTES, JOB_THREADS)
     return None
 
 

@@ -39,12 +39,12 @@ def test_two_workers_have_different_cores(tmp_path):
     assert found == [cores[::2], cores[1::2] or cores]
 
 
-@pytest.mark.parametrize(("gigabytes", "jobs"), [(1, 1), (4, 6), (512, 61)])
+@pytest.mark.parametrize(("gigabytes", "jobs"), [(1, 1), (4, 3), (512, 61)])
 def test_the_default_number_of_jobs_fits_the_memory(
     gigabytes: int, jobs: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("grading.untrusted.process_pool.DEFAULT_JOBS_MAX", 61)
     monkeypatch.setattr("labkit.cluster.processes.limits.cores", lambda: 64)
-    monkeypatch.setattr("labkit.cluster.processes.limits.free_threads", lambda: 10_000)
+    monkeypatch.setattr("labkit.cluster.processes.limits.free_threads", lambda: 30_000)
     monkeypatch.setattr("labkit.cluster.processes.limits.free_bytes", lambda: gigabytes << 30)
     assert default_jobs() == jobs

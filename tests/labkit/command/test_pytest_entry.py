@@ -11,7 +11,7 @@ import pytest
 from grading.content.course import ROOT
 from labkit.cluster.processes import limits
 from labkit.command import nbval_kernel
-from labkit.command.pytest_entry import GRADER_OPTIONS, WORKER_BYTES, pytest_xdist_auto_num_workers
+from labkit.command.pytest_entry import GRADER_OPTIONS, pytest_xdist_auto_num_workers
 from tests.testkit.project_folders import python
 
 pytestmark = pytest.mark.slow
@@ -94,7 +94,7 @@ def test_n_auto_fits_the_allowance_only_for_course_notebooks(tmp_path, monkeypat
 
     monkeypatch.delenv("PYTEST_XDIST_AUTO_NUM_WORKERS", raising=False)
     monkeypatch.setattr(limits, "cores", lambda: 64)
-    monkeypatch.setattr(limits, "free_bytes", lambda: int(3.9 * WORKER_BYTES))
+    monkeypatch.setattr(limits, "free_bytes", lambda: int(3.9 * limits.JOB_BYTES))
     (tmp_path / "other.ipynb").write_text('{"nbformat": 4, "cells": []}')
     assert workers(ROOT / "labs", nbval_lax=True) == 3
     assert workers(ROOT / "labs") is None
