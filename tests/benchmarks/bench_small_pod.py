@@ -53,7 +53,7 @@ FIRST_CELL = "import labkit, os; assert 'site-packages' in labkit.__file__ and o
 FOLLOW_UPS = {
     r"^tour = await": "for _step in tour._script.steps: await tour.next()\nassert tour.passed, tour",
     r"^on_ray = cap_explorer": "on_ray._play_through()",
-    r'^check(_project)?\("[^"]*"\)\Z': "assert Out[max(Out)].passed, Out[max(Out)]",
+    r'^check(_project)?\("[^"]*"\)\Z': "assert Out[max(Out)].is_correct, Out[max(Out)]",
 }
 """The code that clicks through or verifies the result of a cell, by a pattern for that cell."""
 
