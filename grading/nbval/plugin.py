@@ -68,7 +68,8 @@ class Scoreboard:
 
         if config.option.points_csv:
             tables.write_points(Path(config.option.points_csv), results)
-        has_run = bool(results or self.flags) or "failed" in reporter.stats
+        has_no_total = any(report.when == "setup" for report in reporter.stats.get("error", ()))
+        has_run = bool(results or self.flags) or "failed" in reporter.stats or has_no_total
         if config.option.students_csv and has_run:  # a mistyped command must not erase the last scores
             tables.write_students(Path(config.option.students_csv), rows, plan.labs)
 

@@ -17,10 +17,11 @@ class Run(NamedTuple):
         return {student: row["total"] for student, row in self.rows.items()}
 
 
-def run(folder, *options, mode="--nbval-lax", **variables):
+def run(folder, *options, mode="--nbval-lax", launcher=(), **variables):
     table = folder / "students.csv"
     table.unlink(missing_ok=True)
     command = [sys.executable, "-m", "pytest", mode, "submitted", "--students-csv", table.name, *options]
+    command[:0] = launcher
     if (folder / "course").exists() and "--course" not in options:
         command += ["--course", "course"]
     done = subprocess.run(command, cwd=folder, env=os.environ | variables, capture_output=True, text=True)

@@ -310,3 +310,17 @@ def test_reweighted_points_keep_the_proportions_of_partial_credit(tmp_path):
     (submission,) = find_submissions(tmp_path / "submitted", [lab])
     question = Grading(Settings(), tmp_path / "out", budget="small").grade(submission)["questions"]["1.3"]
     assert 0 < float(result.totals["ada"]) == pytest.approx(21 * question["points"] / question["max"])
+
+
+@pytest.mark.lab("01")
+def test_a_class_that_exceeds_the_limit_on_open_files_gets_rows_without_totals(tmp_path):
+    lab = open_lab("01")  # the checks of 1.2 need more than 100 processes, each with a socket
+    save(with_answers(lab, lambda cell: cell.solved), tmp_path / "submitted" / "ada" / lab.name)
+    launcher = ["sh", "-c", 'ulimit -n 80 && exec "$@"', "sh"]
+    result = run(tmp_path, "--lab-budget", "small", "-k", "check", launcher=launcher)
+    assert result.totals == {"ada": ""}, result.text
+    assert "Raise the limit on open files" in result.text
+
+
+def test_a_run_that_selects_nothing_writes_no_table(small_class):
+    assert run(small_class, "-k", "mistyped").rows == {}
