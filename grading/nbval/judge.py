@@ -98,7 +98,9 @@ class JudgedLab(pytest.Collector):
         if "undecoded" in self.record:
             pytest.fail(printable(f"No total: {self.record['undecoded']}"), pytrace=False)
         if self.record.get("failed"):
-            pytest.fail("The grader failed on this submission. Run the command again.", pytrace=False)
+            cause = self.record["flags"][-1].splitlines()
+            lines = ["The grader failed on this submission. Run the command again.", *cause]
+            pytest.fail("\n".join(map(printable, lines)), pytrace=False)
         if version := self.record.get("needs_python"):
             pytest.fail(no_total_flag(version), pytrace=False)
 

@@ -20,6 +20,7 @@ lines. A command is one byte, and carries a new socket with it::
 
 from __future__ import annotations
 
+import errno
 import select
 import socket
 import struct
@@ -45,6 +46,11 @@ START_S = 300.0
 """The wall-clock limit for the template to start. It is long because the machine may be very busy."""
 _CREDENTIALS_BYTES = 12
 """The size of Linux's ``struct ucred``: a pid, a user id and a group id."""
+_NO_FILES = "this machine refused to open a file. Raise the limit on open files (ulimit -n), and try again."
+_NO_PROCESSES = (
+    "this machine refused to start a process. "
+    "Use fewer jobs or raise the limit on processes (ulimit -u or pids.max), and try again."
+)
 
 
 class HostFailed(BaseException):
@@ -209,17 +215,14 @@ class ControlPipe:
         That process acknowledges the socket with its pid. On Linux, the pid comes from the kernel
         (SCM_CREDENTIALS) instead, because a process knows only its pid inside the sandbox's namespace.
 
-        Raises HostFailed if the operating system refuses the socket or the fork.
+        Raises HostFailed if the operating system refuses a file descriptor or the fork.
         """
         if hasattr(socket, "SO_PASSCRED"):
             self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_PASSCRED, 1)
         try:
             local_end, remote_end = socket.socketpair(type=kind)
         except OSError as error:  # a running check would report an OSError as its own verdict
-            raise HostFailed(
-                f"this machine refused to open a socket for the submission: {error.strerror}. "
-                "Raise the limit on open files (ulimit -n)."
-            ) from error
+            raise HostFailed(_NO_FILES) from error
         # Keep the remote end open until it is acknowledged: macOS can lose a descriptor closed in flight.
         with remote_end:
             try:
@@ -232,14 +235,13 @@ class ControlPipe:
                     raise OSError("it ended")
             except OSError as error:
                 local_end.close()
+                if error.errno == errno.EMFILE:  # the pair took the last descriptors, and waiting reads /proc
+                    raise HostFailed(_NO_FILES) from error
                 raise ProcessGone(str(error)) from error
 
         if pid_bytes == wire.FORK_REFUSED:
             local_end.close()
-            raise HostFailed(
-                "this machine refused to start a process for the submission. Grade fewer submissions "
-                "at a time, or raise the limit on processes (ulimit -u or pids.max)."
-            )
+            raise HostFailed(_NO_PROCESSES)
         if ancillary:
             _level, _type, credentials = ancillary[0]
             pid_bytes = credentials[: wire.PID_BYTES]

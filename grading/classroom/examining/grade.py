@@ -76,7 +76,10 @@ class Grading:
         try:
             record = self._graded_record(record, submission, submission.lab)
             save_counterexamples(record, self.out)
-        except Exception, HostFailed:  # report the grader error, and continue with the next submission
+        except HostFailed as error:
+            record["flags"].append(f"the grader failed: {error}")
+            record["failed"] = True
+        except Exception:  # report the grader error, and continue with the next submission
             traceback.print_exc(file=sys.stderr)
             details = traceback.format_exc(limit=-1).strip()
             record["flags"].append(f"the grader failed; run grade again to retry. {details}")

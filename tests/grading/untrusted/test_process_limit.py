@@ -79,7 +79,7 @@ def assert_no_grade_until_retried(lab, folder, monkeypatch, advice):
     hand_in(lab, folder, "ada", ex1=ADD, ex2=DOUBLE)
     record = grade(lab, folder, "--jobs", "1", status=1)["ada"]
     assert (record["failed"], record["questions"]) == (True, {})
-    assert advice in record["flags"][0]
+    assert advice in record["flags"][0].splitlines()[0]  # the line that ``grade`` prints
 
     monkeypatch.undo()
     record = grade(lab, folder, "--jobs", "1")["ada"]
@@ -99,17 +99,20 @@ def test_a_refused_fork_gives_no_grade(lab, tmp_path, monkeypatch, refused):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("refused", [1, 2], ids=["loading", "in a check"])
-def test_a_refused_socket_gives_no_grade(lab, tmp_path, monkeypatch, refused):
+@pytest.mark.parametrize(
+    "opener", [(socket, "socketpair"), (channel.ControlPipe, "_await_control")], ids=["socket", "proc"]
+)
+def test_a_refused_descriptor_gives_no_grade(lab, tmp_path, monkeypatch, refused, opener):
     forks, real_fork_node = Counter(), channel.ControlPipe.fork_node
 
-    def refuse(**_options):
+    def refuse(*_arguments, **_options):
         raise OSError(errno.EMFILE, "Too many open files")
 
     def fork_node(pipe):
         forks[pipe] += 1
         with monkeypatch.context() as patch:
             if forks[pipe] == refused:
-                patch.setattr(socket, "socketpair", refuse)
+                patch.setattr(*opener, refuse)
             return real_fork_node(pipe)
 
     monkeypatch.setattr(channel.ControlPipe, "fork_node", fork_node)
