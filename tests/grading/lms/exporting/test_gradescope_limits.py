@@ -11,6 +11,7 @@ import yaml
 
 from grading.content import course
 from grading.lms import autograder
+from grading.untrusted import remote_judge
 from grading.untrusted.limits import Limits
 from tests.grading.lms.collect_runs import METADATA, download, full, graded  # noqa: F401
 from tests.testkit.instructor import SOLVED, instructor, write_files, write_zip  # noqa: F401
@@ -105,13 +106,22 @@ def test_work_that_needs_a_newer_python_gets_no_results(instructor, run, monkeyp
     assert not Path("base/results/results.json").exists()
 
 
-def test_a_slow_submission_keeps_its_points_before_the_timeout(run):
+def test_a_slow_submission_keeps_its_points_before_the_timeout(run, monkeypatch):
+    run_check = remote_judge.run_check
+
+    def run_check_late(check, program, **options):
+        """Advance the clock of the slow checks, because a short timeout would also limit the start-up."""
+        if check.exercise != "90.1":
+            program.meter._check_started_at -= 24
+        return run_check(check, program, **options)
+
+    monkeypatch.setattr(remote_judge, "run_check", run_check_late)
     head, _, body = SOLVED["ex2"].partition(":\n")
     slow = f"{head}:\n    while True: pass\n{body}"
-    results = run({"ex1": ADD, "ex2": slow}, timeout=0.05)
+    results = run({"ex1": ADD, "ex2": slow}, timeout=1)
     assert results["score"] == 3
     assert "time limit" in results["output"]
-    assert "ran for more than" in results["output"]
+    assert "ran for more than 24 s" in results["output"]
 
 
 def test_a_timeout_that_gradescope_does_not_offer_is_refused(instructor):
