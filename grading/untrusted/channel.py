@@ -74,7 +74,7 @@ class Template:
     def fork(self, given: Bundle | None = None) -> ControlPipe:
         """Fork the template with the lab's code (`given`) loaded, and return a pipe to the child.
 
-        If the fork fails, restart the template and retry once. Raises HostFailed if the retry also fails.
+        If the template has ended, restart it and retry once. Raises HostFailed if no child can start.
         """
         try:
             return self._fork(given)
