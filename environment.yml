@@ -25,6 +25,7 @@ dependencies:
       - nbconvert<7.18; sys_platform == 'darwin' and platform_machine == 'x86_64'
       - pandas>=3,<4
       - psutil>=7.2,<8
+      - pygments>=2.21,<3
       - pytest>=9.2,<10
       - ray>=2.61,<3; python_version < '3.15' and sys_platform != 'win32' and (sys_platform != 'darwin' or platform_machine != 'x86_64')
       - vl-convert-python>=1.9,<2

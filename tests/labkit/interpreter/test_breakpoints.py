@@ -288,6 +288,23 @@ def test_a_class_in_a_cell_stops_only_if_the_front_end_allows_input(kernel_in, t
     assert "violation: None" in output
 
 
+def as_displayed(output):
+    """Remove the colour codes that a front end interprets. One that was escaped remains as text."""
+    return re.sub(r"\x1b\[[0-9;]*m", "", output)
+
+
+def test_a_traceback_in_a_notebook_shows_the_source_as_written(kernel_in, tmp_path):
+    assert '----> 1 print("hi", z)\n' in as_displayed(kernel_in(tmp_path).run('print("hi", z)'))
+
+
+def test_the_listing_at_a_breakpoint_shows_the_source_as_written(kernel_in, tmp_path):
+    kernel = kernel_in(tmp_path)
+    lines = ["class Lone(Node):", "    def on_start(self):", "        breakpoint()", '        self.x = "hi"']
+    kernel.run("\n".join(lines))
+    listing = as_displayed(kernel.run("run = simulate(Lone, 1)", "list", "c"))
+    assert [line for line in lines if listing.count(f" {line}\n") != 2] == []  # at the stop, and for `list`
+
+
 @pytest.mark.parametrize("first_line", ["", "import asyncio; await asyncio.sleep(0)"], ids=["plain", "await"])
 def test_stop_at_a_prompt_ends_the_run(kernel_in, tmp_path, first_line):
     kernel = kernel_in(copy_course(tmp_path).lab.folder)
