@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 
 from labkit.interpreter.code_objects import names_in
 from labkit.interpreter.frozen_dataclass import functions_in
+from labkit.interpreter.lazy_imports import resolved
 from labkit.mistakes.nondeterminism import CLOCK, CLOCKS, message_about, output_lines
 from labkit.mistakes.shared import ProgramVariable, defaults_and_closure
 from labkit.mistakes.snapshots import SCALARS
@@ -137,8 +138,9 @@ class NodeCode:
     def _visit_global(self, description: str, module: Mapping[str, Any], name: str) -> Any:
         if self._globals.setdefault(description, (module, name))[0] is not module:  # a namesake
             self._globals[f"{module.get('__name__')}.{name}"] = module, name
-        self._visit(module.get(name))
-        return module.get(name)
+        value = resolved(module, name)
+        self._visit(value)
+        return value
 
 
 def _is_dunder(name: str) -> bool:

@@ -24,7 +24,9 @@ from itertools import chain
 from types import CellType, FunctionType, ModuleType
 from typing import Any, NamedTuple
 
+from labkit.interpreter.code_objects import names_in
 from labkit.interpreter.frozen_dataclass import functions_in
+from labkit.interpreter.lazy_imports import PLACEHOLDER, resolved
 from labkit.interpreter.namespaces import FILES, file_of, is_learners, namespaces_of
 from labkit.mistakes.lint import syntax_tree
 from labkit.mistakes.references import References
@@ -34,6 +36,9 @@ from labkit.nodes.plain_data.plain import surely_plain
 _ATOMIC = frozenset({*SCALARS, FunctionType, ModuleType, EnumType, type, property})
 """The types whose instances need no snapshot. The scan finds the variables inside them separately."""
 
+_CLASS_CELLS = ("__class__", "__classdict__", "__conditional_annotations__")
+"""The closure variables that Python creates for ``super()`` and for annotations, and changes by itself."""
+
 
 class SharedState:
     """Tracks a program's global, class and function attributes, and their contents."""
@@ -41,6 +46,12 @@ class SharedState:
     def __init__(self, namespace: Mapping[str, Any]) -> None:
         self._namespace = namespace
         self._last_scan = _Scan(namespace)
+        if any(type(variable.value) is PLACEHOLDER for variable in self._last_scan.variables.values()):
+            for function in self._last_scan.functions:  # otherwise a first use would look like an assignment
+                for scope in namespaces_of(function.__globals__):
+                    for name in names_in(function.__code__):
+                        resolved(scope, name)
+            self._last_scan = _Scan(namespace)
 
     def take_modified(self) -> str:
         """Describe a variable that has changed since the last call, or return "" if none has."""
@@ -349,6 +360,6 @@ def defaults_and_closure(name: str, function: FunctionType) -> Iterator[ProgramV
         )
     for variable, cell in zip(code.co_freevars, function.__closure__ or (), strict=True):
         with suppress(ValueError):  # the cell is empty
-            if variable != "__class__":
+            if variable not in _CLASS_CELLS:
                 description = f"the closure variable {variable} of {name}"
                 yield ProgramVariable(description, variable, cell.cell_contents, users=(function,))

@@ -13,6 +13,7 @@ from types import FunctionType
 from typing import Any, NamedTuple
 
 from labkit.interpreter.code_objects import names_in
+from labkit.interpreter.lazy_imports import resolved
 from labkit.interpreter.namespaces import namespaces_of
 from labkit.nodes.events import Effect
 from labkit.nodes.handle import LocalHandle
@@ -257,7 +258,7 @@ def _references_of(function: FunctionType) -> list[Any]:
     names = names_in(function.__code__)
     references: list[Any] = []
     for scope in namespaces_of(function.__globals__):
-        references += [scope.get(name) for name in names]
+        references += [resolved(scope, name) for name in names]
     references.append(getattr(function, "__wrapped__", None))
     for cell in function.__closure__ or ():  # a decorator keeps the wrapped function in its closure
         with suppress(ValueError):  # the variable is unassigned
