@@ -10,11 +10,11 @@ import gc
 from collections import Counter, deque
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
-from functools import lru_cache
 from types import FunctionType, MethodType, SimpleNamespace
 from typing import Any, cast
 
 from labkit.interpreter import running
+from labkit.interpreter.class_caches import class_cache
 from labkit.nodes.node import Node, own_attributes
 from labkit.nodes.tracebacks import is_library
 from labkit.state.values.copying import DEPTH_MAX, SCALARS, attributes_of, is_frozen
@@ -94,7 +94,7 @@ class SetSearch:
             values = gc.get_referents(*data)
 
 
-@lru_cache(maxsize=256)
+@class_cache
 def _is_data(cls: type) -> bool:
     """Whether to search inside objects of this class. Those of a library, such as a logger, lead anywhere."""
     is_container = issubclass(cls, dict | list | tuple | set | frozenset | deque | SimpleNamespace)

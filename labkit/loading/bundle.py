@@ -15,7 +15,6 @@ from __future__ import annotations
 
 import hashlib
 import re
-import sys
 import types
 from collections.abc import Iterable, Mapping
 from contextvars import ContextVar
@@ -23,7 +22,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from labkit.loading.environment.modules import fresh_module, program_builtins
+from labkit.loading.environment.modules import fresh_module, module_of, program_builtins
 from labkit.loading.environment.sandbox_rules import restricted_import, restricted_open
 from labkit.loading.environment.substitutes import Substitutes
 from labkit.loading.loaded import Loaded
@@ -151,7 +150,7 @@ def base(lab: str) -> types.ModuleType | None:
 
 def base_module(bundle: Bundle, lab: str = "") -> types.ModuleType:
     """Load an earlier lab's bundle and return its module."""
-    return sys.modules[bundle.load(lab).namespace["__name__"]]
+    return module_of(bundle.load(lab).namespace)
 
 
 def module_from(path: Path, known: Mapping[str, types.ModuleType]) -> types.ModuleType:

@@ -163,7 +163,7 @@ def optional_imports(top_level: TopLevelStatement, needed: Set[str]) -> set[str]
     return packages - sys.stdlib_module_names - {"labkit", "given"}
 
 
-@lru_cache(maxsize=512)
+@lru_cache(maxsize=256)
 def _compiled(body: tuple[ast.stmt, ...], name: str) -> types.CodeType:
     return compile_statements(body, name)
 

@@ -8,7 +8,6 @@ between checks, and no name is added to ``sys.modules`` that other code could im
 from __future__ import annotations
 
 import ast
-import sys
 from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from functools import partial
@@ -19,7 +18,7 @@ from labkit.interpreter.namespaces import FILES
 from labkit.loading.analysis.statement_kinds import IMPORTS, imported_names
 from labkit.loading.analysis.statements import statements_in
 from labkit.loading.analysis.syntax import package_of
-from labkit.loading.environment.modules import fresh_module
+from labkit.loading.environment.modules import fresh_module, module_of
 from labkit.loading.guarded_execution import CPU_S, OutOfTime, time_limit
 from labkit.nodes.message import classes_of
 from labkit.nodes.tracebacks import explain, is_given
@@ -46,7 +45,7 @@ class OwnModules:
         self._original_import = namespace["__builtins__"]["__import__"]
         self._attempted: set[str] = set()  # the files that have started to run, even if they failed
         # The module and the globals of each file that is running or has run without an error.
-        self._imported = {main: sys.modules[namespace["__name__"]]}
+        self._imported = {main: module_of(namespace)}
         self._namespaces = {main: namespace}
         self._shared_globals = {
             FILES: self._namespaces,  # lets labkit find all of the program's files from any one of them

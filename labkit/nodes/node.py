@@ -21,6 +21,7 @@ from types import MemberDescriptorType
 from typing import Any, ClassVar
 
 from labkit.interpreter import iterators  # noqa: F401 - makes them copyable wherever a node runs
+from labkit.interpreter.class_caches import class_cache, class_set
 from labkit.interpreter.portable_random import portable
 from labkit.nodes.events import Effect
 from labkit.nodes.history import Operation
@@ -31,7 +32,7 @@ from labkit.state.declaration import Show
 
 LOG_MIN = 8
 """The length from which a saved tuple is treated as a log, of which only the new entries are validated."""
-_VALIDATED_CLASSES: set[type] = set()
+_VALIDATED_CLASSES = class_set()
 """The message classes that ``send`` has validated, and need not validate again."""
 
 TIMER_MS_MAX = 10_000_000
@@ -317,7 +318,7 @@ def set_own_attributes(node: Node, state: dict[str, Any]) -> None:
         node.__dict__.update(state)
 
 
-@lru_cache(maxsize=256)
+@class_cache
 def _own_slots(cls: type) -> tuple[str, ...]:
     """Return the names of the slots that a node class adds to those of ``Node``."""
     slots = []

@@ -15,6 +15,7 @@ from copy import copy
 from importlib import import_module
 from typing import Any, Protocol, Self, TypeGuard
 
+from labkit.interpreter.class_caches import clear_class_caches
 from labkit.nodes.attribute_reads import AttributeReads
 from labkit.nodes.exception_text import exercise_id_in_stub_error
 from labkit.nodes.handle import Handle, LocalHandle
@@ -78,6 +79,7 @@ class LocalProgram:
     _copy: Callable[[Any], Any] = staticmethod(copied)  # applied to the inputs of its nodes and functions
 
     def __init__(self, namespace: Mapping[str, Any]) -> None:
+        clear_class_caches()
         self.namespace = namespace
         self.nodes = 0  # the number of handles created
         self.classes: Mapping[str, type] = program_classes(namespace)
@@ -92,7 +94,13 @@ class LocalProgram:
                 if module in sys.modules:
                     namespace |= vars(sys.modules[module])
         namespace |= {role.__name__: role for role in roles}
-        return cls(namespace).with_own_values()
+        program = cls(namespace).with_own_values()
+        # Keep no variables. After ``run = simulate(...)``, each run would keep the one before it alive.
+        definitions = {
+            name: value for name, value in namespace.items() if callable(value) or name[:2] == "__"
+        }
+        program.namespace = definitions | {"message classes": tuple(program.classes.values())}
+        return program
 
     def with_own_values(self, part_of: Program | None = None) -> Self:
         """Return a copy of this program in which ``observe`` gives the nodes' own values.

@@ -15,6 +15,7 @@ from functools import cache, partial
 from threading import get_ident
 from typing import Any
 
+from labkit.interpreter.class_caches import class_cache
 from labkit.nodes.message import decode, encode
 from labkit.nodes.plain_data.classes import name_of
 from labkit.nodes.plain_data.plain import is_message
@@ -79,7 +80,7 @@ def _to_msgpack(value: Any) -> Any:
     return encode(value)
 
 
-@cache
+@class_cache
 def _message_encoder(cls: Any) -> Callable[[Any], Any]:
     """Compile a function that encodes a message, which is faster than looping over its field names.
 

@@ -15,8 +15,8 @@ from __future__ import annotations
 import ast
 import builtins
 from collections.abc import Iterable, Iterator
-from functools import lru_cache
 from typing import NamedTuple
+from weakref import WeakKeyDictionary
 
 from labkit.loading.analysis.exercise_markers import marked_exercise
 from labkit.loading.analysis.roots import possible_roots, root_of
@@ -75,10 +75,14 @@ class _AliasBinding(NamedTuple):
     origins: set[str]
 
 
-@lru_cache(maxsize=1024)
+_effects: WeakKeyDictionary[ast.stmt, Effects] = WeakKeyDictionary()
+
+
 def effects_of(statement: ast.stmt) -> Effects:
     """Return a statement's effects, without following calls. The result is cached, so do not mutate it."""
-    return effects_of_nodes(executed_nodes(statement))
+    if statement not in _effects:
+        _effects[statement] = effects_of_nodes(executed_nodes(statement))
+    return _effects[statement]
 
 
 def executed_nodes(node: ast.AST) -> Iterator[ast.AST]:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterator
-from functools import lru_cache
 
 from labkit.loading.analysis.def_use import TopLevelStatement
 from labkit.loading.analysis.syntax import last_name
@@ -24,12 +23,7 @@ def marked_exercise(definition: ast.AST) -> str:
 
 def answers_within(use: TopLevelStatement) -> list[ast.FunctionDef | ast.ClassDef]:
     """Return the definitions marked ``@exercise`` anywhere in a statement, except under ``if False``."""
-    return _cached_answers(use.statement)
-
-
-@lru_cache(maxsize=1024)
-def _cached_answers(statement: ast.stmt) -> list[ast.FunctionDef | ast.ClassDef]:
-    return list(_find_answers(statement))
+    return list(_find_answers(use.statement))
 
 
 def _find_answers(node: ast.AST) -> Iterator[ast.FunctionDef | ast.ClassDef]:

@@ -59,6 +59,7 @@ class Selection(NamedTuple):
 
     needed: frozenset[str]
     choices: Sequence[Mapping[int, Choice]]
+    cells: Sequence[Parsed]
 
 
 @lru_cache(maxsize=64)
@@ -67,7 +68,7 @@ def select(sources: tuple[str, ...]) -> Selection:
     cells = [parsed(source) for source in sources]
     selector = _Selector([top_level for cell in cells for top_level in cell.statements])
     choices = [selector.choices_in(cell) for cell in cells]
-    return Selection(selector.needed, choices)
+    return Selection(selector.needed, choices, cells)
 
 
 class _Selector:

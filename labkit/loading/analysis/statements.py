@@ -14,15 +14,17 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
 from functools import lru_cache
-from typing import NamedTuple
+from weakref import WeakValueDictionary
 
 from labkit.loading.analysis.cell_text import as_python
 from labkit.loading.analysis.def_use import TopLevelStatement, analyse
 from labkit.loading.analysis.statement_kinds import first_line, is_always_loaded
 
 
-class Parsed(NamedTuple):
+@dataclass(frozen=True)
+class Parsed:
     """An analysed cell or file."""
 
     text: str
@@ -33,9 +35,17 @@ class Parsed(NamedTuple):
     """The imports, definitions and assignments that satisfy ``is_always_loaded``."""
 
 
-@lru_cache(maxsize=1024)
+_in_use: WeakValueDictionary[str, Parsed] = WeakValueDictionary()
+"""The results that a ``Selection`` still holds. A program may have more cells than fit in the cache."""
+
+
+@lru_cache(maxsize=256)  # each edit adds a syntax tree, of about 2 kB a line
 def parsed(source: str) -> Parsed:
     """Parse and analyze a cell. The result has no statements if the cell is not valid Python."""
+    return _in_use.get(source) or _in_use.setdefault(source, _parse(source))
+
+
+def _parse(source: str) -> Parsed:
     try:
         text, tree = as_python(source)
         analysed = tuple(filter(None, map(analyse, tree.body)))

@@ -6,6 +6,7 @@ import builtins
 import itertools
 import sys
 import types
+import weakref
 from collections.abc import Mapping
 from typing import Any
 
@@ -13,14 +14,52 @@ from labkit.interpreter.breakpoints import Breakpoint
 from labkit.nodes.capture.print_capture import capture_print
 from labkit.nodes.tracebacks import is_given
 
+_MODULE = "__loaded_module__"
+"""The global in which a module refers to itself, so that it lives as long as any of its functions."""
+
 _serial = itertools.count(1)
+_freed: list[str] = []
+"""The names to remove from ``sys.modules``. A callback cannot do that, as it may interrupt an iteration."""
 
 
 def fresh_module(name: str) -> types.ModuleType:
-    """Create a uniquely named module and add it to ``sys.modules``, as dataclasses and typing require."""
+    """Create a uniquely named module, which ``sys.modules`` lists for as long as it is in use.
+
+    Dataclasses, typing and pickle look up a class's module there.
+    """
+    while _freed:
+        sys.modules.pop(_freed.pop(), None)
     module = types.ModuleType(f"labkit_{name}_{next(_serial)}")
-    sys.modules[module.__name__] = module
+    vars(module)[_MODULE] = module
+    sys.modules[module.__name__] = _WeakModule(module)
     return module
+
+
+def module_of(namespace: Mapping[str, Any]) -> types.ModuleType:
+    """Return the result of ``fresh_module`` that has these globals."""
+    module: types.ModuleType = namespace[_MODULE]
+    return module
+
+
+class _WeakModule(types.ModuleType):
+    """A weak proxy for a module. Unlike ``weakref.proxy``, it acts as an empty module once that is freed."""
+
+    __slots__ = ("_reference",)
+
+    def __init__(self, module: types.ModuleType) -> None:
+        name = module.__name__
+        super().__init__(name)
+        super().__setattr__("_reference", weakref.ref(module, lambda _: _freed.append(name)))
+
+    def __getattribute__(self, name: str) -> Any:
+        module = super().__getattribute__("_reference")()
+        return getattr(module, name) if module else super().__getattribute__(name)
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        vars(self)[name] = value
+
+    def __delattr__(self, name: str) -> None:
+        delattr(module_of(vars(self)), name)
 
 
 def copy_module(module: types.ModuleType, **replaced: Any) -> types.ModuleType:

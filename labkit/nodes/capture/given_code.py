@@ -6,9 +6,9 @@ Reports use this to hide the internals of given classes, while they show all of 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from functools import lru_cache
 from types import CodeType, FunctionType
 
+from labkit.interpreter.class_caches import class_cache
 from labkit.interpreter.source_files import label_of
 from labkit.nodes.node import Node
 from labkit.nodes.tracebacks import is_given
@@ -28,7 +28,7 @@ def is_given_class(cls: type[Node]) -> bool:
     return all(is_given_code(code) for code in _method_codes(bases))
 
 
-@lru_cache(maxsize=256)
+@class_cache
 def private_names(cls: type) -> frozenset[str]:
     """Return the attribute names with a leading underscore that the given methods of `cls` use.
 

@@ -8,12 +8,13 @@ hands out copies.
 from __future__ import annotations
 
 from copy import deepcopy
-from functools import cached_property, lru_cache
+from functools import cached_property
 from inspect import getattr_static
 from traceback import format_exception_only
 from types import FunctionType
 from typing import Any
 
+from labkit.interpreter.class_caches import class_cache
 from labkit.nodes.capture.given_code import is_given_code
 from labkit.nodes.node import Node, own_attributes
 from labkit.nodes.plain_data.plain import surely_plain
@@ -33,7 +34,7 @@ def display_of(node: Any) -> Display:
     return show.display()
 
 
-@lru_cache(maxsize=256)
+@class_cache
 def _is_trusted(hook: FunctionType) -> bool:
     return hook is Node.__display__ or is_given_code(hook.__code__)
 

@@ -21,6 +21,7 @@ from functools import cache, partial
 from itertools import chain
 from types import FunctionType, MappingProxyType, ModuleType, SimpleNamespace
 from typing import Any, NamedTuple
+from weakref import WeakKeyDictionary
 
 from labkit.interpreter.namespaces import namespaces_of
 
@@ -30,7 +31,7 @@ NAME_MAX = 100  # a longer class name is truncated
 _NUMBERED_STEM_MAX = NAME_MAX - 10  # leaves room for a suffix such as "_2"
 
 
-_encoded_names: dict[type, str] = {}
+_encoded_names: WeakKeyDictionary[type, str] = WeakKeyDictionary()
 """The name of every class that has been registered in this process."""
 _searched_modules: set[str] = set()
 """The modules with a learner's code that ``program_classes`` has searched."""

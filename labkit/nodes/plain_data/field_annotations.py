@@ -9,9 +9,9 @@ from __future__ import annotations
 import types
 import typing
 from enum import Enum
-from functools import cache
 from typing import Any
 
+from labkit.interpreter.class_caches import class_cache
 from labkit.nodes.plain_data.classes import SCALARS, is_value_class
 
 UNIONS = (typing.Union, types.UnionType)
@@ -32,7 +32,7 @@ def has_item_types(annotation: Any) -> bool:
     return hasattr(annotation, "__args__") and typing.Unpack not in origins
 
 
-@cache
+@class_cache
 def unbounded_fields(cls: Any) -> tuple[str, ...]:
     """Return the fields of a message class that can hold values of any depth."""
     hints = field_types(cls)

@@ -28,6 +28,7 @@ from dataclasses import is_dataclass
 from typing import Any
 
 from labkit.interpreter import running
+from labkit.interpreter.class_caches import class_set
 from labkit.nodes.plain_data.classes import (
     CLASSES_MAX,
     FIELDS_MAX,
@@ -246,7 +247,7 @@ def nesting(value: Any, limit: int = NESTING_MAX) -> int:
 
 # -- Classes that can be sent to another process -------------------------------------------------------------
 
-SENDABLE: set[type] = set()
+SENDABLE = class_set()
 """A cache of the classes that have been found to be always sendable."""
 
 

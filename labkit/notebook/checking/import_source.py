@@ -18,6 +18,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import NamedTuple
 
+from labkit.loading.environment.modules import module_of
 from labkit.nodes.node import Node
 from labkit.notebook.checking.project_module import LAB_ATTRIBUTE, project_module
 from labkit.notebook.course.errors import CourseError
@@ -61,8 +62,10 @@ def source_of(part: ClassOrModule) -> ImportSource:
 
 def _loaded_projects() -> list[ModuleType]:
     """Return the modules that ``load_project()`` has created."""
-    programs = [module for name, module in list(sys.modules.items()) if name.startswith("labkit_program_")]
-    return [module for module in programs if LAB_ATTRIBUTE in vars(module)]
+    programs = [
+        vars(module) for name, module in sys.modules.copy().items() if name.startswith("labkit_program_")
+    ]
+    return [module_of(namespace) for namespace in programs if LAB_ATTRIBUTE in namespace]
 
 
 def import_parts(sources: Sequence[ImportSource]) -> list[ClassOrModule]:

@@ -10,15 +10,14 @@ from __future__ import annotations
 
 import sys
 import types
-from collections.abc import Mapping
 from functools import partial
 from importlib import import_module
 from pathlib import Path
-from typing import Any
 
 from labkit.interpreter.namespaces import namespaces_of
 from labkit.interpreter.source_files import located_in
 from labkit.loading.bundle import Bundle
+from labkit.loading.environment.modules import module_of
 from labkit.notebook.checking.caller import is_in_notebook
 from labkit.notebook.course.cell_kinds import Cell, lab_in
 from labkit.notebook.course.errors import CourseError
@@ -61,13 +60,8 @@ def project_module(lab: Lab) -> types.ModuleType:
     loaded.namespace[LAB_ATTRIBUTE] = lab
     reload = partial(project_module, lab)  # the debugger's rerun() calls this to load edited code
     for namespace in namespaces_of(loaded.namespace):
-        vars(_module_of(namespace))["__reload__"] = reload
-    return _module_of(loaded.namespace)
-
-
-def _module_of(namespace: Mapping[str, Any]) -> types.ModuleType:
-    """Return the module of a program's file. Loading has registered it under a generated name."""
-    return import_module(namespace["__name__"])
+        vars(module_of(namespace))["__reload__"] = reload
+    return module_of(loaded.namespace)
 
 
 def latest_program(lab: Lab, question: str = "") -> NotebookProgram:

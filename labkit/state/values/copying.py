@@ -28,12 +28,12 @@ import itertools
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Collection, ItemsView, Iterator, KeysView, ValuesView
 from enum import Enum
-from functools import lru_cache
 from operator import is_not
 from random import Random
 from types import MemberDescriptorType, ModuleType
 from typing import Any, NamedTuple
 
+from labkit.interpreter.class_caches import class_cache
 from labkit.state.values.equality import is_unchanged
 from labkit.state.values.reading import is_message, is_named_tuple
 from labkit.state.values.snapshot_types import MISSING, OMITTED, Extended, Instance, Text, as_text, extended
@@ -220,7 +220,7 @@ def attributes_of(value: Any) -> dict[str, Any]:
     return fields
 
 
-@lru_cache(maxsize=256)
+@class_cache
 def _slots(kind: type) -> tuple[str, ...]:
     """Return the names in the ``__slots__`` of a class and of its bases."""
     names = []
