@@ -71,6 +71,8 @@ def frozen_dataclass(cls: type, base: type[Frozen], options: Mapping[str, bool])
     members = members_as_written(cls)
     declared_bases = tuple(parent for parent in cls.__bases__ if parent is not object)
     bases = declared_bases if issubclass(cls, base) else (*declared_bases, base)
+    if "__orig_bases__" in members and not issubclass(cls, base):
+        members["__orig_bases__"] += (base,)  # a generic class, which cloudpickle rebuilds from these bases
     new_class: Any = type(cls)(cls.__name__, bases, members)
     rebind_super(members, cls, new_class)
 
