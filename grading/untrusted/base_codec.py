@@ -14,7 +14,7 @@ because one message is often broadcast, forwarded or saved many times.
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from enum import Enum
 from functools import cache, partial
 from typing import Any
@@ -23,6 +23,7 @@ import msgpack
 
 from grading.untrusted.class_descriptions import describe_member
 from grading.untrusted.enum_stand_ins import StandInEnumType, add_member
+from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.message import member_key, member_of
 from labkit.nodes.plain_data.classes import name_of
 from labkit.nodes.plain_data.message_class import Message
@@ -75,9 +76,14 @@ class BaseCodec(ABC):
             data,
             use_list=False,
             ext_hook=self._decode_cached,
-            max_map_len=0,  # a dict is not plain data
+            object_pairs_hook=self._decode_map,
+            strict_map_key=False,
             unicode_errors=_SURROGATES,
         )
+
+    def _decode_map(self, pairs: Iterable[tuple[Any, Any]]) -> Any:
+        """Build a frozendict, which msgpack sends as a map."""
+        return FrozenDict(pairs)
 
     @abstractmethod
     def _decode_extension(self, code: int, data: bytes) -> Any:

@@ -18,14 +18,16 @@ from __future__ import annotations
 
 import gc
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import chain
 from typing import Any
 
 import msgpack
 
 from grading.untrusted.base_codec import CACHE_BYTES_MAX, CACHE_ENTRY_BYTES, MESSAGE, BaseCodec
+from labkit.interpreter.frozen_dict import IS_BUILT_IN, from_keys_and_values
 from labkit.nodes.plain_data.message_class import restore_unchecked
-from labkit.nodes.plain_data.plain import DECODED_NESTING_MAX, TAGGED_LEVELS
+from labkit.nodes.plain_data.plain import DECODED_NESTING_MAX, TAGGED_LEVELS, size_estimate
 
 _OPEN_EXTENSIONS_MAX = DECODED_NESTING_MAX // TAGGED_LEVELS
 """How many extension values may be inside each other.
@@ -47,6 +49,7 @@ class Codec(BaseCodec):
         super().__init__(classes)
         self._open_extensions = 0  # the number of nested ``_decode_extension`` calls in progress
         self._depths: dict[int, int] = {}  # the nesting depth of each decoded extension value, by id()
+        self._maps: list[Any] = []  # the frozendicts in ``_depths``, whose ids must not be reused
 
     def unpack(self, data: bytes) -> Any:
         """Decode the output of ``pack``. Lists become tuples. Raises ValueError for malformed data."""
@@ -90,9 +93,22 @@ class Codec(BaseCodec):
         self._cache_encoding(value, code, data)
         return value
 
+    def _decode_map(self, pairs: Iterable[tuple[Any, Any]]) -> Any:
+        """Validate and build a frozendict."""
+        if not IS_BUILT_IN:
+            raise _not_plain_data({})
+        parts = tuple(chain.from_iterable(pairs))
+        depth = validated_depth(parts, self._depths, level=TAGGED_LEVELS)
+        value = from_keys_and_values(parts)
+        self._depths[id(value)] = depth
+        self._maps.append(value)
+        self._cached_bytes += size_estimate(parts) + CACHE_ENTRY_BYTES
+        return value
+
     def _clear_caches(self) -> None:
         super()._clear_caches()
         self._depths = {}
+        self._maps = []
 
 
 class NodeCodec(BaseCodec):

@@ -34,6 +34,7 @@ from collections.abc import Mapping
 from enum import Enum
 from typing import Any, NamedTuple
 
+from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.interpreter.namespaces import namespaces_of
 from labkit.mistakes.references import References
 from labkit.mistakes.snapshots import SCALARS, CachedFunction, is_in_program, is_logging
@@ -55,7 +56,7 @@ STATELESS_TYPE_NAMES = frozenset({"Decimal", "Pattern", "PosixPath", "Struct", "
 """The names of stateless types in other standard modules."""
 IMMUTABLE_CONTAINERS = frozenset({
     tuple, frozenset, staticmethod, classmethod, property, types.MethodType, types.MappingProxyType,
-    functools.partial, operator.attrgetter, operator.itemgetter,
+    FrozenDict, functools.partial, operator.attrgetter, operator.itemgetter,
 })  # fmt: skip
 """Types whose instances always hold the same objects, although those may be mutable."""
 _INSPECTABLE_TYPES = frozenset(

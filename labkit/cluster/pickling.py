@@ -31,6 +31,7 @@ import cloudpickle
 
 from labkit.cluster.host import unpickling
 from labkit.interpreter.code_objects import instructions_in
+from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.interpreter.namespaces import FILES
 from labkit.interpreter.source_files import set_source
 from labkit.loading.environment.substitutes import SHARED_SUBSTITUTES
@@ -314,7 +315,8 @@ def _is_own_code(member: Any) -> bool:
 
 def _is_late(value: Any) -> bool:
     """Whether to send a value after the code. Loading it may hash an instance, which needs its class."""
-    return isinstance(value, dict | set | frozenset | list | tuple) or is_own(type(value).__module__)
+    is_container = isinstance(value, dict | FrozenDict | set | frozenset | list | tuple)
+    return is_container or is_own(type(value).__module__)
 
 
 def _library_submodules(value: Any, attributes: set[str]) -> Iterator[str]:

@@ -15,6 +15,7 @@ from typing import Any, cast
 
 from labkit.interpreter import running
 from labkit.interpreter.class_caches import class_cache
+from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.node import Node, own_attributes
 from labkit.nodes.tracebacks import is_library
 from labkit.state.values.copying import DEPTH_MAX, SCALARS, attributes_of, is_frozen
@@ -97,7 +98,7 @@ class SetSearch:
 @class_cache
 def _is_data(cls: type) -> bool:
     """Whether to search inside objects of this class. Those of a library, such as a logger, lead anywhere."""
-    is_container = issubclass(cls, dict | list | tuple | set | frozenset | deque | SimpleNamespace)
+    is_container = issubclass(cls, (dict, FrozenDict, list, tuple, set, frozenset, deque, SimpleNamespace))
     return is_container or not (issubclass(cls, type | Node) or is_library(cls.__module__))
 
 

@@ -34,11 +34,12 @@ from types import (
 from typing import Any, NamedTuple
 
 from labkit.interpreter.code_objects import instructions_in
+from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.capture.given_code import is_given_code
 from labkit.nodes.tracebacks import NON_LEARNER_PREFIXES, is_library
 from labkit.state.values.copying import SCALARS, attributes_of, is_frozen, plain_dict
 
-_WRAPPERS = (tuple, frozenset, property, staticmethod, classmethod, partial, MethodType)
+_WRAPPERS = (tuple, frozenset, FrozenDict, property, staticmethod, classmethod, partial, MethodType)
 """Immutable objects that may refer to definitions."""
 _CLASS_CACHES = ("__slotnames__", "__annotations__", "__annotations_cache__", "__annotate_func__")
 """Attributes that Python adds to a class on first use."""

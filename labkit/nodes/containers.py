@@ -18,6 +18,7 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any
 
+from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.plain_data.plain import surely_plain
 from labkit.nodes.views import view, within_size_limit
 
@@ -29,6 +30,7 @@ DEPTH_MAX = 40
 _FACTORIES = (bool, int, float, str, tuple, list, set, dict, deque, Counter)
 """A ``defaultdict`` with any other factory becomes a dict."""
 _BUILDERS: dict[str, Callable[[Any], Any]] = {
+    "frozendict": FrozenDict,
     "Counter": lambda pairs: Counter(dict(pairs)),
     **{kind.__name__: kind for kind in (tuple, list, set, dict, deque, OrderedDict)},
     **{f"defaultdict({factory.__name__})": partial(defaultdict, factory) for factory in _FACTORIES},
@@ -77,11 +79,11 @@ def _flatten(value: Any, depth: int) -> tuple[Any, Shape]:
         raise _TooDeep
     if isinstance(value, set):
         return view(value), ("set", ())
-    if not isinstance(value, tuple | list | deque | dict):
+    if not isinstance(value, tuple | list | deque | dict | FrozenDict):
         return view(value), None
 
     kind = _kind_of(value)
-    items = tuple(value.items() if isinstance(value, dict) else value)
+    items = tuple(value.items() if isinstance(value, dict | FrozenDict) else value)
     shapes: tuple[Shape, ...] = ()
     if not surely_plain(items):
         items, shapes = zip(*(_flatten(item, depth + 1) for item in items), strict=True)
@@ -94,5 +96,5 @@ def _kind_of(container: Any) -> str:
     """Return the key in ``_BUILDERS`` for a container."""
     if isinstance(container, defaultdict) and container.default_factory in _FACTORIES:
         return f"defaultdict({container.default_factory.__name__})"
-    kinds = (Counter, OrderedDict, dict, deque, list, tuple)
+    kinds = (Counter, OrderedDict, dict, FrozenDict, deque, list, tuple)
     return next(kind.__name__ for kind in kinds if isinstance(container, kind))

@@ -22,6 +22,7 @@ from enum import Enum
 from typing import Any, Literal
 
 from labkit.interpreter.fast_init import fast_init
+from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.plain_data.plain import is_message
 from labkit.nodes.plain_data.plain_text import counted, words
 
@@ -223,7 +224,7 @@ class History:
     def to_lines(self) -> str:
         """Return the history as JSON Lines, with one event per line, for ``labkit check-history``."""
         events = sorted(self._events(), key=lambda numbered: numbered[0])
-        return "".join(json.dumps(event, default=_as_json_array) + "\n" for _, event in events)
+        return "".join(json.dumps(_as_json(event)) + "\n" for _, event in events)
 
     def _events(self) -> Iterator[tuple[int, dict[str, Any]]]:
         """Yield (position, JSON object) for each invocation and response."""
@@ -259,18 +260,28 @@ class History:
         return self._position
 
 
-def _as_json_array(value: Any) -> list[Any]:
-    """Convert plain data that has no JSON type: bytes, an enum member, a message or a set."""
+def _as_json(value: Any) -> Any:
+    """Convert `value` for ``json``. That would take a frozendict for an object, whose keys must be text."""
+    if isinstance(value, str | int | float | None):
+        return value
+    if isinstance(value, dict):
+        return {key: _as_json(item) for key, item in value.items()}
+    return [_as_json(item) for item in (value if isinstance(value, tuple | list) else _as_array(value))]
+
+
+def _as_array(value: Any) -> list[Any]:
+    """Convert plain data that has no JSON type: bytes, an enum member, a message, a frozendict or a set."""
     if isinstance(value, bytes):
         return list(value)
     if isinstance(value, Enum):
         return [type(value).__name__, value.value]
     if is_message(value):
         return [type(value).__name__, *(getattr(value, member.name) for member in fields(value))]
+    items = value.items() if type(value) is FrozenDict else value
     try:
-        return sorted(value)
-    except TypeError:  # the set's items cannot be compared
-        return sorted(value, key=words)
+        return sorted(items)
+    except TypeError:  # they cannot be compared
+        return sorted(items, key=words)
 
 
 def _response_value(operation: Operation) -> Any:

@@ -19,6 +19,7 @@ from dataclasses import field
 from enum import Enum
 from typing import Any, dataclass_transform, overload
 
+from labkit.interpreter.frozen_dict import FrozenDict, from_keys_and_values, keys_and_values
 from labkit.nodes.plain_data.classes import is_value_class, name_of
 from labkit.nodes.plain_data.message_class import message_class
 from labkit.nodes.plain_data.plain import (
@@ -46,8 +47,8 @@ def message[T](**options: bool) -> Callable[[type[T]], type[T]]: ...
 def message(cls: Any = None, **options: bool) -> Any:
     """Class decorator that defines a message: an immutable, hashable dataclass, compared by value.
 
-    Fields must hold plain data (None, bool, int, float, str, bytes, Enum, tuple, frozenset or other
-    messages) and match their annotations. Both are checked when a message is created, so a type error
+    Fields must hold plain data (None, bool, int, float, str, bytes, Enum, tuple, frozenset, frozendict or
+    other messages) and match their annotations. Both are checked when a message is created, so a type error
     shows up at the sender: NotPlainData names the field and suggests a replacement.
     An alias from a ``type`` statement accepts any plain data, so write ``Term = int`` to have it checked.
 
@@ -85,6 +86,8 @@ def encode(value: Any) -> Any:
     if is_message(value):
         names = kind.__message_fields__
         return {"message": [name_of(kind), *(encode(getattr(value, name)) for name in names)]}
+    if kind is FrozenDict:  # unlike a set's, its order is the same in every process, and a handler may use it
+        return {"dict": [encode(part) for part in keys_and_values(value)]}
     raise NotPlainData(refusal(value, "this value"))
 
 
@@ -176,6 +179,7 @@ _DECODERS: dict[str, Callable[[Any, Mapping[str, type], int], Any]] = {
     "int": _decode_int,
     "bytes": lambda body, _classes, _depth: base64.b64decode(body, validate=True),
     "set": lambda body, classes, depth: frozenset(_decode(item, classes, depth) for item in body),
+    "dict": lambda body, classes, depth: from_keys_and_values(_decode(part, classes, depth) for part in body),
     "enum": _decode_enum,
     "message": _decode_message,
 }

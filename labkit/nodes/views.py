@@ -19,6 +19,7 @@ from enum import Enum
 from json.encoder import encode_basestring_ascii
 from typing import Any
 
+from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.history import Operation
 from labkit.nodes.message import JSON_INT_LIMIT, canonical, encode
 from labkit.nodes.object_text import (
@@ -44,7 +45,7 @@ from labkit.nodes.plain_data.plain_text import words
 RECURSION_MAX = 120
 """Anything deeper than this becomes "...". Python's own limit would make a view depend on the free stack."""
 
-_COLLECTIONS = (tuple, list, dict, set, frozenset)
+_COLLECTIONS = (tuple, list, dict, FrozenDict, set, frozenset)
 
 TRUNCATED_TEXT_MAX = 1 << 18
 """The length to which an oversized value is truncated. That still exceeds the labs' memory limits."""
@@ -122,7 +123,9 @@ class _Viewer:
             self.collection_depth = max(self.collection_depth, len(self._enclosing_collections))
 
         shown: Any
-        if isinstance(value, dict):
+        if type(value) is FrozenDict and surely_plain((value,)):
+            shown = value
+        elif isinstance(value, (dict, FrozenDict)):
             shown = self._sorted_pairs(value, may_open)
         elif isinstance(value, (set, frozenset)):
             shown = frozenset(value if surely_plain(value) else map(self._set_item, value))

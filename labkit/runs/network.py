@@ -25,6 +25,7 @@ from itertools import permutations, product
 from numbers import Real
 from typing import Any
 
+from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain import is_message
 from labkit.runs.random_stream import DRAW_BITS, DRAW_RANGE
@@ -202,6 +203,8 @@ def corrupted(value: Any, stream: Stream, names: Sequence[NodeId] = ()) -> Any:
         index = stream.below(len(items))
         items[index] = corrupted(items[index], stream, names)
         return tuple(items)
+    if type(value) is FrozenDict:
+        return FrozenDict(zip(value, corrupted(tuple(value.values()), stream, names), strict=True))
     if type(value) is str:
         other_names = [name for name in names if name != value]
         if value in names and other_names:

@@ -13,6 +13,7 @@ from contextlib import suppress
 from itertools import groupby
 from typing import Any
 
+from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.state.declaration import LOG, Field, Snapshot
 from labkit.state.state_change import StateChange, changed_keys
 from labkit.state.text import MESSAGE_MAX, SHORT_MAX, VALUE_MAX, fits, ordered, readable
@@ -129,7 +130,7 @@ def _is_clearer_whole(old: Any, new: Any) -> bool:
     """
     if isinstance(new, Instance):
         return bool(old.class_name != new.class_name)
-    if isinstance(new, dict | list):
+    if isinstance(new, dict | FrozenDict | list):
         return False
     if not isinstance(new, tuple) and not is_message(new):
         return True

@@ -28,6 +28,7 @@ from enum import Enum
 from itertools import groupby, zip_longest
 from typing import Any, NamedTuple
 
+from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.state.text import LEVELS_MAX, cut, ordered, readable
 from labkit.state.values import MISSING, Text, fields_of, is_same
 
@@ -249,7 +250,7 @@ def _pair_parts(expected: Any, actual: Any) -> PairGroup | None:
     if type(expected) is type(actual) and fields_of(expected):
         pairs = _by_field(expected, actual)
         return PairGroup(f"{type(expected).__name__}(", list(pairs), ")")
-    if both_are(dict):
+    if both_are(dict, FrozenDict):
         return PairGroup("{", list(_by_key(expected, actual)), "}")
     if both_are(list):
         return PairGroup("[", _by_position(expected, actual), "]")

@@ -25,7 +25,7 @@ KIT = ROOT / "labkit"
 
 PACKAGES = {
     "interpreter": (),
-    "state": (),
+    "state": ("interpreter",),
     "nodes": ("state", "interpreter"),
     "mistakes": ("nodes", "interpreter"),
     "loading": ("mistakes", "nodes", "interpreter"),

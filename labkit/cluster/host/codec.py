@@ -3,25 +3,29 @@
 >>> unpack(pack(("x", 1, frozenset({2}))), classes={})
 ('x', 1, frozenset({2}))
 
-Only plain data is supported. A type that msgpack lacks becomes a map with one entry, ``{tag: body}``. For
-example, the message ``Vote(term=3)`` becomes ``{"message": ["Vote", 3]}``. Unlike with pickle, the bytes
-cannot name an arbitrary class to create.
+Only plain data is supported. A frozendict is a map, and a type that msgpack lacks becomes a map with one
+special key: the message ``Vote(term=3)`` becomes ``{TAGGED: ["message", "Vote", 3]}``. Unlike with pickle,
+the bytes cannot name an arbitrary class to create.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 from functools import cache, partial
+from math import inf
 from threading import get_ident
 from typing import Any
 
 from labkit.interpreter.class_caches import class_cache
-from labkit.nodes.message import decode, encode
+from labkit.interpreter.frozen_dict import FrozenDict
+from labkit.nodes.message import canonical, decode, encode
 from labkit.nodes.plain_data.classes import name_of
 from labkit.nodes.plain_data.plain import is_message
 
 UNICODE_ERROR_HANDLER = "surrogatepass"
 """The error handler that lets strings with lone surrogates through."""
+TAGGED = inf
+"""The key of a tagged value. It is not plain data, so no frozendict has it."""
 
 
 def pack(value: Any) -> bytes:
@@ -44,7 +48,12 @@ def unpack(data: bytes, classes: Mapping[str, type]) -> Any:
     try:
         hook = partial(_from_msgpack, classes)
         return msgpack.unpackb(
-            data, use_list=False, object_hook=hook, max_ext_len=0, unicode_errors=UNICODE_ERROR_HANDLER
+            data,
+            use_list=False,
+            object_hook=hook,
+            strict_map_key=False,
+            max_ext_len=0,
+            unicode_errors=UNICODE_ERROR_HANDLER,
         )
     except (ValueError, TypeError, LookupError) as error:
         raise ValueError(f"not packed plain data: {error}") from error
@@ -77,30 +86,39 @@ def _to_msgpack(value: Any) -> Any:
     if is_message(value):
         encode_message = _message_encoder(value.__class__)
         return encode_message(value)
-    return encode(value)
+    if value.__class__ is FrozenDict:
+        return dict(value)
+    if value.__class__ is frozenset:
+        return {TAGGED: ["set", *sorted(value, key=lambda item: canonical(encode(item)))]}
+    ((tag, body),) = encode(value).items()  # an Enum member or a big int
+    return {TAGGED: [tag, body]}
 
 
 @class_cache
 def _message_encoder(cls: Any) -> Callable[[Any], Any]:
     """Compile a function that encodes a message, which is faster than looping over its field names.
 
-    For a class ``Vote`` with a field ``term``, it is ``lambda message: {'message': ['Vote', message.term]}``.
+    For ``Vote(term)``, it is ``lambda message: {TAGGED: ['message', 'Vote', message.term]}``.
     """
     values = "".join(f", message.{name}" for name in cls.__message_fields__)
-    encoder: Callable[[Any], Any] = eval(f"lambda message: {{'message': [{name_of(cls)!r}{values}]}}")
+    source = f"lambda message: {{TAGGED: ['message', {name_of(cls)!r}{values}]}}"
+    encoder: Callable[[Any], Any] = eval(source)
     return encoder
 
 
-def _from_msgpack(classes: Mapping[str, type], tagged: dict[str, Any]) -> Any:
-    """Rebuild a value from the ``{tag: body}`` of ``_to_msgpack``. Nested values are already decoded."""
-    ((tag, body),) = tagged.items()
+def _from_msgpack(classes: Mapping[str, type], mapping: dict[Any, Any]) -> Any:
+    """Rebuild a frozendict, or a tagged value of ``_to_msgpack``. Nested values are already decoded."""
+    if TAGGED not in mapping:
+        return FrozenDict(mapping)
+    (tagged,) = mapping.values()
+    tag = tagged[0]
     if tag != "message":
-        return frozenset(body) if tag == "set" else decode(tagged, classes)
+        return frozenset(tagged[1:]) if tag == "set" else decode({tag: tagged[1]}, classes)
 
-    class_name = body[0]
+    class_name = tagged[1]
     cls: Any = classes[class_name]
     is_message_class = hasattr(cls, "__message_checks__")
     if not is_message_class:
         raise ValueError(f"{class_name} is not a message class")
-    field_values = body[1:]
+    field_values = tagged[2:]
     return cls.__message_restore__(*field_values)  # every message class has this constructor

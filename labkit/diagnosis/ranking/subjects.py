@@ -15,6 +15,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any
 
+from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.facts import Violation
 from labkit.nodes.history import Operation
 from labkit.nodes.plain_data.plain import is_message
@@ -27,7 +28,7 @@ SAMPLED_ROWS = 2_000
 
 NO_VALUES: frozenset[Any] = frozenset()
 """The result of a search that finds no value."""
-COLLECTIONS = (dict, list, tuple, set, frozenset)
+COLLECTIONS = (dict, FrozenDict, list, tuple, set, frozenset)
 WORD_MAX = 16
 """Strings up to this length match only as whole words, so that "c1-1" does not match "c1-12"."""
 SUBSTRING_MIN = 3
@@ -201,7 +202,7 @@ class ValueMatcher:
         if is_message(value):
             fields = [name for name in value.__message_fields__ if name not in self.ignored_fields]
             return [getattr(value, name) for name in fields]
-        if isinstance(value, dict):
+        if isinstance(value, dict | FrozenDict):
             return [*value, *value.values()]
         if isinstance(value, COLLECTIONS):
             return value

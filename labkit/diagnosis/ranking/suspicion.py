@@ -26,6 +26,7 @@ from labkit.diagnosis.ranking.subjects import (
     quoted_values,
     strings_in,
 )
+from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.plain_data.plain import is_message
 from labkit.recording.run_step import RunStep, kind_of
 from labkit.state.text import readable
@@ -234,7 +235,7 @@ class Mentions:
     def _search(self, value: Any) -> frozenset[Any]:
         if isinstance(value, str):
             return frozenset(self._pattern.findall(value))
-        if isinstance(value, dict):
+        if isinstance(value, dict | FrozenDict):
             stored = {(key, readable(value[key], STORED_MAX)) for key in self._words if key in value}
             return NO_VALUES.union(stored, *map(self.within, value), *map(self.within, value.values()))
         if is_message(value):

@@ -23,6 +23,7 @@ from types import FunctionType, MappingProxyType, ModuleType, SimpleNamespace
 from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary
 
+from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.interpreter.namespaces import namespaces_of
 
 CLASSES_MAX = 500  # a program's further classes are left out
@@ -119,7 +120,7 @@ _LOADED_MODULE_PREFIXES = ("labkit_program", "labkit_given")
 """The prefixes of the modules that a learner's code and a lab's provided code are loaded into."""
 _CACHED_FUNCTION_TYPE = type(cache(len))
 _WRAPPERS = (staticmethod, classmethod, property, partial, _CACHED_FUNCTION_TYPE)
-_CONTAINERS = (tuple, list, dict, deque, MappingProxyType, SimpleNamespace, *_WRAPPERS)
+_CONTAINERS = (tuple, list, dict, FrozenDict, deque, MappingProxyType, SimpleNamespace, *_WRAPPERS)
 """The library types whose contents are searched."""
 
 

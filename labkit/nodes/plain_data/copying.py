@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.plain_data.message_class import Message, replace_attributes
 
 
@@ -35,6 +36,8 @@ def copied(value: Any) -> Any:
         return copy if list(copy) == list(value) else value
     if kind is float:
         return value * 1.0
+    if kind is FrozenDict:
+        return FrozenDict(map(copied, value.items()))
     return value
 
 

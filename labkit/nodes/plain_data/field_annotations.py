@@ -12,6 +12,7 @@ from enum import Enum
 from typing import Any
 
 from labkit.interpreter.class_caches import class_cache
+from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.plain_data.classes import SCALARS, is_value_class
 
 UNIONS = (typing.Union, types.UnionType)
@@ -28,8 +29,12 @@ def field_types(cls: Any) -> dict[str, Any]:
 
 def has_item_types(annotation: Any) -> bool:
     """Whether a generic annotation has a type for each item, unlike ``Tuple`` and ``tuple[int, *Rest]``."""
-    origins: list[Any] = [typing.get_origin(part) for part in typing.get_args(annotation)]
-    return hasattr(annotation, "__args__") and typing.Unpack not in origins
+    return hasattr(annotation, "__args__") and not any(map(_is_starred, typing.get_args(annotation)))
+
+
+def _is_starred(annotation: Any) -> bool:
+    origin: Any = typing.get_origin(annotation)
+    return origin is typing.Unpack or getattr(annotation, "__unpacked__", False)
 
 
 @class_cache
@@ -44,7 +49,7 @@ def _is_bounded(annotation: Any, enclosing: tuple[type, ...]) -> bool:
     origin = typing.get_origin(annotation)
     if origin is typing.Literal or annotation is Ellipsis or annotation is None:
         return True
-    if origin in (*UNIONS, tuple, frozenset):
+    if origin in (*UNIONS, tuple, frozenset, FrozenDict):
         arguments = typing.get_args(annotation)
         return has_item_types(annotation) and all(_is_bounded(argument, enclosing) for argument in arguments)
     if is_value_class(annotation):

@@ -20,8 +20,10 @@ from collections.abc import Callable
 from dataclasses import MISSING
 from enum import Enum
 from functools import cached_property
+from types import GenericAlias
 from typing import Any, NamedTuple
 
+from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.plain_data.classes import is_value_class
 from labkit.nodes.plain_data.field_annotations import UNIONS, field_types, has_item_types
 from labkit.nodes.plain_data.plain import (
@@ -110,7 +112,7 @@ def _test_of(annotation: Any) -> Fits:
     """Return the test for an annotation that is not a union."""
     if annotation is Validated:  # a decoder has already checked the value
         return lambda _value: True
-    if is_value_class(annotation) or annotation in (tuple, frozenset):  # a value class is a message or Enum
+    if is_value_class(annotation) or annotation in (tuple, frozenset, FrozenDict):
         return _test_of_instances((annotation,))
     if annotation is int:
         return _test_of_int()
@@ -125,6 +127,9 @@ def _test_of(annotation: Any) -> Fits:
         if has_item_types(annotation):
             return _test_of_items(origin, arguments)
         return _test_of_instances((origin,))
+    if origin is FrozenDict:
+        fit_pairs = _test_of_uniform_items(tuple, GenericAlias(tuple, arguments))
+        return lambda value: type(value) is FrozenDict and fit_pairs(tuple(value.items()))
     return _is_plain  # Any, an abstract type, an alias or an unsupported annotation accepts all plain data
 
 
@@ -261,6 +266,8 @@ def _refuse_field(message: Any, name: str, value: Any, annotation: Any) -> None:
 def _with_ints_for_bools(value: Any) -> Any:
     if type(value) in (tuple, frozenset):
         return type(value)(map(_with_ints_for_bools, value))
+    if type(value) is FrozenDict:
+        return FrozenDict(map(_with_ints_for_bools, value.items()))
     return int(value) if type(value) is bool else value
 
 

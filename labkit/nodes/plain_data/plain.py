@@ -1,9 +1,9 @@
 """Check that a value is plain data, and explain why if it is not.
 
-The accepted types are None, bool, int (up to 4,096 bits), finite float, str, bytes, Enum, tuple, frozenset
-and messages. Any other value could let simulated nodes share mutable state, which real nodes cannot do. The
-grader's sandbox and real clusters can transfer every value that this module accepts. See
-``docs/own_protocol.md``.
+The accepted types are None, bool, int (up to 4,096 bits), finite float, str, bytes, Enum, tuple, frozenset,
+frozendict and messages. Any other value could let simulated nodes share mutable state, which real nodes
+cannot do. The grader's sandbox and real clusters can transfer every value that this module accepts. See
+``docs/own_protocol.md``. Below, a frozendict counts as a frozenset of its keys and values.
 
 ``plain`` is the entry point: ``plain((1, "a"))`` returns its argument, and ``plain([1])`` raises NotPlainData
 with the advice "Use a tuple." It runs very often in a simulation, so it tries the quick test ``surely_plain``
@@ -29,6 +29,7 @@ from typing import Any
 
 from labkit.interpreter import running
 from labkit.interpreter.class_caches import class_set
+from labkit.interpreter.frozen_dict import IS_BUILT_IN, FrozenDict, keys_and_values
 from labkit.nodes.plain_data.classes import (
     CLASSES_MAX,
     FIELDS_MAX,
@@ -98,8 +99,8 @@ def check_plain(value: Any, what: str, depth: int) -> Any:
         return value
     if depth > DEPTH_MAX:  # the limit on tuples and frozensets inside each other
         raise NotPlainData(too_deep_message(what))
-    if kind is tuple or kind is frozenset:
-        for item in value:
+    if kind is tuple or kind is frozenset or kind is FrozenDict:
+        for item in keys_and_values(value) if kind is FrozenDict else value:
             check_plain(item, what, depth + 1)
         if depth == SHALLOW:  # one measurement here covers all deeper levels
             _check_encoded_depth(value, what, depth)
@@ -124,8 +125,9 @@ def surely_plain(values: Iterable[Any], depth: int = 0) -> bool:
         if kind is int:
             if value.bit_length() > INT_BITS_MAX:
                 return False
-        elif kind is tuple or kind is frozenset:
-            if depth >= SHALLOW or not surely_plain(value, depth + 1):
+        elif kind is tuple or kind is frozenset or kind is FrozenDict:
+            parts = keys_and_values(value) if kind is FrozenDict else value
+            if depth >= SHALLOW or not surely_plain(parts, depth + 1):
                 return False
         elif kind in SENDABLE:  # a message or Enum class that has been accepted before
             continue
@@ -142,7 +144,7 @@ def surely_plain(values: Iterable[Any], depth: int = 0) -> bool:
 _REPLACEMENTS = {
     "list": "a tuple",
     "set": "a frozenset",
-    "dict": "a sorted tuple of (key, value) pairs",
+    "dict": "a sorted tuple of (key, value) pairs" + (", or a frozendict" if IS_BUILT_IN else ""),
     "bytearray": "bytes",
     "type": "a string",
     "function": "a string that names it",
@@ -151,7 +153,7 @@ _REPLACEMENTS = {
     "generator": "a tuple",
 }
 """The suggested replacement for a type that is not plain data, by the type's name."""
-_PLAIN_BASE_TYPES = (str, bytes, int, float, tuple, frozenset)
+_PLAIN_BASE_TYPES = (str, bytes, int, float, tuple, frozenset, FrozenDict)
 
 
 def too_deep_message(what: str) -> str:
@@ -168,9 +170,10 @@ def refusal(value: Any, what: str) -> str:
     kind = type(value)
     if is_value_class(kind):  # a message or Enum class
         return f"{what} holds a {kind.__name__}, {why_not_sendable(kind)}"
+    containers = "tuple, frozenset, frozendict" if IS_BUILT_IN else "tuple, frozenset"
     return (
         f"{what} holds a {kind.__name__}, but nodes can only send and save plain data "
-        f"(None, bool, int, float, str, bytes, Enum, tuple, frozenset, message). Use {_replacement(kind)}."
+        f"(None, bool, int, float, str, bytes, Enum, {containers}, message). Use {_replacement(kind)}."
     )
 
 
@@ -207,7 +210,7 @@ def size_estimate(value: Any) -> int:
             size += len(part)
         elif kind is tuple or kind is frozenset or kind is list:
             waiting += part
-        elif kind is dict:
+        elif kind is dict or kind is FrozenDict:
             waiting += part.items()
         elif kind not in SCALARS:
             size += len(kind.__name__)
@@ -227,6 +230,9 @@ def nesting(value: Any, limit: int = NESTING_MAX) -> int:
         if SCALARS.issuperset(map(type, value)):
             return outer_levels
         parts = value
+    elif kind is FrozenDict:
+        outer_levels = TAGGED_LEVELS
+        parts = keys_and_values(value)
     elif hasattr(kind, "__message_fields__"):
         outer_levels = TAGGED_LEVELS
         parts = [getattr(value, name) for name in unbounded_fields(kind)]

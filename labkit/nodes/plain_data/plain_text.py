@@ -6,6 +6,8 @@ from collections.abc import Collection, Iterable
 from enum import Enum
 from typing import Any
 
+from labkit.interpreter.frozen_dict import FrozenDict
+
 _ALWAYS_REPR = frozenset({type(None), bool, str, bytes})
 
 
@@ -23,6 +25,8 @@ def words(value: Any) -> str:
     if isinstance(value, tuple):
         items = ", ".join(map(words, value))
         return f"({items},)" if len(value) == 1 else f"({items})"
+    if kind is FrozenDict:
+        return "{" + ", ".join(f"{words(key)}: {words(item)}" for key, item in value.items()) + "}"
     return repr(value)
 
 

@@ -10,6 +10,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import fields
 from typing import Any, NamedTuple
 
+from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.state.values import Extended, Instance, contents, fields_of, is_message, is_named_tuple
 
 POSITIONAL_MAX = 2
@@ -57,7 +58,7 @@ def _container(value: Any, sort_set: Callable[[Any], list[Any]]) -> ItemGroup | 
         return ItemGroup("(", value, ",)" if len(value) == 1 else ")")
     if isinstance(value, list):
         return ItemGroup("[", value, "]")
-    if isinstance(value, dict):
+    if isinstance(value, dict | FrozenDict):
         return ItemGroup("{", list(value.values()), "}", list(value))
     if isinstance(value, set | frozenset):
         return ItemGroup("{", sort_set(value), "}") if value else ItemGroup("set(", (), ")")

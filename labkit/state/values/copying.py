@@ -13,7 +13,7 @@ A snapshot is for display, so it does not always keep a value's type::
 
     original                                in the snapshot
     a scalar, an enum member, a message     the same object
-    a dict, list, tuple or set              a copy (a deque becomes a list)
+    a dict, list, tuple or set              a copy (a deque becomes a list, and a frozendict a dict)
     an object with attributes               ``Instance``: a dict of the attributes, with the class's name
     a container subclass with attributes    ``Extended``: a dict, list or set that also has ``.attributes``
     anything else, such as a function       ``Text``: a string that describes it
@@ -34,6 +34,7 @@ from types import MemberDescriptorType, ModuleType
 from typing import Any, NamedTuple
 
 from labkit.interpreter.class_caches import class_cache
+from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.state.values.equality import is_unchanged
 from labkit.state.values.reading import is_message, is_named_tuple
 from labkit.state.values.snapshot_types import MISSING, OMITTED, Extended, Instance, Text, as_text, extended
@@ -101,6 +102,8 @@ class _Copier:
             return self._copy_attributes(value, previous, depth)
         if isinstance(value, dict | list | deque | set):
             return self._copy_container(value, previous, depth)
+        if isinstance(value, FrozenDict):
+            return self._copy_dict(dict(value), previous, depth)
         if isinstance(value, frozenset):
             members = self._copy_set(value, previous, depth)
             return value if members == value else frozenset(members)

@@ -16,6 +16,7 @@ from itertools import chain, compress
 from operator import is_not
 from typing import Any
 
+from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.state.values.reading import fields_of, is_message, is_named_tuple
 from labkit.state.values.snapshot_types import Extended, Instance
 
@@ -50,7 +51,7 @@ def _is_unchanged(new: Any, old: Any) -> bool:
         return False
     if isinstance(new, list | tuple):
         return _are_unchanged(new, old)
-    if isinstance(new, dict):
+    if isinstance(new, dict | FrozenDict):
         return _has_same_items(new, old)
     if isinstance(new, set | frozenset):
         return _has_same_members(new, old)

@@ -15,6 +15,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.state.values.snapshot_types import MISSING, Extended, Instance, public
 
 Path = tuple[Any, ...]
@@ -54,7 +55,7 @@ def fields_of(value: Any) -> Mapping[str, Any]:
 
 def entries(value: Any, first: int = 0) -> Mapping[Any, Any]:
     """Return the parts of a value by key, by field name, or by position, counted from `first`."""
-    if isinstance(value, dict):
+    if isinstance(value, dict | FrozenDict):
         return value
     if isinstance(value, list | tuple):
         return dict(enumerate(value, first))

@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 
 from grading.untrusted import base_codec, codec
 from grading.untrusted.codec import Codec, NodeCodec
+from labkit.interpreter.frozen_dict import IS_BUILT_IN
 from labkit.nodes.message import encode
 from labkit.nodes.plain_data.plain import DECODED_NESTING_MAX, DEPTH_MAX, NotPlainData
 from tests.grading.untrusted.codec_classes import CLASSES, Box, Count, Level, Role
@@ -81,8 +82,9 @@ def nested(wrap, depth):
 INVALID = {
     "NaN": float("nan"),
     "NaN in a message": extension(codec.MESSAGE, "Box", float("nan")),
-    "a map": {"a": 1},
-    "an empty map": [{}],
+    "NaN in a map": {"a": float("nan")},
+    "a timestamp as a key": {msgpack.Timestamp(1): 1},
+    "deep maps": nested(lambda value: {"k": value}, 100),
     "a timestamp": msgpack.Timestamp(1),
     "an unknown class": extension(codec.MESSAGE, "eval", "1"),
     "an enum as a message": extension(codec.MESSAGE, "Role", "leader"),
@@ -92,11 +94,14 @@ INVALID = {
     "a huge integer": extension(base_codec.BIG_INT, "f" * 100_000),
     "an unknown extension": extension(9, "Box", 1),
     "infinity among tuples": [[1, ["a"]], [[float("inf")]]],
-    "a map beside a message": [[extension(codec.MESSAGE, "Count", 1)], [[{}]]],
     "deep entries": [[nested(lambda value: extension(codec.MESSAGE, "Box", value), 80)] * 17],
     "deep tuples": nested(lambda value: [value], 200),
     "deep messages": nested(lambda value: extension(codec.MESSAGE, "Box", value), 2000),
 }
+if not IS_BUILT_IN:  # with Python 3.15, a map is a frozendict
+    INVALID["a map"] = {"a": 1}
+    INVALID["an empty map"] = [{}]
+    INVALID["a map beside a message"] = [[extension(codec.MESSAGE, "Count", 1)], [[{}]]]
 
 
 @pytest.mark.parametrize("name", INVALID)

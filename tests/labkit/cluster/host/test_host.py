@@ -15,7 +15,7 @@ import pytest
 
 from labkit.cluster.host.clients import Calls
 from labkit.cluster.host.clock import Clock
-from labkit.cluster.host.codec import pack, unpack
+from labkit.cluster.host.codec import TAGGED, pack, unpack
 from labkit.cluster.host.log_writer import IncarnationLog
 from labkit.cluster.host.machine import start_time
 from labkit.cluster.host.record import parse
@@ -38,10 +38,11 @@ def test_pack_and_unpack_round_trip(value: Any) -> None:
 
 @pytest.mark.parametrize(
     "encoded",
-    [b"\xc1", {"message": ["Node"]}, {"message": ["Put"]}, {"message": []},
-     {"message": ["Colour", "RED"]}, {"message": ["Put", 1], "more": 1}, {"message": "Put"},
-     {"message": ["Put", float("nan")]}, {"message": ["Put", {}]}, {"enum": ["Put", "RED"]},
-     msgpack.Timestamp(1), [1, msgpack.ExtType(1, b"raw")], {"set": [{"float": "nan"}]}],
+    [b"\xc1", {TAGGED: ["message", "Node"]}, {TAGGED: ["message", "Put"]}, {TAGGED: ["message"]},
+     {TAGGED: ["message", "Colour", "RED"]}, {TAGGED: ["message", "Put", 1], "more": 1}, {TAGGED: "Put"},
+     {TAGGED: ["message", "Put", float("nan")]}, {TAGGED: ["message", "Put", {TAGGED: []}]},
+     {TAGGED: ["enum", ["Put", "RED"]]}, msgpack.Timestamp(1), [1, msgpack.ExtType(1, b"raw")],
+     {TAGGED: ["set", {TAGGED: ["float", "nan"]}]}],
     ids=repr,
 )  # fmt: skip
 def test_malformed_bytes_are_rejected(encoded: Any) -> None:
