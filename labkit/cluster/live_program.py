@@ -106,7 +106,7 @@ def _refusal(variables: Sequence[tuple[str, Any]], error: Exception) -> str:
         except Exception as reason:
             return (
                 f"The cluster was not started, because {description} cannot be sent to its processes: "
-                f"{reason}. Create objects such as locks and files in on_start."
+                f"{reason}. Let each node create that object itself, in on_start or in another handler."
             )
     return f"The cluster was not started, because your code cannot be sent to its processes: {explain(error)}"
 

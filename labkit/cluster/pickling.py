@@ -9,6 +9,7 @@ The result is a series of pickles that share their objects, which ``host.unpickl
 
 from __future__ import annotations
 
+import builtins
 import functools
 import inspect
 import io
@@ -24,7 +25,9 @@ from enum import Enum
 from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
-from types import CodeType, FunctionType, ModuleType
+from random import Random, SystemRandom
+from struct import Struct
+from types import BuiltinFunctionType, CodeType, FunctionType, ModuleType
 from typing import Any, NewType, TypeAliasType, TypeVar
 
 import cloudpickle
@@ -32,6 +35,7 @@ import cloudpickle
 from labkit.cluster.host import unpickling
 from labkit.interpreter.code_objects import instructions_in
 from labkit.interpreter.frozen_dict import FrozenDict
+from labkit.interpreter.lazy_imports import PLACEHOLDER, resolved
 from labkit.interpreter.namespaces import FILES
 from labkit.interpreter.source_files import set_source
 from labkit.loading.environment.substitutes import SHARED_SUBSTITUTES
@@ -77,9 +81,11 @@ class ProgramPickler(cloudpickle.Pickler):  # type: ignore[misc]
     def reducer_override(self, value: Any) -> Any:
         if id(value) in self._library_members:
             return getattr, self._library_members[id(value)]
-        if reduced := _reduce_standard_object(value):
+        if reduced := _reduce_definition(value) or _reduce_logging(value) or _reduce_library_object(value):
             return reduced
         kind = type(value)
+        if reseed := _reseeder(kind):
+            self.calls.append((reseed, value))
         if kind is FunctionType and is_own(value.__module__):
             _make_annotations_readable(value)
         if kind is TypeAliasType:
@@ -127,14 +133,19 @@ class ProgramPickler(cloudpickle.Pickler):  # type: ignore[misc]
     def _add_all_globals(self, namespace: dict[str, Any]) -> None:
         shell = namespace["get_ipython"]() if "get_ipython" in namespace else None
         hidden = shell.user_ns_hidden if shell else ()  # such as ``Out``
-        for name, value in namespace.items():
+        for name in list(namespace):
             if name in ("__file__", "__all__") or not (name.startswith("__") or name in hidden):
-                self.variables.append((_global_text(name, namespace), value))
-                self.calls.append((setattr, self._module_of(namespace), name, value))
+                self._add_global(namespace, name)
+
+    def _add_global(self, namespace: dict[str, Any], name: str) -> None:
+        value = resolved(namespace, name)
+        if type(value) is not PLACEHOLDER:  # a lazy import that fails matters only if a node uses it
+            self.variables.append((_global_text(name, namespace), value))
+            self.calls.append((setattr, self._module_of(namespace), name, value))
 
     def _reduce_function(self, function: FunctionType) -> Any:
         namespace = function.__globals__
-        module = self._module_of(namespace)
+        self._module_of(namespace)
         for name, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
             with suppress(ValueError):  # the cell is empty
                 self.variables.append((f"the variable {name} of {function.__name__}", cell.cell_contents))
@@ -148,8 +159,7 @@ class ProgramPickler(cloudpickle.Pickler):  # type: ignore[misc]
         if names & READS_ANY_GLOBAL or uses_sys_modules:
             self._add_all_globals(namespace)
         for name in sorted(names & namespace.keys()):
-            self.variables.append((_global_text(name, namespace), namespace[name]))
-            self.calls.append((setattr, module, name, namespace[name]))
+            self._add_global(namespace, name)
             self.calls += [(import_module, used) for used in _library_submodules(namespace[name], attributes)]
         for level, fromlist, step in zip(steps, steps[1:], steps[2:], strict=False):
             if step.opname == "IMPORT_NAME":
@@ -157,7 +167,9 @@ class ProgramPickler(cloudpickle.Pickler):  # type: ignore[misc]
 
         reduced = _, _, (_, state), *_ = super().reducer_override(function)
         state["__globals__"] = {
-            name: item for name, item in state["__globals__"].items() if not _is_late(item)
+            name: item
+            for name, item in state["__globals__"].items()
+            if type(item) is not PLACEHOLDER and not _is_late(item)
         }
         return reduced
 
@@ -213,12 +225,7 @@ class ProgramPickler(cloudpickle.Pickler):  # type: ignore[misc]
     def _reduce_library_class(self, cls: type) -> Any:
         for base in cls.__mro__:  # the learner may have added methods
             self.calls += [(setattr, base, *pair) for pair in vars(base).items() if _is_own_code(pair[1])]
-        if cls.__module__ not in sys.modules:  # as for the compiled classes of ``cryptography``
-            for name, module in sys.modules.copy().items():
-                is_in_package = name.partition(".")[0] == cls.__module__.partition(".")[0]
-                if is_in_package and getattr(module, cls.__name__, None) is cls:
-                    return getattr, (module, cls.__name__)
-        return super().reducer_override(cls)
+        return _reduce_compiled(cls) or super().reducer_override(cls)
 
 
 class DataPickler(ProgramPickler):
@@ -272,8 +279,22 @@ def is_own(module_name: str | None) -> bool:
     return is_python and not is_library
 
 
-def _reduce_standard_object(value: Any) -> Any:
-    """Reduce an object of the standard library that cloudpickle cannot send. Return None for any other."""
+def _reseeder(kind: type) -> Callable[[Any], None] | None:
+    """If `kind` is a random number generator, return a function that gives one fresh entropy.
+
+    Copies would make all nodes and incarnations draw the same numbers. That also applies to a seeded
+    generator, from which simulated nodes draw in turn.
+    """
+    if issubclass(kind, Random):
+        return Random.seed
+    numpy_random = sys.modules.get("numpy.random")
+    return kind.__init__ if numpy_random and issubclass(kind, numpy_random.BitGenerator) else None  # type: ignore[misc]
+
+
+# Each of the next functions reduces some objects that cloudpickle cannot send. For others, it returns None.
+
+
+def _reduce_definition(value: Any) -> Any:
     kind = type(value)
     if kind is CACHE_TYPE and is_own(value.__module__):
         function = value.__wrapped__
@@ -289,8 +310,47 @@ def _reduce_standard_object(value: Any) -> Any:
         return kind, (value.__forward_arg__,)
     if kind is TypeVar and value.__infer_variance__:  # as in ``def f[T: Bound]``, whose bound may raise
         return kind, (value.__name__,)
+    if kind is getattr(builtins, "sentinel", None) and is_own(value.__module__):  # new in Python 3.15
+        return functools.partial(kind, repr=repr(value)), (value.__name__,)
+    return None
 
-    # A loaded project has its own copy of ``logging``, so its objects are recognized by name.
+
+def _reduce_compiled(definition: Any) -> Any:
+    """Find a class or function whose ``__module__`` cannot be imported, as in ``cryptography``."""
+    if definition.__module__ and definition.__module__ not in sys.modules:
+        for name, module in sys.modules.copy().items():
+            if getattr(module, "__dict__", {}).get(definition.__name__) is definition and not is_own(name):
+                return getattr, (module, definition.__name__)
+    return None
+
+
+def _reduce_library_object(value: Any) -> Any:
+    kind = type(value)
+    if kind is BuiltinFunctionType:
+        return _reduce_compiled(value)
+    if kind is Struct:
+        return kind, (value.format,)
+    if kind is SystemRandom:
+        return kind, ()
+    if str(kind.__module__).startswith("cryptography."):
+        from cryptography.hazmat.primitives import serialization as keys
+
+        if hasattr(kind, "private_bytes"):
+            data = value.private_bytes(keys.Encoding.DER, keys.PrivateFormat.PKCS8, keys.NoEncryption())
+            return keys.load_der_private_key, (data, None)
+        if kind.__name__.endswith("PublicKey"):
+            data = value.public_bytes(keys.Encoding.DER, keys.PublicFormat.SubjectPublicKeyInfo)
+            return keys.load_der_public_key, (data,)
+    return None
+
+
+def _reduce_logging(value: Any) -> Any:
+    """A loaded project has its own copy of ``logging``, so its objects are recognized by name."""
+    kind = type(value)
+    if kind.__module__ == "logging" and kind.__name__ in ("StreamHandler", "FileHandler"):
+        is_file = kind.__name__ == "FileHandler"
+        arguments = (value.baseFilename, "a", value.encoding, True) if is_file else (value.stream,)
+        return kind, arguments, {name: getattr(value, name) for name in ("level", "formatter", "filters")}
     if kind.__module__ == "logging" and kind.__name__ in ("Logger", "RootLogger"):
         return unpickling.logger_at, (value.name, value.getEffectiveLevel())
     if kind is type and value.__module__ == "logging":
@@ -336,10 +396,10 @@ def _global_text(name: str, namespace: Mapping[str, Any]) -> str:
 def _library_members() -> dict[int, tuple[ModuleType, str]]:
     """Return the (module, name) of objects, by id, for which each process must use its own.
 
-    These are the loader's substitutes, and the hidden generators behind functions such as ``random.choice``.
-    With copies of a generator, all nodes would draw the same numbers.
+    These are the standard streams, the loader's substitutes, and the hidden generators behind functions such
+    as ``random.choice``, which ``random.seed`` in a handler must reach.
     """
-    members = {}
+    members = {id(getattr(sys, name)): (sys, name) for name in ("stdout", "stderr")}
     for name, substitute in SHARED_SUBSTITUTES.items():
         original = import_module(name)
         for attribute in vars(original).keys() & vars(substitute()):

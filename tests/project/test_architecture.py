@@ -206,8 +206,8 @@ def _allowed(module: str) -> tuple[set[str], set[str]]:
         return {"jupyter_core", "jupyter_server", "jupyterlab_server", "tornado"}, set()
     if module == "command.private_kernels":  # loaded only by a Jupyter server
         return {"jupyter_server", "traitlets"}, set()
-    if module == "cluster.pickling":  # it extends cloudpickle's class
-        return {"cloudpickle"}, set()
+    if module == "cluster.pickling":  # it extends cloudpickle's class, and sends a program's keys
+        return {"cloudpickle"}, {"cryptography"}
     if module == "command.pytest_entry":
         return {"pytest"}, set()
     if package == "command":

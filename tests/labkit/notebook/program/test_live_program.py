@@ -274,6 +274,27 @@ SAME |= {
         ["import xml.dom.minidom", node("[xml.dom.minidom.Node.TEXT_NODE for _ in 'a']"), "probe(K)"],
         "[3]",
     ),
+    "a struct": (["import struct\nS = struct.Struct('>I')", node("S.size"), "probe(K)"], "4"),
+    "keys": (
+        [
+            "from cryptography.hazmat.primitives.asymmetric import ec, ed25519",
+            "KEYS = [ed25519.Ed25519PrivateKey.generate(), ec.generate_private_key(ec.SECP256R1())]",
+            "PUBLIC, SIGNED = [key.public_key() for key in KEYS], KEYS[0].sign(b'm')",
+            node("PUBLIC[0].verify(SIGNED, b'm') or [key.public_key() for key in KEYS] == PUBLIC"),
+            "probe(K)",
+        ],
+        "True",
+    ),
+    "logging handlers": (
+        [
+            "import logging, sys\nfile = logging.FileHandler('own.log', delay=True)",
+            "ALL = [logging.StreamHandler(), logging.StreamHandler(sys.stdout), file, logging.NullHandler()]",
+            "for one in ALL: one.setLevel(2), one.setFormatter(logging.Formatter('%(name)s'))",
+            node("[one.level for one in ALL], ALL[0].format(logging.makeLogRecord({'name': 'k'}))"),
+            "probe(K)",
+        ],
+        "([2, 2, 2, 2], 'k')",
+    ),
     "a module's messages": (["import own_messages", node("own_messages.Ping(2).q"), "probe(K)"], "2"),
 }
 
@@ -312,6 +333,7 @@ LOCK = "import threading\nLOCK = threading.Lock()"
 REFUSED = {
     "the global LOCK": [LOCK, "def f(): return LOCK", node("f()")],
     "the global ALL": [LOCK, "ALL = {1: [LOCK]}", node("len(ALL)")],
+    "the global DIGEST": ["import hashlib\nDIGEST = hashlib.sha256(b'a')", node("DIGEST.copy().digest()")],
     "the attribute K.lock": [LOCK, node(1, "lock = LOCK")],
     "the variable lock of f": [
         LOCK,
@@ -370,6 +392,25 @@ def test_each_process_has_its_own_global_generators(notebook):
     notebook.run("from random import random\nfrom numpy.random import rand\n" + node("random(), rand()"))
     notebook.run("run = start_cluster(K, 2, until_ms=0, launcher=LAUNCHER)")
     assert notebook.run("len({*run.observe('n1')['x'], *run.observe('n2')['x']})") == "4"
+
+
+GENERATORS = """
+import random, numpy as np
+class Dice(random.Random): ...
+ALL = [random.Random(), random.Random(1), random.SystemRandom(), Dice(), np.random.default_rng()]
+ALL += [np.random.default_rng(1), np.random.RandomState(), np.random.Generator(np.random.Philox())]
+draw, PARENT = random.Random().random, np.random.default_rng()
+def draws(): return *(float(one.random()) for one in ALL + PARENT.spawn(1)), draw()
+"""
+
+
+def test_each_incarnation_draws_other_numbers_from_a_global_generator(notebook):
+    notebook.run(GENERATORS + node("self.storage.save(all=self.storage.get('all', ()) + draws())"))
+    notebook.run(
+        "with start_cluster(K, 2, launcher=LAUNCHER) as run:\n    run.crash('n1'), run.restart('n1')\n"
+        "    drawn = run.storage('n1')['all'] + run.storage('n2')['all']"
+    )
+    assert notebook.run("len(drawn), len(set(drawn))") == "(30, 30)"
 
 
 @pytest.mark.parametrize("notebook", ["blank"], indirect=True)
