@@ -178,7 +178,7 @@ def _search(
     if has_reached_limit and current.is_own_test:
         try_random_schedules(current, experiment, bounds)
     elif current.is_own_test:
-        # A search copies the nodes' attributes, so only a run shows the watcher that one is a shared object.
+        # A search has no state for a shared object, so it may skip the steps that modify one. A run does not.
         world, _ = random_walk(Experiment(experiment.program, experiment.system), SEED, Walk())
         world.close()
 

@@ -20,7 +20,7 @@ Read ``node``, ``message``, ``handle``, ``system``, ``trace`` and ``facts`` firs
 - Records of a run: ``history``, ``events``, ``schedule_step`` and ``network_change``.
 - Using a learner's code: ``program``, ``node_class_rules`` and ``stops``.
 - Reading a node's state: ``views`` for a lab's check; otherwise ``observation``, ``node_copy`` and
-  ``attribute_reads``, or ``containers`` on a cluster.
+  ``attribute_reads``, or ``containers`` on a cluster. Copies are made with ``recipes`` and ``constants``.
 - Text: ``wording``, ``phrases``, ``fault_names``, ``tracebacks``, ``exception_text`` and ``object_text``.
 - ``plain_data`` implements ``@message``, and ``capture`` observes a running node.
 """

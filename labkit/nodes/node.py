@@ -299,6 +299,17 @@ def _sorted_peers(node_id: NodeId, peers: tuple[NodeId, ...]) -> tuple[NodeId, .
     return tuple(sorted(peer for peer in peers if peer != node_id))
 
 
+PEERS_SLOT = vars(Node)["peers"]
+
+
+def assigned_peers(node: Node) -> Any:
+    """Return ``node.peers`` without calling a subclass's property, or None if that keeps them elsewhere."""
+    try:
+        return PEERS_SLOT.__get__(node)
+    except AttributeError:
+        return None
+
+
 def own_attributes(node: Node) -> dict[str, Any]:
     """Return the attributes that a node's own code has set, in its ``__dict__`` or in slots."""
     state: dict[str, Any] = getattr(node, "__dict__", {})

@@ -11,7 +11,7 @@ from typing import Any
 
 from labkit.nodes.attribute_reads import AttributeReads
 from labkit.nodes.node import Node, own_attributes
-from labkit.nodes.node_copy import SHARED_TYPES, Memo, copy_of, copy_of_node, memo_for
+from labkit.nodes.node_copy import SHARED_TYPES, Copier, copy_of_node
 
 _MISSING: Any = object()
 
@@ -22,7 +22,7 @@ class NodeState:
     __slots__ = ("_computed", "node", "reads", "reported")
 
     def __init__(self, node: Node, reads: AttributeReads) -> None:
-        self.node = copy_of_node(node)
+        self.node = copy_of_node(node, reads.constants)
         self.reads = reads
         self.reported = {str(name): value for name, value in self.node.observe().items()}
         self._computed: dict[tuple[str, int | None], Any] = {}  # by name and time
@@ -41,7 +41,7 @@ class NodeState:
             return _MISSING
 
         if (name, now_us) not in self._computed:
-            twin = copy_of_node(self.node)  # a property may change its node
+            twin = copy_of_node(self.node, self.reads.constants)  # a property may change its node
             twin._now_us = now_us
             self._computed[name, now_us] = getattr(twin, name)
         return self._computed[name, now_us]
@@ -54,12 +54,12 @@ class Observation(dict[str, Any]):
     Each value is copied when it is first read, so changing it affects no other observation.
     """
 
-    __slots__ = ("_memo", "_state", "now_us")
+    __slots__ = ("_copier", "_state", "now_us")
 
     def __init__(self, state: NodeState) -> None:
         dict.__init__(self, state.reported)
         self._state = state
-        self._memo: Memo | None = None
+        self._copier: Copier | None = None
         self.now_us = state.node._now_us  # the node's clock, for its properties
 
     def get(self, name: str, default: Any = None, /) -> Any:
@@ -77,9 +77,11 @@ class Observation(dict[str, Any]):
         return value
 
     def _copy(self, value: Any) -> Any:
-        if self._memo is None:
-            self._memo = memo_for(self._state.node, self._state.node)
-        return copy_of(value, self._memo)
+        if self._copier is None:
+            node = self._state.node
+            self._copier = Copier(node, node, self._state.reads.constants)
+            self._copier.substitute(node.storage, node.storage)
+        return self._copier.copy(value)
 
     def __getitem__(self, name: str) -> Any:
         value = self.get(name, _MISSING)

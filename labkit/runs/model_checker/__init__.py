@@ -9,8 +9,8 @@
   heartbeat.
 
 Read ``search``, ``breadth_first`` and ``states``. Below them, ``member_graph`` stores the edges, ``actor``
-runs the handlers, and ``frozen`` makes a node's state hashable. ``fifo`` adapts the search to FIFO links,
-whose messages are in ``inboxes``, and ``dead_ends`` finds the runs on them that never come to rest. ``lasso``
-replays such a run.
+runs the handlers, and ``frozen`` makes a node's state hashable, with ``equal_values``. ``fifo`` adapts the
+search to FIFO links, whose messages are in ``inboxes``, and ``dead_ends`` finds the runs on them that never
+come to rest. ``lasso`` replays such a run.
 ``histories`` adds the clients' history to the state, and ``operation_ids`` prepares a schedule for replay.
 """

@@ -8,26 +8,34 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
 from types import FunctionType
 from typing import Any, NamedTuple
 
 from labkit.interpreter.code_objects import names_in
-from labkit.interpreter.lazy_imports import resolved
-from labkit.interpreter.namespaces import namespaces_of
+from labkit.nodes.constants import references_of
 from labkit.nodes.events import Effect
 from labkit.nodes.handle import LocalHandle
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
-from labkit.nodes.node import own_attributes, set_own_attributes
+from labkit.nodes.node import (
+    PEERS_SLOT,
+    NodeRandom,
+    Storage,
+    assigned_peers,
+    own_attributes,
+    set_own_attributes,
+)
 from labkit.nodes.program import Program
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.system import System
 from labkit.nodes.trace import ENDS
-from labkit.runs.model_checker.frozen import freeze, thaw
+from labkit.runs.model_checker.equal_values import KindFinder, Kinds
+from labkit.runs.model_checker.frozen import Freezer, NotComparable, thaw
 
 NO_CLOCK = None
 """The time that is passed to a handler: the model checker orders events, but gives them no times."""
+_PEERS, _CLASS = "self.peers", "self.__class__"
+"""Keys in a snapshot, which no attribute has as its name."""
 
 
 class ActorState(NamedTuple):
@@ -52,6 +60,8 @@ class ActorState(NamedTuple):
     """The number of random draws in this incarnation."""
     in_flight: int | None = None
     """The id of the client's unfinished operation, if its ``Actor`` checks responses."""
+    storage_kinds: Kinds | None = ()
+    """What ``==`` ignores about the stored values."""
 
 
 class StepResult(NamedTuple):
@@ -88,12 +98,30 @@ class Actor:
         self.may_crash = id in system.node_ids
         self._uses_random = may_use_random(handle.role)
         self._checks_responses = checks_responses
+        self._constants: dict[int, Any] = {}  # by id
+        self._finder = KindFinder()
+        self._first_peers = assigned_peers(handle.place({}, 1))
 
     def run(self, state: ActorState | None, step: ScheduleStep) -> StepResult:
         """Run `step` in the state `state`, which is None before the first boot.
 
         If ``step.cut`` is set, the node crashes after that many effects and restarts.
         """
+        result, freezer = self._run_once(state, step)
+        # Each call restores the node's own objects as new ones. So an object that two calls both leave in the
+        # node is a constant, however the handler got it: from a global, a table or a cache.
+        while freezer.may_have_met_constant():
+            earlier = freezer.met()
+            result, freezer = self._run_once(state, step)
+            constants = {address: value for address, value in freezer.met().items() if address in earlier}
+            if not constants:
+                break
+            self._constants |= constants
+        for _, problem in freezer.uncopied:
+            raise NotComparable(problem)
+        return result
+
+    def _run_once(self, state: ActorState | None, step: ScheduleStep) -> tuple[StepResult, Freezer]:
         before = state or ActorState(can_invoke=bool(self.calls))
         draft = _Draft(before)
         if step.kind == "start":
@@ -109,9 +137,10 @@ class Actor:
             effects = [*effects, ("error", f"{self.id} ended an operation that is not in flight")]
 
         node: Any = self.handle.node
-        attributes = freeze(own_attributes(node), node)
+        freezer = Freezer(node, self._constants, self._finder)
+        has_saved = draft.storage is not before.storage
         after = ActorState(
-            attributes,
+            freezer.freeze(self._attributes_of(node)),
             draft.storage,
             draft.timers,
             draft.next_call,
@@ -119,8 +148,23 @@ class Actor:
             draft.incarnation,
             node.random.count,
             draft.in_flight if self._checks_responses else None,
+            self._finder.kinds_of([value for _, value in draft.storage])
+            if has_saved
+            else before.storage_kinds,
         )
-        return StepResult(after, effects)
+        return StepResult(after, effects), freezer
+
+    def _attributes_of(self, node: Any) -> dict[str, Any]:
+        """Return the node's own attributes, and its peers and its class if it has replaced them."""
+        if type(node.storage) is not Storage or type(node.random) is not NodeRandom:
+            raise NotComparable(f"{self.id} assigns self.storage or self.random. Use another attribute name.")
+        attributes = own_attributes(node)
+        peers = assigned_peers(node)
+        if peers is not self._first_peers and (type(peers) is not tuple or peers != self._first_peers):
+            attributes = attributes | {_PEERS: peers}
+        if type(node) is not self.handle.role:
+            attributes = attributes | {_CLASS: type(node)}
+        return attributes
 
     def _crash_and_restart(self, draft: _Draft, effects_before_crash: list[Effect]) -> list[Effect]:
         """Apply these effects to `draft`, and then those of a restart. Return all of them."""
@@ -145,7 +189,12 @@ class Actor:
         handle = self.handle
         handle.forget()
         node = handle.place(dict(state.storage), draft.incarnation)  # a new node, without ``on_start``
-        set_own_attributes(node, thaw(state.attributes, node))
+        attributes = thaw(state.attributes, node)
+        if _PEERS in attributes:
+            PEERS_SLOT.__set__(node, attributes.pop(_PEERS))
+        if _CLASS in attributes:
+            node.__class__ = attributes.pop(_CLASS)
+        set_own_attributes(node, attributes)
         node.random.count = state.draws  # type: ignore[attr-defined]
 
         if step.kind == "deliver":
@@ -243,7 +292,7 @@ def names_used_by(role: type) -> Iterator[str]:
             pending += [*value.__bases__, *vars(value).values()]
         else:
             yield from names_in(value.__code__)
-            pending += _references_of(value)
+            pending += references_of(value)
 
 
 def _underlying_function(value: Any) -> Any:
@@ -251,19 +300,6 @@ def _underlying_function(value: Any) -> Any:
     if isinstance(value, property):
         return value.fget
     return getattr(value, "__func__", value)
-
-
-def _references_of(function: FunctionType) -> list[Any]:
-    """Return the globals that a function names, the function that it wraps, and its closure's values."""
-    names = names_in(function.__code__)
-    references: list[Any] = []
-    for scope in namespaces_of(function.__globals__):
-        references += [resolved(scope, name) for name in names]
-    references.append(getattr(function, "__wrapped__", None))
-    for cell in function.__closure__ or ():  # a decorator keeps the wrapped function in its closure
-        with suppress(ValueError):  # the variable is unassigned
-            references.append(cell.cell_contents)
-    return references
 
 
 def _is_library(value: type | FunctionType) -> bool:

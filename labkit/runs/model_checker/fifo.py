@@ -48,8 +48,8 @@ class FifoSpace(Space):
         self._empty_inboxes = (self._inboxes.empty,) * len(self.members)
 
         self._edges_without_message: dict[LocalState, list[Edge]] = {}
-        # The key is (the receiver's state, source, message).
-        self._delivery_edges: dict[tuple[LocalState, NodeId, Any], list[Edge]] = {}
+        # The key is (the receiver's state, source, the id of the message).
+        self._delivery_edges: dict[tuple[LocalState, NodeId, int], list[Edge]] = {}
         self._moves: dict[LocalState, dict[Inbox, list[Move]]] = defaultdict(dict)
 
     def successors(
@@ -96,7 +96,7 @@ class FifoSpace(Space):
         moves = [(edge, inbox) for edge in self._edges_without_message[local]]
 
         for queue in inbox.queues:
-            key = local, queue.source, queue.messages[0]
+            key = local, queue.source, id(queue.messages[0])
             edges = self._delivery_edges.get(key)
             if edges is None:
                 delivery = ScheduleStep(

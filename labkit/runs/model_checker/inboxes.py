@@ -1,16 +1,16 @@
 """The messages in flight on FIFO links, grouped by their receiver.
 
-Each distinct ``Queue`` and ``Inbox`` exists only once, so a global state is hashed and compared by identity,
-without looking at a message.
+Each distinct message, ``Queue`` and ``Inbox`` exists only once, so a global state is hashed and compared by
+identity, without looking into a message.
 
 >>> inboxes = Inboxes(queue_max=2)
->>> inbox = inboxes.appended(inboxes.empty, Batch("n1", 0, ("a", "b", "c")))
+>>> inbox = inboxes.appended(inboxes.empty, inboxes.batch("n1", 0, ("a", "b", "c")))
 >>> [(queue.source, queue.messages) for queue in inbox.queues]
 [('n1', ('a', 'b', 'c'))]
 
 A link with `queue_max` messages or more is *full*, and takes no further ones:
 
->>> inboxes.appended(inbox, Batch("n1", 0, ("d",))) is None
+>>> inboxes.appended(inbox, inboxes.batch("n1", 0, ("d",))) is None
 True
 """
 
@@ -22,6 +22,7 @@ from operator import attrgetter
 from typing import Any
 
 from labkit.nodes.message import NodeId
+from labkit.runs.model_checker.equal_values import KindFinder
 
 _source_of = attrgetter("source")
 
@@ -59,22 +60,26 @@ class Inboxes:
 
     def __init__(self, queue_max: int) -> None:
         self._queue_max = queue_max
-        self._queues: dict[tuple[NodeId, tuple[Any, ...]], Queue] = {}
+        self._finder = KindFinder()
+        self._messages: dict[tuple[Any, Any], Any] = {}  # by value and kind
+        self._queues: dict[tuple[Any, ...], Queue] = {}  # by source and the messages' ids
         self._inboxes: dict[tuple[Queue, ...], Inbox] = {}
-        self._batches: dict[tuple[NodeId, int, tuple[Any, ...]], Batch] = {}
+        self._batches: dict[tuple[Any, ...], Batch] = {}  # by source, slot and the messages' ids
         self.empty = self.of(())
 
     def batch(self, source: NodeId, slot: int, messages: tuple[Any, ...]) -> Batch:
         """Return the batch with these fields."""
-        return self._batches.setdefault((source, slot, messages), Batch(source, slot, messages))
+        kind_of = self._finder.kind_of
+        messages = tuple([self._messages.setdefault((one, kind_of(one)), one) for one in messages])
+        return self._batches.setdefault((source, slot, *map(id, messages)), Batch(source, slot, messages))
 
     def queue(self, source: NodeId, messages: tuple[Any, ...]) -> Queue:
         """Return the queue with these fields."""
-        queue = self._queues.get((source, messages))
+        queue = self._queues.get((source, *map(id, messages)))
         if queue is None:
             for start in reversed(range(len(messages))):  # each suffix is the rest of the next longer one
                 suffix = messages[start:]
-                queue = self._queues.setdefault((source, suffix), Queue(source, suffix, rest=queue))
+                queue = self._queues.setdefault((source, *map(id, suffix)), Queue(source, suffix, rest=queue))
         assert queue is not None
         return queue
 

@@ -9,6 +9,7 @@ from contextlib import suppress
 from dataclasses import dataclass, fields
 from typing import Any, cast
 
+from labkit.nodes.constants import Constants
 from labkit.nodes.facts import Violation
 from labkit.nodes.node import own_attributes
 from labkit.nodes.schedule_step import ScheduleStep
@@ -62,6 +63,7 @@ class LassoWorld(CheckedWorld):
     def __init__(self, *arguments: Any, cycle_start: int, **options: Any) -> None:
         super().__init__(*arguments, **options)
         self._cycle_start = cycle_start
+        self._constants = Constants()
         self._taken: list[ScheduleStep] = []
         self._first_state: object = None  # None if no cycle has begun, or if it cannot be a livelock
         self._possible: set[ScheduleStep] = set()  # in any state of the cycle
@@ -91,13 +93,14 @@ class LassoWorld(CheckedWorld):
     def _state_now(self) -> object:
         """Return everything that determines the run's future, or None if that cannot be compared."""
         with suppress(NotComparable):
-            return [*map(_state_of, self._members.values())], list(self._network.deliveries)
+            members = [_state_of(member, self._constants) for member in self._members.values()]
+            return members, list(self._network.deliveries)
         return None
 
 
-def _state_of(member: Member) -> object:
+def _state_of(member: Member, constants: Constants) -> object:
     node = cast(Any, member.handle).node  # only a search finds a lasso, and it runs in this process
-    attributes = freeze(own_attributes(node), node)
+    attributes = freeze(own_attributes(node), node, constants[type(node)])
     workload = member.waiting, member.busy
     return attributes, dict(member.disk.fields), set(member.timers), node.random.count, workload
 

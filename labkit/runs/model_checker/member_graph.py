@@ -18,6 +18,7 @@ from labkit.nodes.facts import FactBook, Violation
 from labkit.nodes.message import NodeId
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.runs.model_checker.actor import ActorState
+from labkit.runs.model_checker.equal_values import KindFinder
 from labkit.runs.model_checker.histories import ClientEvents
 from labkit.runs.model_checker.inboxes import Batch
 
@@ -155,8 +156,9 @@ class BitTable:
     def __init__(self, member_ids: Sequence[NodeId], restarts: int) -> None:
         self._member_indexes = {member_id: index for index, member_id in enumerate(member_ids)}
 
+        self._finder = KindFinder()
         self._next_position = restarts
-        self._bits: dict[tuple[Any, ...], int] = {}  # by (source, destination, message) or (key, value)
+        self._bits: dict[tuple[Any, ...], int] = {}  # by a message's envelope, or a fact's (key, value)
         self._delivery_at: dict[int, ScheduleStep] = {}  # by bit position
         self._fact_at: dict[int, _StatedFact] = {}  # by bit position
 
@@ -169,7 +171,7 @@ class BitTable:
 
     def add_message(self, source: NodeId, destination: NodeId, message: Any) -> int:
         """Return a message's bit, which is assigned on first use."""
-        envelope = source, destination, message
+        envelope = source, destination, message, self._finder.kind_of(message)
         bit = self._bits.get(envelope)
         if bit is None:
             bit = self._bits[envelope] = 1 << self._next_position

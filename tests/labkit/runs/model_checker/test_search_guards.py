@@ -155,10 +155,10 @@ def test_freezing_and_thawing_gives_equal_attributes():
     assert list(again["dict"]) == ["b", "a"]
 
 
-def test_an_aliased_list_is_rejected():
+def test_an_aliased_list_is_restored_as_one_list():
     shared = [1]
-    with pytest.raises(NotComparable, match="b holds a list that is also referenced elsewhere"):
-        freeze({"a": shared, "b": shared}, object())
+    restored = thaw(freeze({"a": shared, "b": shared}, object()))
+    assert restored["a"] is restored["b"] is not shared
 
 
 def test_an_object_is_restored_with_its_setstate():
