@@ -10,7 +10,7 @@
 
 Read ``PROTOCOL.md`` first, then the first module of each group:
 
-- Running checks: ``judge``, ``remote_judge``, ``programs``, ``pruning``, ``load_problems``.
+- Running checks: ``judge``, ``remote_judge``, ``programs``, ``load_problems``.
 - A program as the judge sees it: ``remote``, ``remote_handle``, ``remote_node``, ``reply_validation``,
   ``reply_cache``.
 - Starting processes and talking to them: ``channel``, ``node_pipe``, ``launch``.

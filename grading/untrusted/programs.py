@@ -1,7 +1,8 @@
 """Load a program from its source code (a ``Bundle``), either in this process or in separate processes.
 
 ``TrustedProgram`` is only for trusted code, such as reference solutions and a lab author's test answers.
-Student code must go through ``remote_program``.
+Student code must go through ``remote_program``. That prunes the program here, because a node's process lacks
+the source of the reference solutions, on which pruning depends.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ class TrustedProgram(LocalProgram):
     """A program loaded in this process. ``problems`` lists its load errors."""
 
     def __init__(self, bundle: Bundle) -> None:
-        loaded = bundle.load()
+        loaded = bundle.pruned().load()
         super().__init__(loaded.namespace)
         self.given = loaded.given  # the module with the code that the lab provides
         self.problems = [*loaded.omissions, *loaded.problems]
@@ -41,4 +42,4 @@ def remote_program(
     Raises ProgramError if the bundle cannot be loaded at all.
     """
     provided_classes = classes_of(vars(given)) if given else {}
-    return RemoteProgram(host, bundle, provided_classes, meter)
+    return RemoteProgram(host, bundle.pruned(), provided_classes, meter)

@@ -20,7 +20,6 @@ from grading.untrusted.limits import ENDED, TIME_LIMIT, Limits, Meter
 from grading.untrusted.load_problems import with_load_problems
 from grading.untrusted.node_pipe import ProcessGone
 from grading.untrusted.programs import remote_program
-from grading.untrusted.pruning import pruned
 from grading.untrusted.remote import RemoteProgram
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.causes import explained
@@ -54,9 +53,9 @@ class RemoteJudge:
             return [with_load_problems(verdict, remote, bundle) for verdict in verdicts]
 
     def load(self, bundle: Bundle) -> RemoteProgram:
-        """Load a program without its dead code. The caller must close it. Raises ProgramError."""
+        """Load a program. The caller must close it. Raises ProgramError."""
         self._meter.start_check()
-        return remote_program(self._template, pruned(bundle), self._lab.given, self._meter)
+        return remote_program(self._template, bundle, self._lab.given, self._meter)
 
     def _verdict(self, program: RemoteProgram, check: Check, seed: str, budget: str) -> Verdict:
         """Run one check within the time limits, and return its verdict.

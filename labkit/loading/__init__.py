@@ -6,5 +6,5 @@
 - A *bundle* is a whole program as source code.
 
 Read ``sections``, ``bundle`` (the entry point), ``loaded``, ``cell_loading`` and ``own_modules``. Then
-``analysis`` decides which statements run, and ``environment`` provides the module that they run in.
+``analysis`` and ``pruning`` decide which statements run, and ``environment`` provides their module.
 """

@@ -27,6 +27,7 @@ from labkit.loading.environment.sandbox_rules import restricted_import, restrict
 from labkit.loading.environment.substitutes import Substitutes
 from labkit.loading.loaded import Loaded
 from labkit.loading.loaded import loading as loading
+from labkit.loading.pruning import pruned_sources
 from labkit.loading.sections import Section as Section
 from labkit.loading.sections import run_text
 from labkit.mistakes import blocking
@@ -50,7 +51,7 @@ class Bundle:
 
     `bases` contains (lab, bundle) pairs for the earlier labs that the given code builds on. `modules`
     contains the learner's files that a project's program imports, each named like ``log.py``. If it
-    `is_restricted`, the rules of the grader's sandbox apply to the learner's code.
+    `is_restricted`, it loads as in the grader: pruned, and under the rules of the sandbox.
     """
 
     given: str = ""
@@ -66,9 +67,16 @@ class Bundle:
         confuse that lab's ``given.py`` with the current lab's.
         """
         name_suffix = f" of lab {lab}" if lab else ""
-        loaded = self.load_given(name_suffix)
-        loaded.add(self.sections, name_suffix, self.modules)
+        program = self.pruned() if self.is_restricted else self
+        loaded = program.load_given(name_suffix)
+        loaded.add(program.sections, name_suffix, program.modules)
         return loaded
+
+    def pruned(self) -> Bundle:
+        """Return the program, and its bases, without the statements that no answer or class depends on."""
+        sections = tuple(map(Section.running, self.sections, pruned_sources(self.sections, self.modules)))
+        bases = tuple((lab_id, base.pruned()) for lab_id, base in self.bases)
+        return replace(self, sections=sections, bases=bases)
 
     def load_given(self, of: str = "", *, given: types.ModuleType | None = None) -> Loaded:
         """Run the given code and the bases, but none of the sections.

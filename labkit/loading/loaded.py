@@ -8,13 +8,13 @@ from __future__ import annotations
 import ast
 import re
 import types
-from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
+from collections.abc import Iterable, Mapping, Sequence, Set
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import Any
 
 from labkit.interpreter.namespaces import file_of, namespaces_of
-from labkit.loading.analysis.selection import Choice, select
+from labkit.loading.analysis.selection import Choice, select, top_level_breakpoints
 from labkit.loading.analysis.statements import parsed
 from labkit.loading.analysis.unrunnable_assignments import without_unrunnable_assignments
 from labkit.loading.cell_loading import QUOTE_CHARS_MAX, SkippedStatement, optional_imports, run_statements
@@ -249,10 +249,9 @@ def load_section(
             exec(section, namespace)
             return outcome
 
-        file = register_source(section.source, name)
-        # Honour a top-level breakpoint() in a file. One in a cell has already fired, when the cell ran.
+        file = register_source(section.written or section.source, name)
         if name.endswith(".py"):
-            choices = {**dict(_top_level_breakpoints(section.source)), **choices}
+            choices = {**dict(top_level_breakpoints(parsed(section.source))), **choices}
 
         if not choices and _can_run_whole(section.source, needed, namespace):
             exec(compiled_cell(section.source, file), namespace)
@@ -279,11 +278,3 @@ def _can_run_whole(source: str, needed: Set[str], namespace: Mapping[str, Any]) 
         return False
     runnable_source, _ = without_unrunnable_assignments(source, namespace)
     return runnable_source == source
-
-
-def _top_level_breakpoints(source: str) -> Iterator[tuple[int, Choice]]:
-    """Yield a choice to run each statement that calls a debugger. By default, such a call is left out."""
-    for index, top_level in enumerate(parsed(source).statements):
-        match top_level.statement:
-            case ast.Expr(ast.Call(ast.Name("breakpoint" | "set_trace") | ast.Attribute(attr="set_trace"))):
-                yield index, Choice(statement_to_run=top_level.statement)

@@ -9,7 +9,7 @@ import ast
 import linecache
 import types
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Any
 
@@ -27,9 +27,15 @@ class Section:
 
     name: str
     source: str
+    written: str = field(default="", compare=False, repr=False)
+    """The learner's text, for tracebacks and debuggers, if `source` is a pruned copy of it."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "source", with_current_imports(self.source))
+
+    def running(self, source: str) -> Section:
+        """Return a copy that runs `source`, which has the same line numbers, but still shows this text."""
+        return self if source == self.source else Section(self.name, source, self.written or self.source)
 
     @property
     def is_reference(self) -> bool:

@@ -13,7 +13,6 @@ import pytest
 from grading.untrusted import sandbox
 from grading.untrusted.channel import Template
 from grading.untrusted.programs import TrustedProgram, remote_program
-from grading.untrusted.pruning import pruned
 from labkit.cluster.cluster import Cluster
 from labkit.cluster.recording import load_recording
 from labkit.nodes.containers import flatten_state
@@ -64,7 +63,7 @@ def on_both_hosts(variant: Variant, host: Template) -> tuple[dict[str, object], 
     bundle = variant.bundle()
     here = TrustedProgram(bundle)
     assert here.problems == []
-    with closing(remote_program(host, pruned(bundle), here.given)) as there:
+    with closing(remote_program(host, bundle, here.given)) as there:
         return simulated(here), simulated(there)
 
 

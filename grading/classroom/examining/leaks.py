@@ -14,7 +14,6 @@ from collections.abc import Iterable, Iterator
 from functools import cached_property
 
 from grading.content.course import CourseLab
-from grading.untrusted.pruning import pruned
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.loading.analysis.statements import parsed
 from labkit.loading.bundle import Bundle
@@ -57,7 +56,7 @@ class LeakFilter:
 
     def _reason(self, verdict: Verdict, program: Bundle) -> str:
         """Return why a failure's details must be withheld, or "" if they may be shown."""
-        reachable_code = pruned(program).sections
+        reachable_code = program.pruned().sections
         student_code = [section for section in reachable_code if not section.name.startswith(REFERENCE)]
         if used := sorted(set(_introspection([*student_code, *program.modules]))):
             return f"the submission inspects the running program ({', '.join(used)})"

@@ -81,7 +81,7 @@ class Target:
         alarm = SignalAlarm(interrupt, LOAD_S)
         is_started = alarm.start()
         try:
-            return bundle.load()
+            return bundle.pruned().load()
         except NeverReturned as stuck:
             _, _, lines = explain(stuck).partition("\n")
             raise CourseError(

@@ -132,7 +132,7 @@ def _service_of(lab: Lab) -> Service:
 
 
 def _start_servers(service: Service, target: Target, launcher: str) -> Servers:
-    bundle = target.notebook.program_for(service.check)
+    bundle = target.notebook.program_for(service.check).pruned()
     program = target.load(*service.servers.values(), service.client)
     os.environ.pop("LABKIT_RAY_ADDRESS", None)  # the servers reach their clients on loopback
     print(f"Starting {len(service.servers)} servers ...", flush=True)

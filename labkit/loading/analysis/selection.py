@@ -18,7 +18,7 @@ from __future__ import annotations
 
 import ast
 import copy
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import lru_cache
 from typing import NamedTuple
 
@@ -27,7 +27,12 @@ from labkit.loading.analysis.effects import effects_of
 from labkit.loading.analysis.load_safety import LoadSafety
 from labkit.loading.analysis.mutations import Mutations
 from labkit.loading.analysis.needed_names import needed_names
-from labkit.loading.analysis.statement_kinds import ASSIGNMENTS, LOADED_BY_DEFAULT, NOTEBOOK_API
+from labkit.loading.analysis.statement_kinds import (
+    ASSIGNMENTS,
+    LOADED_BY_DEFAULT,
+    NOTEBOOK_API,
+    calls_debugger,
+)
 from labkit.loading.analysis.statements import Parsed, parsed
 from labkit.loading.analysis.sweeps import is_dispensable, is_sweep
 from labkit.loading.analysis.syntax import find_nodes
@@ -69,6 +74,13 @@ def select(sources: tuple[str, ...]) -> Selection:
     selector = _Selector([top_level for cell in cells for top_level in cell.statements])
     choices = [selector.choices_in(cell) for cell in cells]
     return Selection(selector.needed, choices, cells)
+
+
+def top_level_breakpoints(file: Parsed) -> Iterator[tuple[int, Choice]]:
+    """Yield a choice to run each call of a debugger in a file. One in a cell has already fired."""
+    for index, top_level in enumerate(file.statements):
+        if calls_debugger(top_level.statement):
+            yield index, Choice(statement_to_run=top_level.statement)
 
 
 class _Selector:

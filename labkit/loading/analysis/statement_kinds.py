@@ -31,6 +31,14 @@ def is_always_loaded(statement: ast.stmt) -> bool:
     )
 
 
+def calls_debugger(statement: ast.stmt) -> bool:
+    """Whether this is a call of ``breakpoint`` or ``set_trace``."""
+    match statement:
+        case ast.Expr(ast.Call(ast.Name("breakpoint" | "set_trace") | ast.Attribute(attr="set_trace"))):
+            return True
+    return False
+
+
 def first_line(statement: ast.stmt | ast.expr) -> int:
     """Return the number of a statement's first line, including its decorators."""
     decorators = statement.decorator_list if isinstance(statement, DEFINITIONS) else []

@@ -6,7 +6,6 @@ from textwrap import dedent
 
 import pytest
 
-from grading.untrusted.pruning import pruned
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from tests.labkit.command.hand_in_folder import folder  # noqa: F401
@@ -182,7 +181,7 @@ def answer_of(source: str, form: str, header: str = "") -> object:
     source = header + IMPORTS + dedent(source)
     bundle = {
         "cell": Bundle("", (Section("cell 1", source + ANSWER),)),
-        "graded cell": pruned(Bundle("", (Section("cell 1", source + ANSWER),))),
+        "graded cell": Bundle("", (Section("cell 1", source + ANSWER),)).pruned(),
         "main file": Bundle("", (Section("raft.py", source + ANSWER),), (), (Section("log.py", ""),)),
         "module": Bundle(
             "", (Section("raft.py", "from log import *" + ANSWER),), (), (Section("log.py", source),)

@@ -12,7 +12,6 @@ from grading.classroom.examining.grade import Grading
 from grading.classroom.examining.leaks import WITHHELD
 from grading.classroom.examining.work import Work
 from grading.content.course import open_lab
-from grading.untrusted.pruning import pruned
 from labkit.command.saved_work.saved import SavedNotebook
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
@@ -68,8 +67,24 @@ def results(lab, path, host):
 def test_valid_cells_earn_full_marks_without_a_flag(lab, tmp_path, name):
     path = notebook(lab, tmp_path, GRADED[name])
     assert results(lab, path, "local") == (True, "", "")
-    in_a_node = pruned(Work(lab, {0: read_notebook(path)}).program("90.2")).load()
+    in_a_node = Work(lab, {0: read_notebook(path)}).program("90.2").pruned().load()
     assert (in_a_node.namespace["double"](21), in_a_node.problems) == (42, [])
+
+
+@pytest.mark.parametrize("host", HOSTS)
+@pytest.mark.parametrize(
+    "unused",
+    [
+        'size = int(input("How many? "))',
+        "import time\npause = time.sleep(1)",
+        'notes = open("notes.txt").read()',
+        "from math import pi, no_such_name",
+        "def helper(size=1 / 0): ...",
+    ],
+)
+def test_an_unused_statement_above_an_answer_runs_nowhere(lab, tmp_path, unused, host):
+    path = notebook(lab, tmp_path, [f"FACTOR = 2\n{unused}\n{TIMES}"])
+    assert results(lab, path, host) == (True, "", "")
 
 
 @pytest.mark.parametrize("name", BELOW)
@@ -178,7 +193,7 @@ def test_top_level_code_can_call_an_earlier_or_a_later_answer(question):
     table = "ORDERS = []\nfor n in range(3):\n    ORDERS.append(compare((n,), (1,)))"
     answer = f'@exercise("{question}")\ndef answer():\n    return ORDERS'
     cells = [Cell("ex-02-3", lab.exercises["2.3"].solved), Cell("own", table), Cell("mine", answer)]
-    loaded = pruned(Work(lab, {0: cells}).program(question)).load()
+    loaded = Work(lab, {0: cells}).program(question).pruned().load()
     assert (len(set(loaded.namespace["ORDERS"])), loaded.omissions) == (3, [])
 
 
@@ -187,7 +202,7 @@ def test_scratch_code_at_the_end_of_an_earlier_notebook_does_not_replace_its_hel
     first, second = (f'@exercise("{id}")\ndef answer():\n    return twice(21)' for id in ("2.1", "2.5"))
     cells = [Cell("own", TWICE), Cell("ex-02-1", first), Cell("check-02-1", 'check("2.1")')]
     work = Work(lab, {0: [*cells, Cell("end", "twice = str")], 1: [Cell("ex-02-5", second)]})
-    programs = (pruned(work.program("2.5", whole=whole)) for whole in (False, True))
+    programs = (work.program("2.5", whole=whole).pruned() for whole in (False, True))
     assert [program.load().namespace["answer"]() for program in programs] == [42, "21"]
     assert "`twice = str`" in work.relies_on_later_change("2.5")
 

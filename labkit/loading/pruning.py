@@ -1,7 +1,7 @@
 """Dead code elimination: remove the statements that a student's exercise answers do not depend on.
 
-Every node's process loads the program again, so a slow experiment in a notebook would run hundreds of times
-during grading. ``pruned`` starts from the *roots*, such as answers and classes, which are always kept, and
+Every check, and each of the grader's processes, loads the program again. An experiment would run each time,
+and could fail there. Pruning starts from the *roots*, such as answers and classes, which are always kept, and
 keeps whatever they need. Every other statement becomes ``pass``::
 
     TIMEOUT = 50                # kept, because Client reads it
@@ -21,7 +21,7 @@ from __future__ import annotations
 import ast
 import re
 from collections.abc import Collection, Iterator, Mapping
-from dataclasses import replace
+from functools import lru_cache
 from itertools import chain
 from typing import NamedTuple
 
@@ -29,10 +29,9 @@ from labkit.loading.analysis.def_use import TopLevelStatement
 from labkit.loading.analysis.effects import ANSWER
 from labkit.loading.analysis.mutations import Mutations
 from labkit.loading.analysis.needed_names import closure, defined_answers
-from labkit.loading.analysis.selection import Choice, select
-from labkit.loading.analysis.statement_kinds import ASSIGNMENTS, IMPORTS, imported_names
-from labkit.loading.analysis.statements import parsed, rewritten
-from labkit.loading.bundle import Bundle
+from labkit.loading.analysis.selection import Choice, select, top_level_breakpoints
+from labkit.loading.analysis.statement_kinds import ASSIGNMENTS, IMPORTS, calls_debugger, imported_names
+from labkit.loading.analysis.statements import Parsed, parsed, rewritten
 from labkit.loading.sections import Section, main_file, own_sources
 
 DYNAMIC_LOOKUPS = frozenset({"globals", "eval", "exec"})
@@ -44,39 +43,33 @@ ANNOTATION_READERS = frozenset(
 """These functions evaluate annotations that are strings."""
 
 
-def pruned(bundle: Bundle) -> Bundle:
-    """Return a program's source without unused imports, variables and functions. Line numbers are kept.
+@lru_cache(maxsize=16)
+def pruned_sources(sections: tuple[Section, ...], modules: tuple[Section, ...]) -> tuple[str, ...]:
+    """Return each section's source without unused imports, variables and functions. Line numbers are kept.
 
-    This prunes the bundle's ``sections`` (notebook cells, or a main file) and its ``bases`` (the programs of
-    earlier labs). A main file with further ``modules`` is not pruned, because they may use any of its names.
+    A main file with further `modules` is not pruned, because they may use any of its names.
     """
-    bases = tuple((lab_id, pruned(base)) for lab_id, base in bundle.bases)
-    bundle = replace(bundle, bases=bases)
-    if bundle.modules and main_file(bundle.sections):
-        return bundle
+    sources = tuple(section.source for section in sections)
+    if modules and main_file(sections):
+        return sources
 
-    # For each section, the loader's decisions to run or skip particular statements.
-    choices = select(own_sources(bundle.sections)).choices
-    cells = [
-        _loader_statements(section, choice) for section, choice in zip(bundle.sections, choices, strict=True)
-    ]
-    live = find_live_code(list(chain.from_iterable(cells)), bundle.modules)
+    cells = [parsed(source) for source in sources]
+    choices = list(select(own_sources(sections)).choices)
+    if main_file(sections):
+        choices[0] = {**dict(top_level_breakpoints(cells[0])), **choices[0]}
+    live = find_live_code(list(chain.from_iterable(map(_loader_statements, cells, choices))), modules)
     if live is None:  # the program looks up globals dynamically
-        return bundle
-
-    sections = []
-    for section, cell in zip(bundle.sections, cells, strict=True):
-        live_statements = live.statements & {top_level.statement for top_level in cell}
-        sections.append(_pruned_section(section, live_statements, live.names))
-    return replace(bundle, sections=tuple(sections))
+        return sources
+    return tuple(
+        rewritten(source, _replacements(cell, live)) for source, cell in zip(sources, cells, strict=True)
+    )
 
 
-def _loader_statements(section: Section, choices: Mapping[int, Choice]) -> list[TopLevelStatement]:
-    """Return the statements that the node's process would either run or report as skipped.
+def _loader_statements(cell: Parsed, choices: Mapping[int, Choice]) -> list[TopLevelStatement]:
+    """Return the statements that the loader would either run or report as skipped.
 
-    The loader runs only some types of statements by default. `choices` overrides that, by statement index.
+    It runs only some types of statements by default. `choices` overrides that, by statement index.
     """
-    cell = parsed(section.source)
     loaded_by_default = {id(top_level) for top_level in cell.always_loaded}
     candidates = []
     for index, top_level in enumerate(cell.statements):
@@ -90,17 +83,15 @@ def _loader_statements(section: Section, choices: Mapping[int, Choice]) -> list[
     return candidates
 
 
-def _pruned_section(
-    section: Section, live_statements: Collection[ast.stmt], needed_names: set[str]
-) -> Section:
+def _replacements(cell: Parsed, live: LiveCode) -> dict[ast.stmt, str]:
     replacements: dict[ast.stmt, str] = {}
-    for top_level in parsed(section.source).statements:
+    for top_level in cell.statements:
         statement = top_level.statement
-        if statement not in live_statements:
+        if statement not in live.statements:
             replacements[statement] = "pass"
         elif isinstance(statement, IMPORTS) and not is_root(statement):
-            replacements[statement] = _pruned_import(statement, needed_names)
-    return Section(section.name, rewritten(section.source, replacements))
+            replacements[statement] = _pruned_import(statement, live.names)
+    return replacements
 
 
 def _pruned_import(statement: ast.Import | ast.ImportFrom, needed_names: set[str]) -> str:
@@ -194,7 +185,8 @@ def is_root(statement: ast.stmt) -> bool:
         return statement.module == "__future__" or statement.names[0].name == "*"
     if isinstance(statement, ASSIGNMENTS):
         return _is_root_assignment(statement)
-    return isinstance(statement, ast.ClassDef) or bool(getattr(statement, "decorator_list", None))
+    is_decorated = bool(getattr(statement, "decorator_list", None))
+    return isinstance(statement, ast.ClassDef) or is_decorated or calls_debugger(statement)
 
 
 def _is_root_assignment(assignment: ast.stmt) -> bool:

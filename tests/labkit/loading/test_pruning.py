@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import linecache
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -9,7 +11,6 @@ from hypothesis import strategies as st
 from grading.classroom.examining.work import reference_work
 from grading.content.course import all_labs, open_lab
 from grading.untrusted.leftover_state import LeftoverState
-from grading.untrusted.pruning import pruned
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 
@@ -36,7 +37,7 @@ START = "import math\ntable = {}\nx = y = z = 1\n" + "".join(f"def f_{n}(): retu
 
 def loaded(*cells, prune=True):
     bundle = Bundle(sections=tuple(Section(f"cell {n}", cell) for n, cell in enumerate(cells)))
-    return (pruned(bundle) if prune else bundle).load()
+    return (bundle.pruned() if prune else bundle).load()
 
 
 @pytest.mark.slow
@@ -55,6 +56,19 @@ def test_charts_and_experiments_are_not_loaded():
     assert not {"alt", "draw", "slow"} & program.namespace.keys()
 
 
+def test_a_graded_program_is_pruned_but_tracebacks_show_the_learners_text():
+    cell = "unused = input(); size = 1 / 0\n" + ANSWER.format("size")
+    program = Bundle(sections=(Section("cell 1", cell),), is_restricted=True).load()
+    assert "ZeroDivisionError" in program.problems[0]
+    assert "".join(linecache.getlines("cell 1")) == cell
+
+
+@pytest.mark.slow
+def test_a_notebook_with_more_cells_than_the_cache_holds_keeps_what_is_needed():
+    cells = [f"x{n + 1} = x{n} + 1\nunused{n} = 1 / 0" for n in range(300)]
+    assert loaded("x0 = 0", *cells, ANSWER.format("x300")).namespace["answer"]() == 300
+
+
 @pytest.mark.parametrize(
     ("cell", "expression"), [("x = 3", "globals()['x']"), ("l = []\n_ = l.append(3)", "l[0]")]
 )
@@ -67,7 +81,7 @@ def test_indirect_uses_are_kept(cell, expression):
 def test_the_processes_of_a_reference_solution_can_be_reused(id):
     """Otherwise every incarnation in every run costs a fork."""
     lab = open_lab(id)
-    program = pruned(reference_work(lab).program(list(lab.points)[-1])).load()
+    program = reference_work(lab).program(list(lab.points)[-1]).pruned().load()
     assert program.problems == []
     assert LeftoverState(program.namespace).prepare_reuse()
 
