@@ -161,15 +161,17 @@ def answer_flags(lab: CourseLab, cells: Sequence[Cell]) -> list[str]:
 
 
 def syntax_errors(cells: Sequence[Cell]) -> Iterator[str]:
-    """Yield a flag for each exercise's cell that is not valid Python."""
+    """Yield a flag for each exercise's cell that is not valid Python, unless another cell has the answer."""
+    written = {exercise for exercise, _ in written_keys(cells)}
     for cell in cells:
         exercises = list(answered_in(cell.source))  # a text search, so it finds decorators in broken code
         if "ex-" in cell.id and (exercise := exercise_of(cell.id)):
             exercises.append(exercise)
-        if cell.cell_type != "code" or not exercises:
+        unanswered = [exercise for exercise in exercises if exercise not in written]
+        if cell.cell_type != "code" or not unanswered:
             continue
         if problem := _syntax_problem(cell.source):
-            yield f"the cell of exercise {exercises[0]} {problem}"
+            yield f"the cell of exercise {unanswered[0]} {problem}"
 
 
 def _syntax_problem(source: str) -> str:

@@ -29,7 +29,6 @@ from labkit.judging.verdicts.storm_ordering import safety_first, seeks_cause_of_
 from labkit.loading.analysis.statements import statements_in
 from labkit.loading.analysis.syntax import find_nodes
 from labkit.loading.bundle import Bundle
-from labkit.loading.environment.sandbox_rules import REFUSAL
 from labkit.loading.loaded import Loaded, is_in_file
 from labkit.loading.sections import Section
 from labkit.nodes.plain_data.plain_text import listed
@@ -247,7 +246,7 @@ def all_warnings(suite: Suite, report: Report, verdicts: Sequence[Verdict]) -> I
     yield from suite.loaded.omissions  # statements that the loader skipped, although an answer needs them
     is_load_error_reported = any(Cause.NOT_LOADED in verdict.causes for verdict in verdicts)
     if not is_load_error_reported:
-        yield from _load_warnings(suite.loaded, has_failed=report.has_failed)
+        yield from _load_warnings(suite.loaded, is_correct=report.is_correct)
     yield from report.warnings
     yield from _cause_warnings(verdicts)
     yield from given_warnings(job.lab, job.bundle)
@@ -255,12 +254,11 @@ def all_warnings(suite: Suite, report: Report, verdicts: Sequence[Verdict]) -> I
         yield from _changed_requirements(suite)
 
 
-def _load_warnings(loaded: Loaded, *, has_failed: bool) -> Iterator[str]:
-    for problem in loaded.problems:
-        if REFUSAL in problem and not has_failed:  # an experiment may use files, if no answer needs it
-            continue
-        subject = "The file" if is_in_file(problem) else "A cell"
-        yield f"{subject} failed to load: {problem}"
+def _load_warnings(loaded: Loaded, *, is_correct: bool) -> Iterator[str]:
+    if not is_correct:  # otherwise the cell is probably an experiment, or a command such as ``pip list``
+        for problem in loaded.problems:
+            subject = "The file" if is_in_file(problem) else "A cell"
+            yield f"{subject} failed to load: {problem}"
     if missing := loaded.missing_names():
         yield f"Not defined in your program: {', '.join(missing)}."
 

@@ -138,13 +138,22 @@ def test_an_undefined_helper_gives_a_warning(notebook):
 
 
 @pytest.mark.slow
-def test_a_cell_that_raises_is_named_in_the_report(notebook):
-    notebook("mine", "x = 1 / 0")
+@pytest.mark.parametrize(
+    ("cell", "error"),
+    [
+        ("class Mine:\n    x = 1 / 0", "ZeroDivisionError"),
+        ("pip list", "invalid syntax"),
+        ("ls -l given.py", "invalid"),
+    ],
+)
+def test_a_cell_that_does_not_load_is_named_only_below_a_failure(notebook, cell, error):
+    notebook("mine", cell)
     notebook("ex-01-1", solutions()["1.1"])
-    report = check("1.1")
-    assert report.passed
-    assert "A cell failed to load" in str(report)
-    assert "ZeroDivisionError" in str(report)
+    assert str(check("1.1")) == "✓ Exercise 1.1: all 2 checks passed"
+    notebook("ex-01-1", '@exercise("1.1", into=EchoServer)\ndef on_echo(self, source, request):\n    return')
+    (warning,) = check("1.1").warnings
+    assert warning.startswith("A cell failed to load")
+    assert error in warning
 
 
 def test_the_setup_cell_comes_first_regardless_of_execution_order():
