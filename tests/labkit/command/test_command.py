@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import importlib.util
 import json
 import os
@@ -200,6 +201,7 @@ def test_the_doctor_does_not_require_a_browser_on_a_hub(
 def test_native_windows_uses_plain_processes_and_says_that_ray_needs_wsl(
     healthy: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
+    asyncio.new_event_loop().close()  # on first use, asyncio imports the event loop of ``sys.platform``
     healthy.setattr(sys, "platform", "win32")
     healthy.setattr("labkit.cluster.host.windows.IS_WINDOWS", True)
     healthy.setattr(session, "_sessions", [SimpleNamespace(folder=ROOT)])
