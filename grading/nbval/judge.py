@@ -117,6 +117,9 @@ class JudgedQuestion(pytest.Item):
         return self.judged.record["questions"][self.question]
 
     def runtest(self) -> None:
+        for check in self.result["checks"]:
+            for reason in check.get("skipped_searches", ()):
+                self.add_report_section("call", check["name"], printable(reason))  # shown by ``pytest -rP``
         has_passed = all(check["status"] == "passed" for check in self.result["checks"])
         if not has_passed or self.result["points"] < self.result["max"]:
             pytest.fail("\n".join(map(printable, _explanation(self.result))), pytrace=False)

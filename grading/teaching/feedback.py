@@ -167,7 +167,8 @@ def _question(question_id: str, record: Record) -> Question:
     checks = graded["checks"] if graded else []
     failed = failed_checks(checks)
 
-    checks_result = _result_text(checks, failed)
+    skipped = dict.fromkeys(reason for check in checks for reason in check.get("skipped_searches", ()))
+    checks_result = "; ".join([_result_text(checks, failed), *skipped])
     if "points" not in override:
         result = checks_result
     elif graded:

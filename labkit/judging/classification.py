@@ -25,7 +25,7 @@ from labkit.judging.verdicts.check_types import (
     Verdict,
 )
 from labkit.judging.verdicts.error_attribution import describe_check_bug, describe_malformed_result
-from labkit.judging.verdicts.evidence import NO_LONGER_FAILS, Cause, EvidenceItem
+from labkit.judging.verdicts.evidence import NO_LONGER_FAILS, Cause, EvidenceItem, EvidenceOutcome
 from labkit.judging.verdicts.goals import goals_line
 from labkit.judging.verdicts.trials import Trial, activated
 from labkit.judging.verdicts.watchdog import StillRunning, watched
@@ -106,7 +106,12 @@ def _passed_verdict(current: Trial) -> Verdict:
         drawn=current.drawn and not current.check.fixed_seed,  # whether another seed could fail
         outcomes=frozenset(item.outcome for item, _ in counts if isinstance(item, EvidenceItem)),
         skipped_for=frozenset(current.unwritten),
+        skipped_searches=tuple(dict.fromkeys(str(item) for item in current.evidence if _is_skipped(item))),
     )
+
+
+def _is_skipped(item: str) -> bool:
+    return isinstance(item, EvidenceItem) and item.outcome is EvidenceOutcome.SEARCH_SKIPPED
 
 
 def _unwritten_verdict(check: Check, awaited: str) -> Verdict:

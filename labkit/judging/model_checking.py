@@ -46,6 +46,7 @@ from labkit.runs.schedules.explorer import Walk, random_walk
 from labkit.runs.schedules.world import saved_duplicates
 from labkit.shrinking.shrink import counterexample
 
+SKIPPED_IN_GRADER = search_skipped(NotComparable("the grader runs each node in a separate process"))
 SEED = "all orders"
 """The placeholder seed of a counterexample that model checking found."""
 OTHER_SEEDS = 8
@@ -100,9 +101,10 @@ def model_check(
     """
     if isinstance(program, type):
         program = LocalProgram.of(program)
-    if not isinstance(program, LocalProgram):
-        return
     current = trial()
+    if not isinstance(program, LocalProgram):
+        current.evidence.append(SKIPPED_IN_GRADER)
+        return
     experiment = Experiment(program, system, tuple(derive), checked_judge(judge))
     experiment = replace(experiment, invariant=checked_invariant(invariant), at_rest=checked_at_rest(at_rest))
     current.experiment = experiment

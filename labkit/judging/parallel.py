@@ -100,7 +100,8 @@ def _merged(check: Check, verdicts: list[EncodedVerdict], classes: Mapping[str, 
         chosen = min(failures, key=lambda failure: (_rank(check, failure), _position(failure)))
     elif passes := _with_status("passed", verdicts):
         skipped_for = {exercise for verdict in passes for exercise in verdict["skipped_for"]}
-        chosen = {**passes[0], "skipped_for": sorted(skipped_for)}
+        searches = {reason for verdict in passes for reason in verdict["skipped_searches"]}
+        chosen = {**passes[0], "skipped_for": sorted(skipped_for), "skipped_searches": sorted(searches)}
     else:
         chosen = verdicts[0]
     evidence = f"{chosen['evidence']}; split over {len(verdicts)} tasks" if chosen["evidence"] else ""

@@ -17,6 +17,7 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 
+from labkit.judging.model_checking import SKIPPED_IN_GRADER
 from labkit.judging.seeded_runs.experiments import begin_experiment, seed_of_run, seeds_to_run, share
 from labkit.judging.seeded_runs.random_walks import run_walks
 from labkit.judging.seeded_runs.schedule_failure import fail
@@ -112,7 +113,7 @@ def portfolio(
         round_events = round(total_events * fraction)
         if small is not None:
             untimed = Experiment(program, small.system, derivations, judge)
-            if fraction == ROUNDS[-1] and isinstance(program, LocalProgram):
+            if fraction == ROUNDS[-1]:
                 _model_check(current, untimed, small, total_events * MODEL_CHECKING_PERCENT // 100)
             _run_walks(current, untimed, small.walk, round_events)
         _run_timed(
@@ -158,6 +159,9 @@ def _model_check(current: Trial, experiment: Experiment, small: Small, states: i
 
     A search is skipped if node states cannot be compared, or if a stage's goal is unreachable.
     """
+    if not isinstance(experiment.program, LocalProgram):
+        current.evidence.append(SKIPPED_IN_GRADER)
+        return
     if not begin_experiment(current, experiment):
         return
     batch_number = current.experiments

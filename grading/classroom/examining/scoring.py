@@ -101,6 +101,8 @@ class Scorer:
                 _add_explanation(result, verdict)
         elif verdict.added_advice:
             result["look_at"] = verdict.added_advice
+        if verdict.skipped_searches:
+            result["skipped_searches"] = list(verdict.skipped_searches)
         if verdict.counterexample is not None:
             file = f"{verdict.counterexample.name}.json"
             result["counterexample"] = verdict.counterexample.encoded()

@@ -37,6 +37,8 @@ class CheckResult(TypedDict):
     """The event that stopped the check, such as an exception, if it was not a violation."""
     look_at: NotRequired[str]
     """Advice for the student on where to look for the bug."""
+    skipped_searches: NotRequired[list[str]]
+    """Why a pass lacks a search of the model checker."""
     counterexample: NotRequired[dict[str, Any]]
     """The encoded steps that lead to the failure."""
     messages: NotRequired[list[str]]

@@ -50,7 +50,9 @@ class _CheckedQuestion(NamedTuple):
 
     @property
     def line(self) -> str:
-        return f"✓ {self.question}" if self.counts_as_pass else _failure_line(self.report)
+        if not self.counts_as_pass:
+            return _failure_line(self.report)
+        return f"✓ {self.question}" if self.should_fail else self.report.summary
 
 
 class HandInChecker:

@@ -93,11 +93,15 @@ class _SweepTally:
     warnings: dict[Cause, str] = field(default_factory=dict)
     """The problems that were noticed in runs that passed."""
     skipped_for: frozenset[str] = frozenset()
+    skipped_searches: dict[str, tuple[str, ...]] = field(default_factory=dict)
+    """By check name."""
 
     def add_pass(self, check: Check, verdict: Verdict) -> None:
         self.passes[check.name] += 1
         self.warnings |= verdict.causes
         self.skipped_for |= verdict.skipped_for
+        if verdict.skipped_searches:
+            self.skipped_searches[check.name] = verdict.skipped_searches
 
     def failure_note(self, check: Check, seed: str) -> str:
         earlier = counted(self.passes[check.name], "other seed")
@@ -111,7 +115,14 @@ class _SweepTally:
     def _passed(self, check: Check) -> Verdict:
         evidence = counted(self.passes[check.name], "seed")
         check = replace(check, not_shown="")
-        return Verdict(check, "passed", evidence=evidence, causes=self.warnings, skipped_for=self.skipped_for)
+        return Verdict(
+            check,
+            "passed",
+            evidence=evidence,
+            causes=self.warnings,
+            skipped_for=self.skipped_for,
+            skipped_searches=self.skipped_searches.get(check.name, ()),
+        )
 
 
 def _is_same_outcome(recorded: Verdict, reported: Verdict) -> bool:

@@ -138,6 +138,8 @@ class Verdict:
     """Sentences that follow the advice, about findings that may be unrelated to the failure."""
     skipped_for: frozenset[str] = field(default=frozenset(), compare=False)
     """The unwritten exercises for which a pass skipped cases. "" stands for a stub that names none."""
+    skipped_searches: tuple[str, ...] = field(default=(), compare=False)
+    """A sentence for each reason why a pass lacks a search of the model checker."""
 
     @property
     def added_advice(self) -> str:

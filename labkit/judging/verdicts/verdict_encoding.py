@@ -26,6 +26,7 @@ class EncodedVerdict(TypedDict):
     causes: dict[str, str]  # a message for each ``Cause`` that was found
     outcomes: list[str]  # values of ``EvidenceOutcome``
     skipped_for: list[str]  # the unwritten exercises for which a pass skipped cases
+    skipped_searches: list[str]  # why a pass lacks a search
 
 
 def encoded(verdict: Verdict) -> EncodedVerdict:
@@ -45,6 +46,7 @@ def encoded(verdict: Verdict) -> EncodedVerdict:
         "causes": {cause.value: text for cause, text in verdict.causes.items()},
         "outcomes": sorted(outcome.value for outcome in verdict.outcomes),
         "skipped_for": sorted(verdict.skipped_for),
+        "skipped_searches": list(verdict.skipped_searches),
     }
 
 
@@ -61,6 +63,7 @@ def decoded(check: Check, data: Mapping[str, Any], classes: Mapping[str, type]) 
         causes={Cause(cause): text for cause, text in data.get("causes", {}).items()},
         outcomes=frozenset(map(EvidenceOutcome, data.get("outcomes", ()))),
         skipped_for=frozenset(data.get("skipped_for", ())),
+        skipped_searches=tuple(data.get("skipped_searches", ())),
     )
 
 

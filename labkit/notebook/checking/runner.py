@@ -249,6 +249,8 @@ def all_warnings(suite: Suite, report: Report, verdicts: Sequence[Verdict]) -> I
         yield from _load_warnings(suite.loaded, is_correct=report.is_correct)
     yield from report.warnings
     yield from _cause_warnings(verdicts)
+    for reason in dict.fromkeys(reason for verdict in verdicts for reason in verdict.skipped_searches):
+        yield f"{job.exercise} tested less than usual, which costs no points; {reason}"
     yield from given_warnings(job.lab, job.bundle)
     if not report.passed:
         yield from _changed_requirements(suite)

@@ -60,6 +60,7 @@ COVERAGE = {
     EvidenceOutcome.GOALS_MISSED: MISSED,
 }
 """Notes on how much a pass proves, as in "all 3 checks passed · search incomplete in 1 check"."""
+SEARCH_SKIPPED = "search skipped"
 PRINTING_STEPS = 5
 """If no counterexample shows printed output, a report lists the output of at most this many steps."""
 
@@ -192,8 +193,13 @@ class Outline:
         return f"{len(self.passes)} of {counted(total, 'check')} passed"
 
     def _coverage_notes(self) -> Iterator[str]:
-        for outcome, text in COVERAGE.items():
-            if count := sum(outcome in verdict.outcomes for verdict in self.verdicts):
+        counts = {
+            text: sum(outcome in verdict.outcomes for verdict in self.verdicts)
+            for outcome, text in COVERAGE.items()
+        }
+        counts[SEARCH_SKIPPED] = sum(bool(verdict.skipped_searches) for verdict in self.verdicts)
+        for text, count in counts.items():
+            if count:
                 yield text if count == len(self.verdicts) else f"{text} in {counted(count, 'check')}"
 
     # -- the failure that is explained -----------------------------------------------------------

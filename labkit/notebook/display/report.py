@@ -9,7 +9,7 @@ from typing import Any, Self
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.explanation import broken_rule
 from labkit.notebook.display.layout import as_text
-from labkit.notebook.display.outline import PROVISIONAL, Outline
+from labkit.notebook.display.outline import PROVISIONAL, SEARCH_SKIPPED, Outline
 from labkit.notebook.display.shell import notebook_shell
 
 
@@ -47,7 +47,10 @@ class Report(Outline):
         if self.is_provisional:
             return f"{self.mark} {self.exercise}: {PROVISIONAL}"
         blocked = next((verdict for verdict in self.verdicts if not verdict.passed), None)
-        return f"○ {self.exercise}: {blocked.what}" if blocked else f"✓ {self.exercise}"
+        if blocked:
+            return f"○ {self.exercise}: {blocked.what}"
+        has_skipped = any(verdict.skipped_searches for verdict in self.verdicts)
+        return f"✓ {self.exercise} · {SEARCH_SKIPPED}" if has_skipped else f"✓ {self.exercise}"
 
     def __str__(self) -> str:
         return as_text(self)
