@@ -33,10 +33,11 @@ from grading.untrusted import json_lines, seccomp, wire  # noqa: E402
 from grading.untrusted.request_loop import run  # noqa: E402  # noqa: E402
 from grading.untrusted.served_node import PROCESS_CPU_S  # noqa: E402
 from labkit.loading.bundle import Bundle  # noqa: E402
+from labkit.loading.environment.submodules import import_submodules  # noqa: E402
 from labkit.loading.loaded import Loaded  # noqa: E402
 from labkit.loading.own_modules import import_libraries  # noqa: E402
 from labkit.loading.precompilation import precompile_files, precompiled  # noqa: E402
-from labkit.loading.sections import Section, main_file  # noqa: E402
+from labkit.loading.sections import Section, main_file, own_sources  # noqa: E402
 from labkit.nodes.message import classes_of  # noqa: E402
 
 MEMORY_BYTES = 768 << 20
@@ -99,6 +100,7 @@ def run_zygote(channel: socket.socket, install_filter: Callable[[], None] | None
     sections, modules = _compiled_program(channel)
     sources = [section for section in (*sections, *modules) if isinstance(section, Section)]
     import_libraries([section.source for section in sources], {section.name for section in sources})
+    import_submodules(own_sources([*sections, *modules]))
     signal.setitimer(signal.ITIMER_PROF, 0)  # cancel the limit
 
     gc.collect()

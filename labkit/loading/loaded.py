@@ -18,6 +18,7 @@ from labkit.loading.analysis.selection import Choice, select, top_level_breakpoi
 from labkit.loading.analysis.statements import parsed
 from labkit.loading.analysis.unrunnable_assignments import without_unrunnable_assignments
 from labkit.loading.cell_loading import QUOTE_CHARS_MAX, SkippedStatement, optional_imports, run_statements
+from labkit.loading.environment.submodules import import_submodules
 from labkit.loading.own_modules import OwnModules, import_libraries
 from labkit.loading.sections import (
     Section,
@@ -65,6 +66,7 @@ class Loaded:
         `modules`.
         """
         sections = list(sections)
+        import_submodules(own_sources([*sections, *modules]))
         token = _loading.set(self)
         try:
             # Redirect output to the trace already: a log handler keeps the sys.stderr that it sees now.

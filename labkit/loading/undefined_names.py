@@ -5,11 +5,11 @@ A check can then warn "Not defined in your program", even if no run reaches the 
 
 from __future__ import annotations
 
-import builtins
 import types
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
+from labkit.interpreter.standard_builtins import BUILTIN_NAMES
 from labkit.loading.analysis.def_use import global_names
 
 
@@ -29,7 +29,7 @@ def undefined_names(namespace: Mapping[str, Any], answers: Iterable[str]) -> Ite
         unvisited = references.get(waiting.pop(), set()) - reached.keys()
         waiting += unvisited
         reached |= dict.fromkeys(unvisited)
-    known = namespace.keys() | vars(builtins).keys()
+    known = namespace.keys() | BUILTIN_NAMES
     return ((name, referrer) for referrer in reached for name in references.get(referrer, set()) - known)
 
 

@@ -282,3 +282,48 @@ def test_a_check_in_a_kernel_agrees_with_the_sandbox(editor: Editor) -> None:
         if (result[0] in accepted) != is_graded_as_a_pass or expected not in (None, is_graded_as_a_pass):
             disagreements.append((habit.__name__, result, is_graded_as_a_pass))
     assert disagreements == []
+
+
+DEEP = "(deep := lambda n: n and deep(n - 1))(1500)"
+KERNEL_ADDITIONS = [  # (a cell that only the kernel has run, the answer's first lines, whether that passes)
+    ("", "display(request, clear=False)", True),
+    ("", "shown = display\nshown(request)", True),
+    ("", "get_ipython()", False),
+    ("", "__IPYTHON__", False),
+    ("", "from IPython import get_ipython\nassert get_ipython() is None", True),
+    ("import builtins; builtins.added = 1", "added", False),
+    ("import xml.dom.minidom", "import xml\nxml.dom.minidom.Node", True),
+    ("import email.mime.text", "from email import mime as kinds\nkinds.text.MIMEText", True),
+    ("import sys; sys.setrecursionlimit(5000)", DEEP, False),
+]
+
+
+@pytest.mark.slow
+@needs_sandbox
+@pytest.mark.parametrize(("name", "seed"), [(NOTEBOOKS[0], 1)])
+def test_a_program_inherits_nothing_from_its_kernel(editor: Editor) -> None:
+    for earlier, statements, passes in KERNEL_ADDITIONS:
+        editor.run(Cell("deleted", earlier))
+        editor.run(editor.edit(editor.starting_with(statements)))
+        editor.save()
+        report = editor.run(Cell("check-01-1", 'check("1.1")'))
+        assert ("✓ Exercise 1.1" in report) == passes_in_the_sandbox(editor.path, "1.1") == passes, report
+        if "display" in statements:
+            assert "Not defined" not in report
+            assert "Echo(" in report.partition("Output of your handlers")[2]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("name", "seed"), [(NOTEBOOKS[0], 1)])
+def test_an_own_test_records_what_a_handler_displays(editor: Editor) -> None:
+    source = """
+from labkit import Node, model_check
+class Loud(Node):
+    def on_start(self):
+        display(["started"])
+model_check(Loud, 1, invariant=lambda run: True)
+display("afterwards")
+"""
+    first, *_, shown, last = editor.run(Cell("own", source)).splitlines()
+    assert first.startswith("✓")
+    assert (shown.strip(), last) == ("printed: ['started']", "'afterwards'")

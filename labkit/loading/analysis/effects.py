@@ -13,11 +13,11 @@ into the called functions.
 from __future__ import annotations
 
 import ast
-import builtins
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 from weakref import WeakKeyDictionary
 
+from labkit.interpreter.standard_builtins import BUILTIN_NAMES
 from labkit.loading.analysis.exercise_markers import marked_exercise
 from labkit.loading.analysis.roots import possible_roots, root_of
 from labkit.loading.analysis.statement_kinds import DEFINITIONS
@@ -132,7 +132,7 @@ def _add_write(node: ast.AST, effects: Effects) -> None:
         effects.filled.update(names_in(node.value) & targets)  # as in ``total = total + 1``
     elif isinstance(node, ast.Delete):  # deleting a variable matters only if it hides a builtin
         deleted = {target.id for target in node.targets if isinstance(target, ast.Name)}
-        effects.changed.update(deleted & vars(builtins).keys())
+        effects.changed.update(deleted & BUILTIN_NAMES)
 
 
 def _aliases_bound_by(node: ast.AST) -> list[_AliasBinding]:
@@ -140,7 +140,7 @@ def _aliases_bound_by(node: ast.AST) -> list[_AliasBinding]:
         variables = [target.id for target in node.targets if isinstance(target, ast.Name)]
         return [_AliasBinding({variable}, {root_of(node.value)}) for variable in variables]
     if isinstance(node, ast.For | ast.comprehension):
-        return [_AliasBinding(names_in(node.target), names_in(node.iter) - vars(builtins).keys())]
+        return [_AliasBinding(names_in(node.target), names_in(node.iter) - BUILTIN_NAMES)]
     return []
 
 

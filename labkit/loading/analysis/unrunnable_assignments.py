@@ -9,9 +9,9 @@ Loading never repeats a simulation, so a variable that held its result is undefi
 from __future__ import annotations
 
 import ast
-import builtins
 from collections.abc import Container
 
+from labkit.interpreter.standard_builtins import BUILTIN_NAMES
 from labkit.loading.analysis.def_use import TopLevelStatement
 from labkit.loading.analysis.statement_kinds import ASSIGNMENTS
 from labkit.loading.analysis.statements import parsed, rewritten
@@ -43,6 +43,6 @@ def missing_input(
     if not isinstance(top_level.statement, ASSIGNMENTS):
         return ""
     for name in sorted(top_level.read_immediately):
-        if name not in names and name not in also_defined and name not in vars(builtins):
+        if name not in names and name not in also_defined and name not in BUILTIN_NAMES:
             return name
     return ""

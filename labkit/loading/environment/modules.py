@@ -11,7 +11,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from labkit.interpreter.breakpoints import Breakpoint
-from labkit.nodes.capture.print_capture import capture_print
+from labkit.interpreter.standard_builtins import STANDARD_BUILTINS
+from labkit.nodes.capture.print_capture import capture_display, capture_print
 from labkit.nodes.tracebacks import is_given
 
 _MODULE = "__loaded_module__"
@@ -70,7 +71,7 @@ def copy_module(module: types.ModuleType, **replaced: Any) -> types.ModuleType:
 
 
 def program_builtins(known: Mapping[str, types.ModuleType]) -> dict[str, Any]:
-    """Return builtins in which imports resolve to the `known` modules first, and ``print`` is captured.
+    """Return builtins in which imports resolve to the `known` modules first, and output is captured.
 
     The files that a lab provides (``given.py`` and ``given_*.py``) are loaded into a single module, so
     importing any of them returns ``known["given"]``.
@@ -85,6 +86,7 @@ def program_builtins(known: Mapping[str, types.ModuleType]) -> dict[str, Any]:
     replacements = {
         "__import__": import_,
         "print": capture_print,
+        "display": capture_display,
         "breakpoint": Breakpoint(lambda: breakpoint),
     }
-    return vars(builtins) | replacements
+    return STANDARD_BUILTINS | replacements

@@ -5,10 +5,12 @@ While a check runs, the text also goes to ``printing.sample``, which keeps the f
 
 from __future__ import annotations
 
+import builtins
 import math
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from types import FrameType
 from typing import Any
 
@@ -39,6 +41,12 @@ def capture_print(*values: Any, sep: str | None = " ", end: str | None = "\n", *
         is_first = all(effect[0] != "print" for effect in node._effects)
         sample.add(node.id, node._handler_args, text, is_first=is_first)
     node._effects.append(("print", text))
+
+
+def capture_display(*values: Any, **_options: Any) -> None:
+    """The ``display`` that a program has without an import, as a notebook does. It prints each value."""
+    for value in values:
+        capture_print(repr(value))
 
 
 class LineRecorder:
@@ -110,13 +118,25 @@ def _is_in_handler() -> bool:
 
 @contextmanager
 def output_by_step() -> Iterator[None]:
-    """Within the block, replace ``sys.stdout`` and ``sys.stderr`` with a ``StepStream`` each."""
+    """Within the block, replace ``sys.stdout`` and ``sys.stderr`` with a ``StepStream`` each.
+
+    In a kernel, a handler's ``display`` is recorded too.
+    """
     original_streams = sys.stdout, sys.stderr
     stdout = StepStream(sys.stdout)
     stderr = StepStream(sys.stderr, lines_max=OTHER_LINES_MAX)
     sys.stdout = stdout
     sys.stderr = stderr
+    if display := vars(builtins).get("display"):
+        vars(builtins)["display"] = partial(_display, display)
     try:
         yield
     finally:
         sys.stdout, sys.stderr = original_streams
+        if display:
+            vars(builtins)["display"] = display
+
+
+def _display(original: Callable[..., Any], /, *values: Any, **options: Any) -> Any:
+    is_in_handler = running.node is not None and _is_in_handler()
+    return (capture_display if is_in_handler else original)(*values, **options)

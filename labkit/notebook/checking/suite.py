@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -15,6 +18,9 @@ from labkit.notebook.checking.failures import checks_of
 from labkit.notebook.course.given_edits import as_graded
 from labkit.notebook.course.lab_contents import Lab
 from labkit.reports.counterexample import Counterexample
+
+RECURSION_LIMIT = 1_000
+"""Python's default, as in the grader. A cell may have raised the kernel's limit, and tab completion does."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,8 +61,10 @@ class Suite:
     def __init__(self, job: Job) -> None:
         self.job = job
         self._bundle = as_graded(job.lab, job.bundle)
-        with located_in(job.lab.folder):  # compiles the folder's files under their real paths
+        # ``located_in`` compiles the folder's files under their real paths.
+        with located_in(job.lab.folder), _recursion_limit(RECURSION_LIMIT):
             self.loaded = self._bundle.load()
+            self._recursion_limit = sys.getrecursionlimit()  # the program may have set its own
         self.program = LocalProgram(self.loaded.namespace)
         checks = checks_of(job.lab, self.loaded, job.exercise)
         self.checks = [check for check in checks if job.selects(check)]
@@ -68,6 +76,17 @@ class Suite:
         # A check on real processes gets the source code, which each of those processes loads.
         subject: Any = self._bundle if check.runtime == "cluster" else self.program
         seed = seed or self.job.seed
-        return run_check(
-            check, subject, seed=seed, budget=self.job.budget, replaying=replaying, minimize=minimize
-        )
+        with _recursion_limit(self._recursion_limit):
+            return run_check(
+                check, subject, seed=seed, budget=self.job.budget, replaying=replaying, minimize=minimize
+            )
+
+
+@contextmanager
+def _recursion_limit(limit: int) -> Iterator[None]:
+    before = sys.getrecursionlimit()
+    sys.setrecursionlimit(limit)
+    try:
+        yield
+    finally:
+        sys.setrecursionlimit(before)

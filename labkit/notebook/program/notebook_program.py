@@ -7,12 +7,12 @@
 
 from __future__ import annotations
 
-import builtins
 import re
 from collections.abc import Container, Iterable, Sequence
 from functools import lru_cache
 from typing import Self
 
+from labkit.interpreter.standard_builtins import BUILTIN_NAMES
 from labkit.loading.bundle import Bundle
 from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.cells import program_cells
@@ -101,7 +101,7 @@ class NotebookProgram:
         if not is_in_file and not self.is_execution_order:
             sources = [section.source for section in self.whole_program().sections]
             warnings += lost_definitions(
-                sources, self._former_sources(), {*_names_in(self._given), *vars(builtins)}
+                sources, self._former_sources(), {*_names_in(self._given), *BUILTIN_NAMES}
             )
             warnings += self._edited_earlier_answers(question)
         if self.code:

@@ -14,13 +14,13 @@ first. If it fails, the grader tries again with cell 4. ``RunOrder`` also words 
 from __future__ import annotations
 
 import ast
-import builtins
 import re
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import NamedTuple
 
+from labkit.interpreter.standard_builtins import BUILTIN_NAMES
 from labkit.loading.analysis.def_use import TopLevelStatement
 from labkit.loading.analysis.effects import ANSWER
 from labkit.loading.analysis.exercise_markers import answers_within, marked_exercise
@@ -163,7 +163,7 @@ class RunOrder:
     def ungraded_definition_warnings(self) -> Iterator[str]:
         """Yield a warning if an answer needs a name defined only by an IPython magic or an ungraded cell."""
         defined = names_defined_by(statement.top_level for statement in self._statements)
-        predefined = {ANSWER, "*", *self._given_names, *vars(builtins)}  # "*" marks a wildcard import
+        predefined = {ANSWER, "*", *self._given_names, *BUILTIN_NAMES}  # "*" marks a wildcard import
         for name in sorted(self._needed - defined - predefined):
             if warning := why_undefined(name, self.cells):
                 yield warning
@@ -200,7 +200,7 @@ class RunOrder:
             return
 
         own_names_above: set[str] = set()  # the student's definitions and variables
-        all_names_above = {*self._given_names, *vars(builtins)}  # will also have those, and the imports
+        all_names_above = {*self._given_names, *BUILTIN_NAMES}  # will also have those, and the imports
         for statement in self._statements:
             top_level = statement.top_level
             if statement.cell_index > cutoff:

@@ -9,10 +9,10 @@ A main file counts as one cell. The last cell is generated, and marks the studen
 
 from __future__ import annotations
 
-import builtins
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
+from labkit.interpreter.standard_builtins import BUILTIN_NAMES
 from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.judging.verdicts.evidence import Cause
 from labkit.judging.verdicts.explanation import headline
@@ -62,7 +62,7 @@ class ProjectCode:
         Students can run cells in any order, so a cell may depend on one below it. The generated cell that
         marks the answers stays last.
         """
-        return [*in_dependency_order(self.cells[:-1], {*given, *vars(builtins)}), *self.cells[-1:]]
+        return [*in_dependency_order(self.cells[:-1], {*given, *BUILTIN_NAMES}), *self.cells[-1:]]
 
     def report(self, milestone: str) -> Report | None:
         """Return a report that explains why the program is missing or cannot run, or None if it can run."""
