@@ -19,6 +19,7 @@ defines (``defined_names``) and those that it reads when it runs (``read_immedia
 from __future__ import annotations
 
 import ast
+import copy
 import re
 from collections.abc import Collection, Iterator, Mapping
 from functools import lru_cache
@@ -103,9 +104,9 @@ def _pruned_import(statement: ast.Import | ast.ImportFrom, needed_names: set[str
             aliases.append(alias)
     if not aliases:
         return "pass"
-    if isinstance(statement, ast.Import):
-        return ast.unparse(ast.Import(aliases))
-    return ast.unparse(ast.ImportFrom(statement.module, aliases, statement.level))
+    shortened = copy.copy(statement)  # a lazy import stays lazy
+    shortened.names = aliases
+    return ast.unparse(shortened)
 
 
 # -- Finding the live statements -------------------------------------------------------------------
@@ -210,7 +211,14 @@ def _creates_class(node: ast.AST) -> bool:
 def root_names(program: list[TopLevelStatement], modules: Collection[Section]) -> set[str]:
     """Return the names that are needed even if no statement reads them."""
     # Two pseudo-variables: every answer changes ANSWER, and star imports and logging setup change "*".
-    roots = {ANSWER, "*", *defined_answers(program), *_names_in_evaluated_annotations(program)}
+    # Python itself reads ``__lazy_modules__``.
+    roots = {
+        ANSWER,
+        "*",
+        "__lazy_modules__",
+        *defined_answers(program),
+        *_names_in_evaluated_annotations(program),
+    }
 
     # Importing a student's module can change another one, so these imports and their order must stay.
     files = {module.name for module in modules}
