@@ -31,6 +31,7 @@ def fresh_module(name: str) -> types.ModuleType:
     while _freed:
         sys.modules.pop(_freed.pop(), None)
     module = types.ModuleType(f"labkit_{name}_{next(_serial)}")
+    del module.__spec__  # if it is None, Python 3.15 warns about each traceback through the module
     vars(module)[_MODULE] = module
     sys.modules[module.__name__] = _WeakModule(module)
     return module

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import importlib
 import sys
+import traceback
 
 import pytest
 
@@ -280,3 +281,11 @@ def test_a_heap_that_a_cell_changes_is_loaded_as_it_ran(call):
     answer = 'from labkit import exercise\n@exercise("1.1")\ndef heap():\n    return HEAP'
     loaded = Bundle("", (Section("cell 1", source + answer),)).load()
     assert loaded.namespace["heap"]() == ran["HEAP"] != [1, 2]
+
+
+@pytest.mark.filterwarnings("error")
+def test_a_traceback_through_a_reference_solution_has_no_source_and_no_warning():
+    loaded = Bundle(sections=(Section("reference solution 1.1", "def f(): return 1 / 0"),)).load()
+    with pytest.raises(ZeroDivisionError) as raised:
+        loaded.namespace["f"]()
+    assert traceback.extract_tb(raised.tb)[-1].line == ""

@@ -15,7 +15,7 @@ def test_methods_are_shown_under_their_own_class(capsys):
         top.name: [one.name for one in top.body if isinstance(one, ast.FunctionDef)] for top in tree.body
     }
     assert functions == {
-        "Section": ["__post_init__", "is_reference"],
+        "Section": ["__post_init__", "running", "is_reference"],
         "Node": ["send", "broadcast"],
         "Client": ["fail"],
         "show_source": [],
