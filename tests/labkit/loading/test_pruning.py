@@ -57,18 +57,19 @@ def test_charts_and_experiments_are_not_loaded():
     assert not {"alt", "draw", "slow"} & program.namespace.keys()
 
 
-@pytest.mark.skipif(sys.version_info < (3, 15), reason="lazy imports need Python 3.15")
-@pytest.mark.parametrize(
-    "cell",
-    [
-        "lazy import absent, unused",
-        "lazy from other import absent",
-        "__lazy_modules__ = ['absent']\nimport absent",
-    ],
-)
-def test_a_lazy_import_stays_lazy(cell):
-    program = loaded(cell, ANSWER.format("3 or absent.plot()"))
-    assert (program.problems, program.namespace["answer"]()) == ([], 3)
+if sys.version_info >= (3, 15):
+
+    @pytest.mark.parametrize(
+        "cell",
+        [
+            "lazy import absent, unused",
+            "lazy from other import absent",
+            "__lazy_modules__ = ['absent']\nimport absent",
+        ],
+    )
+    def test_a_lazy_import_stays_lazy(cell):
+        program = loaded(cell, ANSWER.format("3 or absent.plot()"))
+        assert (program.problems, program.namespace["answer"]()) == ([], 3)
 
 
 def test_a_graded_program_is_pruned_but_tracebacks_show_the_learners_text():
