@@ -20,17 +20,21 @@ from array import array
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
+from dataclasses import is_dataclass
 from enum import Enum
 from functools import partial, update_wrapper
-from itertools import count
+from itertools import chain, count
 from random import Random
 from types import BuiltinMethodType, CellType, GeneratorType, MappingProxyType, MethodType, MethodWrapperType
 from typing import Any
 
+from labkit.interpreter.frozen_dict import FrozenDict
+from labkit.interpreter.object_groups import Visited, by_type
 from labkit.nodes.plain_data.plain import is_message
 from labkit.nodes.tracebacks import is_library
 
 SCALARS = frozenset({type(None), bool, int, float, complex, str, bytes})
+_COLLECTIONS = frozenset({list, set, deque, frozenset})
 _BOUND_METHODS = (MethodType, BuiltinMethodType, MethodWrapperType)
 _WRAPPERS = (MappingProxyType, CellType, partial, enumerate, filter, map, zip)
 _DATA_MODULES = frozenset({"_thread", "argparse", "collections", "queue", "types", "weakref"})
@@ -42,32 +46,58 @@ RESULTS_MAX = 1_000
 def snapshot(value: Any) -> list[Any]:
     """Return a list that equals a later snapshot of `value` unless the value has been modified.
 
-    The list covers everything that the value holds, at any depth. For ``outer = [7, inner]`` with
-    ``inner = ["a"]``, it has these entries::
-
-        (id(outer), None, 2)      # an object, and the number of its parts, whose entries follow
-        (id(inner), None, ["a"])  # an object whose parts are all scalars
-        7                         # an immutable value
-
-    In place of None, an iterator or generator has its position.
+    The list covers everything that the value holds, at any depth. Objects of one type are handled together,
+    such as all values of a dict, and then all their items, so that a large table needs no loop in Python.
     Classes, functions, loggers and the objects of other libraries are only compared by identity.
     """
     entries: list[Any] = []
-    stack = [value]
-    visited_ids = set[int]()
-    while stack:
-        current = stack.pop()
-        if type(current) in SCALARS or is_message(current) or isinstance(current, Enum):
-            entries.append(current)
-        elif id(current) not in visited_ids:
-            visited_ids.add(id(current))
-            own_state, parts = _contents(current)
-            if SCALARS.issuperset(map(type, parts)):  # a shortcut: scalars need no visit of their own
-                entries.append((id(current), own_state, parts))
-            else:
-                entries.append((id(current), own_state, len(parts)))
-                stack += parts
+    visited = Visited()
+    batches = [[value]]
+    while batches:
+        batch = batches.pop()
+        kinds = set(map(type, batch))
+        kind = type(batch[0]) if len(kinds) == 1 else None
+        if kinds <= SCALARS or (kind and (is_message(batch[0]) or issubclass(kind, Enum))):
+            entries.append(batch)
+        elif kind is None:
+            entries.append(list(map(type, batch)))
+            batches += by_type(batch).values()
+        else:
+            identities = list(map(id, batch))
+            own_states, parts = _contents_of_all(visited.add_new(batch, identities))
+            entries += [identities, own_states, list(map(len, parts))]
+            batches.append(list(chain.from_iterable(parts)))
     return entries
+
+
+def _contents_of_all(objects: list[Any]) -> tuple[list[Any], list[Any]]:
+    """Like ``_contents``, for objects of one type. The parts of an object may be several collections."""
+    if not objects:
+        return [], []
+    kind = type(objects[0])
+    if kind in _COLLECTIONS or (issubclass(kind, tuple) and not kind.__dictoffset__):
+        return [], objects
+    if _is_record(objects[0]):
+        if not kind.__dictoffset__:
+            return [], list(map(gc.get_referents, objects))  # the values of its slots
+        objects = list(map(vars, objects))
+    elif kind is not dict and kind is not FrozenDict:
+        own_states, parts = zip(*map(_contents, objects), strict=True)
+        return list(own_states), list(parts)
+
+    keys = list(chain.from_iterable(objects))
+    values = list(map(type(objects[0]).values, objects))
+    return (keys, values) if SCALARS.issuperset(map(type, keys)) else ([], [*objects, *values])
+
+
+def _is_record(value: Any) -> bool:
+    """Whether `value` is a dataclass whose data is either all in slots, or all in its ``__dict__``."""
+    kind = type(value)
+    classes = kind.__mro__[:-1]
+    members = {type(member).__name__ for cls in classes for member in vars(cls).values()}
+    has_both = kind.__dictoffset__ and "member_descriptor" in members
+    is_plain = all(is_dataclass(cls) and not is_library(cls.__module__) for cls in classes)
+    return bool(classes) and is_plain and not has_both and "cached_property" not in members
 
 
 def _contents(value: Any) -> tuple[Any, list[Any]]:
