@@ -210,13 +210,15 @@ class _Watchdog:
 def _find_entry_frame(frame: FrameType | None) -> FrameType | None:
     """Walk up the stack from `frame`, and return the nearest entry frame, if there is one.
 
-    A call that is paused in a debugger does not count, so its time starts again when it continues.
+    A call that is paused in a debugger does not count, so its time starts again when it continues. Nor does
+    the kit's work before and after a handler.
     """
     if breakpoints.is_paused(frame):
         return None
     while frame is not None and frame.f_code not in ENTRY_POINTS:
         frame = frame.f_back
-    return frame
+    is_kits_work = frame is not None and frame.f_code is ENTRY_POINTS[0] and running.node is None
+    return None if is_kits_work else frame
 
 
 def _raise_on_next_line(frame: FrameType | None, entry_frame: FrameType) -> None:

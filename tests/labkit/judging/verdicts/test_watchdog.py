@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import signal
 import threading
+import time
 from collections.abc import Iterator
 
 import pytest
@@ -104,6 +105,16 @@ def test_many_short_calls_do_not_trigger_the_watchdog() -> None:
             node_harness(program, "Server")
 
     assert run_check(Check("1.1", "a title", ask), program_with("pass")).passed
+
+
+def test_the_kits_work_before_a_handler_is_no_hang(monkeypatch: pytest.MonkeyPatch) -> None:
+    def compare_large_tables(role: type) -> None:
+        end_s = time.thread_time() + watchdog.CPU_S + 4 * watchdog.SAMPLE_PERIOD_S
+        while time.thread_time() < end_s:
+            pass
+
+    monkeypatch.setattr(running, "before_handler", compare_large_tables)
+    assert verdict_on("pass").passed
 
 
 def test_waiting_outside_the_program_is_not_interrupted() -> None:
