@@ -190,10 +190,13 @@ class _ObjectGraphWalker:
         try:
             while unvisited:
                 value = unvisited.pop()
-                if id(value) in seen:
+                kind = type(value)
+                if kind in SCALARS or id(value) in seen:
                     continue
                 seen[id(value)] = value
-                if not is_stateless(value):
+                if kind is tuple:  # a shortcut for large tables
+                    unvisited += value
+                elif not is_stateless(value):
                     unvisited += self._record(value)
             dicts = [value for value in self._mutable_objects if isinstance(value, dict)]
             return References(self._mutable_objects, collections=dicts)

@@ -12,6 +12,7 @@ import time
 
 from grading.untrusted import wire
 from grading.untrusted.limits import RUNNING, Meter, usage_of
+from labkit.interpreter.simulated_time import jumps_of
 
 CALL_S = 10.0
 """The wall-clock limit for one reply. It applies if a process's state is unknown, as on macOS."""
@@ -20,6 +21,8 @@ COMPUTED_S = 3.0
 
 This is a fallback for student code that defeats the node's own, lower limit (``request_loop.CPU_S``).
 """
+INSPECTING_S = 20.0
+"""The further CPU time for a reply that includes the grader's own walk through a program's globals."""
 READ_S = 0.01
 """The timeout of a blocking read from a node. Reading without ``poll`` saves a system call per request."""
 _HEADER = wire.HEADER
@@ -38,20 +41,23 @@ class Pipe:
         self._descriptor = own.fileno()
         self.pid = pid
         self._request_number = 0
+        self._is_inspecting = False
         self._poller = select.poll()
         self._poller.register(own, select.POLLIN)
 
-    def exchange(self, request: bytes, now_us: int | None, meter: Meter) -> bytes:
+    def exchange(self, request: bytes, now_us: int | None, meter: Meter, *, inspects: bool = False) -> bytes:
         """Send a request to a node and return its reply.
 
         `now_us` is the node's simulated clock, if it has one. `meter` enforces the time limits, for which it
         needs a *sample* of the node's CPU usage at regular intervals.
+        `inspects` says that the reply needs a walk through the program's globals, as the first one does.
         Raises ProcessGone if the node has ended, ValueError for a malformed frame, and LimitExceeded.
         """
         # This runs for every event, so the usual case of a prompt, short reply is read without a helper.
         self._request_number += 1
+        self._is_inspecting = inspects or self._request_number == 1
         clock = wire.NO_TIME if now_us is None else now_us
-        frame = _HEADER.pack(len(request), self._request_number, clock) + request
+        frame = _HEADER.pack(len(request), self._request_number, clock, jumps_of(now_us)) + request
         try:
             self._write(frame, meter)
             try:
@@ -64,7 +70,7 @@ class Pipe:
 
             while len(data) < _HEADER_BYTES:
                 data += self._read_more(meter)
-            body_size, request_number, _clock = _HEADER.unpack_from(data)
+            body_size, request_number, _clock, _jumps = _HEADER.unpack_from(data)
             if request_number != self._request_number or body_size > wire.LINE_BYTES_MAX:
                 raise ValueError(
                     f"it is not the reply to this request, or exceeds {wire.LINE_BYTES_MAX:,} bytes"
@@ -103,6 +109,7 @@ class Pipe:
         """Wait until the socket is ready, counting the node's CPU and sleep time against its limits."""
         started = time.monotonic()
         first_cpu_s = None
+        limit_s = COMPUTED_S + INSPECTING_S if self._is_inspecting else COMPUTED_S
         while True:
             wait_ms = (meter.next_sample - time.monotonic()) * 1000
             if wait_ms > 0 and self._poller.poll(wait_ms):
@@ -121,8 +128,8 @@ class Pipe:
                     raise meter.exceed(f"a call did not return within {CALL_S:g} s")
             else:
                 first_cpu_s = first_cpu_s or usage.cpu_s
-                if usage.cpu_s - first_cpu_s > COMPUTED_S:
-                    raise meter.exceed(f"a call was still running after {COMPUTED_S:g} s of CPU time")
+                if usage.cpu_s - first_cpu_s > limit_s:
+                    raise meter.exceed(f"a call was still running after {limit_s:g} s of CPU time")
 
     def close(self) -> None:
         """Close the socket, which makes the process exit."""

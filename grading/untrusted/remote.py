@@ -145,7 +145,7 @@ class RemoteProgram:
         return process
 
     def causes(self, *, has_failed: bool) -> dict[Cause, str]:
-        """Collect possible causes of failure in this check, such as shared state or use of the wall clock."""
+        """Collect possible causes of failure in this check, such as shared state or unseeded randomness."""
         # A process that is told of a failure also analyzes the source code. One that ran a node is enough.
         analyst = next(
             (process for process in self._used_processes if process is not self._function_process), None

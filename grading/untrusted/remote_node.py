@@ -66,7 +66,7 @@ class RemoteNode:
         program = self._program
         try:
             body = program.codec.pack(request)
-            return self._channel.exchange(body, now_us, program.meter)
+            return self._channel.exchange(body, now_us, program.meter, inspects=request[0] == "causes")
         except LimitExceeded:
             with suppress(OSError):
                 os.kill(self.pid, signal.SIGKILL)

@@ -24,6 +24,8 @@ from typing import Any, NoReturn
 from grading.untrusted import wire
 from grading.untrusted.leftover_state import LeftoverState
 from grading.untrusted.served_node import ServedNode
+from labkit.interpreter.simulated_time import JumpedTime
+from labkit.judging.verdicts.inspector import Inspector
 from labkit.loading.loaded import Loaded
 from labkit.loading.sections import Section
 from labkit.mistakes import blocking
@@ -35,6 +37,16 @@ CPU_S = 2.0
 """The CPU time limit for one reply, and for loading the program."""
 TICK_S = 0.25
 """The CPU time between two ticks of the ``Stopwatch``."""
+_INSPECTIONS = [
+    function.__code__
+    for function in (
+        LeftoverState.__init__,
+        LeftoverState.prepare_reuse,
+        Inspector.__init__,
+        Inspector.causes,
+    )
+]
+"""The grader's own walks through a program's globals. They count only toward a check's limit."""
 
 
 def run(
@@ -78,18 +90,20 @@ def serve(
     header_size = header.size
     descriptor = channel.fileno()
     while data := os.read(descriptor, wire.READ_BYTES):
-        body_size, request_number, now_us = header.unpack_from(data)
+        body_size, request_number, now_us, jumps_us = header.unpack_from(data)
         if len(data) < header_size + body_size:
             data = _read_rest(descriptor, data, header_size + body_size)
 
         stopwatch.ticks = 0
-        body = node.reply(data[header_size:], None if now_us == wire.NO_TIME else now_us)
+        body = node.reply(
+            data[header_size:], None if now_us == wire.NO_TIME else JumpedTime.of(now_us, jumps_us)
+        )
         timed_out = stopwatch.ticks > 0 and stopwatch.is_over  # ticks is usually 0, which saves a call
         if timed_out or load_timeout_message is not None:
             stopwatch.ticks = 0
             body = _timeout_reply(node, body, load_timeout_message)
 
-        frame = header.pack(len(body), request_number, 0) + body  # a reply has no clock
+        frame = header.pack(len(body), request_number, 0, 0) + body  # a reply has no clock
         sent = 0
         while sent < len(frame):
             sent += os.write(descriptor, frame[sent : sent + wire.READ_BYTES])
@@ -142,7 +156,11 @@ class Stopwatch:
         full_intervals = self.ticks - 1  # the timer never stops, so the first tick may come at once
         return full_intervals * TICK_S >= CPU_S
 
-    def _tick(self, _signal: int, _frame: FrameType | None) -> None:
+    def _tick(self, _signal: int, frame: FrameType | None) -> None:
+        while frame is not None and frame.f_code not in _INSPECTIONS:
+            frame = frame.f_back
+        if frame is not None:
+            return
         self.ticks += 1
         if self.is_over:
             raise TooLong(f"still running after {CPU_S:g} s of CPU time")

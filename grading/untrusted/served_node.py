@@ -161,7 +161,7 @@ class ServedNode:
         return self.codec.pack(["result", self.program.call(function, *arguments)])
 
     def _causes(self, has_failed: bool) -> bytes:
-        """Report possible causes of a failed check, such as shared state or a read of the wall clock."""
+        """Report possible causes of a failed check, such as shared state or unseeded randomness."""
         nodes_created = self.program.nodes
         causes = self._inspector.causes(ran_nodes=nodes_created > 0, has_failed=has_failed)
         pairs = [[cause.value, wire.encodable(text)] for cause, text in causes.items()]

@@ -15,8 +15,8 @@ LINE_BYTES_MAX = 2 * BYTES_MAX
 """The size limit for a reply. It is twice labkit's limit for one handler, which uses estimated sizes."""
 READ_BYTES = 1 << 14
 """The size of a read. No write to a node's socket may be larger, because a read would truncate it."""
-HEADER = struct.Struct("<IIq")
-"""The header of each request and reply: body size, request number, and the node's clock in microseconds."""
+HEADER = struct.Struct("<IIqq")
+"""The header of each frame: body size, request number, the node's clock, and its jumps (``JumpedTime``)."""
 NO_TIME = -(1 << 63)
 """The clock in a header if the check only orders events, and does not simulate time."""
 

@@ -150,7 +150,7 @@ class ManualRuntime(Runtime):
         self._log("net", "", event.data)  # a network change has no node
         self.cut_links, clocks = settings
         for node, member in self.members.items():
-            member.skew_us, member.drift_ppm = clocks.get(node, (0, 0))
+            member.set_clock(self._time_us, *clocks.get(node, (0, 0)))
 
     def _run_handler(self, member: Member, event: Event) -> None:
         if event.kind == "start":

@@ -216,7 +216,7 @@ settings = BreakpointSettings()
 
 def may_open_debugger(*, accepts_editor: bool) -> bool:
     """Whether a debugger may open. With `accepts_editor`, an attached editor can replace the prompt."""
-    if settings.is_ignoring:
+    if settings.is_ignoring or running.is_shadow:
         return False
     return _can_prompt() or (accepts_editor and is_editor_attached())
 
@@ -241,7 +241,7 @@ def remember_terminal() -> None:
 
 def record_warning(frame: FrameType) -> None:
     """Record that the breakpoint in `frame` was ignored, unless a warning is already pending."""
-    if settings.warning:
+    if settings.warning or running.is_shadow:
         return
     place = f"{label_of(frame.f_code.co_filename)}, line {frame.f_lineno}"
     advice = ADVICE_WHEN_GRADED if settings.is_ignoring else ADVICE_WITHOUT_PROMPT

@@ -9,3 +9,5 @@ node: Any = None
 """The ``Node`` whose handler is running, or None. Printed output is attributed to this node."""
 before_handler: Callable[[type], None] | None = None
 """If set, it is called with the node's class before each handler."""
+is_shadow = False
+"""Whether a node's events are being repeated on a second instance, which must not print or pause."""

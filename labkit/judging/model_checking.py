@@ -14,6 +14,7 @@ from contextlib import closing, suppress
 from dataclasses import replace
 from math import inf
 
+from labkit.interpreter import simulated_time
 from labkit.judging.seeded_runs.experiments import begin_experiment, seeds_to_run
 from labkit.judging.seeded_runs.schedule_failure import fail, replay_budget
 from labkit.judging.seeded_runs.search_fallback import try_random_schedules
@@ -138,6 +139,7 @@ def _search(
     current = trial()
     has_test = bool(experiment.judge or experiment.invariant or experiment.at_rest)
     random_state = random.getstate()
+    clock_readings = simulated_time.settings.untimed_count
     try:
         result = _explore(experiment, bounds, stages)
     except NotComparable as reason:
@@ -177,7 +179,9 @@ def _search(
         _search_other_seeds(experiment, bounds, stages)
     current.evidence.append(searched(result, about))
 
-    if has_reached_limit and current.is_own_test:
+    # A search tests each step for a dependence on the time. Only a whole run shows one through attributes.
+    has_read_clock = simulated_time.settings.untimed_count > clock_readings
+    if has_read_clock or (has_reached_limit and current.is_own_test):
         try_random_schedules(current, experiment, bounds)
     elif current.is_own_test:
         # A search has no state for a shared object, so it may skip the steps that modify one. A run does not.

@@ -16,6 +16,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from itertools import chain
 from typing import Any
 
+from labkit.interpreter.simulated_time import JumpedTime, jumps_of
 from labkit.judging.verdicts.cases import HarnessIdentity, RecordedCall
 from labkit.judging.verdicts.check_types import CheckViolation, Requirement
 from labkit.judging.verdicts.trials import trial
@@ -142,7 +143,8 @@ class NodeHarness:
 
     def pass_ms(self, time_ms: float) -> None:
         """Advance the node's clock, without firing any timer."""
-        self.now_us += round(time_ms * 1000)
+        step_us = round(time_ms * 1000)
+        self.now_us = JumpedTime.of(self.now_us + step_us, jumps_of(self.now_us) + min(step_us, 0))
 
     def outcome(self, operation: Operation) -> tuple[str, Any] | None:
         """Return ("ok", result), ("fail", None) or ("info", None), or None if the operation is pending.

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import functools
 import time
-import types
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
@@ -51,8 +50,4 @@ def _guarded(function: Callable[..., Any], advice: str, *, in_clusters: bool = F
 
 
 guarded_input = _guarded(input, "A node receives its input as messages.", in_clusters=True)
-guarded_time = types.ModuleType("time")
-"""A copy of ``time`` with a guarded ``sleep``. ``labkit.loading`` builds a learner's ``time`` from it."""
-vars(guarded_time).update(
-    vars(time), sleep=_guarded(time.sleep, "To act later, call self.set_timer(name, after_ms).")
-)
+guarded_sleep = _guarded(time.sleep, "To act later, call self.set_timer(name, after_ms).")

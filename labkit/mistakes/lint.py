@@ -1,12 +1,12 @@
 """Static analysis of a learner's node classes for nondeterminism and shared state.
 
-Two runs with the same seed can differ if a node uses real clocks, unseeded randomness, threads, sockets or
-set iteration. Globals and mutable class attributes let simulated nodes share memory, unlike real nodes.
+Two runs with the same seed can differ if a node uses unseeded randomness, threads, sockets or set
+iteration. Globals and mutable class attributes let simulated nodes share memory, unlike real nodes.
 
 Checks call ``findings_in`` on a class, and the notebook calls ``advice_on`` on an exercise's answer. If a
-handler calls ``time.time()``, the finding reads:
+handler calls ``random.random()``, the finding reads:
 
-    Raft.on_timer uses time (line 12). Use timers, or self.now_ms.
+    Raft.on_timer uses random (line 12). Use a timer range, or self.random.
 
 The analysis is incomplete. The model checker finds other problems by running transitions twice.
 """
@@ -28,7 +28,6 @@ from typing import Any
 
 from labkit.interpreter.namespaces import file_of, namespaces_of
 
-CLOCK_MODULES = ("time", "datetime")
 RANDOM_MODULES = ("random", "secrets")
 CONCURRENCY_MODULES = (
     "threading",
@@ -42,7 +41,6 @@ CONCURRENCY_MODULES = (
 FILE_MODULES = ("os", "pathlib", "io", "tempfile")
 
 FORBIDDEN_MODULES = {
-    **dict.fromkeys(CLOCK_MODULES, "timers, or self.now_ms"),
     **dict.fromkeys(RANDOM_MODULES, "a timer range, or self.random"),
     **dict.fromkeys(CONCURRENCY_MODULES, "messages and timers; the runtime does the rest"),
     **dict.fromkeys(FILE_MODULES, "self.storage"),
@@ -78,12 +76,12 @@ class LintFinding:
 
     where: str  # such as "Raft.on_timer"
     line: int
-    what: str  # such as "uses time"
+    what: str  # such as "uses random"
     instead: str
     file: str = ""
     """The file that contains `line`, if the program has several."""
     is_observable: bool = False
-    """Whether a check also notices the problem when the code runs: the clock, randomness or shared state."""
+    """Whether a check also notices the problem when the code runs: randomness or shared state."""
 
     def __str__(self) -> str:
         place = f"{self.file}, line" if self.file else "line"
@@ -235,7 +233,7 @@ class _BytecodeLinter:
 
 def _forbidden_module_finding(where: str, line: int, problem: str, module: str) -> LintFinding:
     package = _top_package(module)
-    is_observable = package in CLOCK_MODULES or package in RANDOM_MODULES
+    is_observable = package in RANDOM_MODULES
     return LintFinding(where, line, problem, instead=FORBIDDEN_MODULES[package], is_observable=is_observable)
 
 

@@ -14,20 +14,24 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import dataclass
 from inspect import isfunction
 from typing import Any
 
 from labkit.interpreter import running
 from labkit.interpreter.signatures import signature
-from labkit.mistakes.node_code import NodeCode
-from labkit.mistakes.shared import ProgramVariable, is_memo
+from labkit.mistakes.shared import is_memo
 from labkit.mistakes.snapshots import snapshot
 from labkit.nodes.node import Client
 from labkit.nodes.node_class_rules import HANDLERS
+from labkit.nodes.node_code import NodeCode, ProgramVariable
 from labkit.nodes.tracebacks import is_given, similar_name
 
 COMPARISON_GROWTH = 1.2
 """After a comparison at handler call n, the next one is at call 1.2 n."""
+SMALL_SIZE = 1_000
+VALUES_PER_CALL = 20
+"""If a snapshot has more than SMALL_SIZE values, it waits one more handler call for every 20 further ones."""
 EARLIER_RUN = "{} in an earlier run (to reset it, run its definition again)"
 
 _Snapshot = list[Any]
@@ -36,6 +40,15 @@ _left_modified: dict[object, tuple[_Snapshot, object]] = {}
 
 A later run from that value may only write the same again, which no comparison would show.
 """
+
+
+@dataclass(slots=True)
+class _Baseline:
+    """A variable's snapshot, and the number of handler calls at its latest comparison."""
+
+    snapshot: _Snapshot
+    compared_at: int
+    gap: int  # the least number of calls between two comparisons
 
 
 class NodeWatcher:
@@ -50,7 +63,8 @@ class NodeWatcher:
         self._modified_earlier = ""
         self.code: dict[type, NodeCode] = {}
         """The code of each class whose nodes have run."""
-        self._before: dict[type, dict[str, _Snapshot]] = {}  # for those that have run in the current block
+        self._roles: dict[type, NodeCode] = {}  # those that have run in the current block
+        self._before: dict[tuple[int, str], _Baseline] = {}  # by the id of the owner, and the description
         self._calls = 0
         self._next_comparison = 0.0
 
@@ -59,52 +73,60 @@ class NodeWatcher:
         """The description of a variable that a node has modified, or ""."""
         return self._modified or self._modified_earlier
 
-    @property
-    def clock(self) -> str:
-        """A message about a node that reads the wall clock, or ""."""
-        return next(filter(None, (code.clock for code in self.code.values())), "")
-
     @contextmanager
     def watching(self) -> Iterator[None]:
         """Watch the nodes that run during the block. The test may change their variables between blocks."""
         outer = running.before_handler
         running.before_handler = self._before_handler
-        self._before = {}
         try:
             yield
         finally:
             running.before_handler = outer
-            for role in self._before:
-                for owner, variable in self._changed(role):
-                    self._modified = self._modified or variable.description
-                    _left_modified[_identity(owner, variable)] = snapshot(variable.value), (owner, variable)
+            changed = list(self._changed(is_last=True))
+            self._roles = {}
             self._before = {}
+            for owner, variable in changed:
+                self._modified = self._modified or variable.description
+                _left_modified[_identity(owner, variable)] = snapshot(variable.value), (owner, variable)
 
     def _before_handler(self, role: type) -> None:
-        if role not in self._before:
+        if role not in self._roles:
             self._begin(role)
         self._calls += 1
         if self._calls >= self._next_comparison and not self._modified:
             self._next_comparison = self._calls * COMPARISON_GROWTH
-            changed = (variable for role in self._before for _, variable in self._changed(role))
-            self._modified = next((variable.description for variable in changed), "")
+            self._modified = next((variable.description for _, variable in self._changed()), "")
 
     def _begin(self, role: type) -> None:
         if role not in self.code:
             self.code[role] = NodeCode(role)
-        before = self._before[role] = {}
         for owner, variable in self.code[role].variables():
-            before[variable.description] = snapshot(variable.value)
+            if (id(owner), variable.description) in self._before:  # another class uses it too
+                continue
+            before = snapshot(variable.value)
+            gap = (sum(map(len, before)) - SMALL_SIZE) // VALUES_PER_CALL
+            self._before[id(owner), variable.description] = _Baseline(before, self._calls, gap)
             left, _ = _left_modified.get(_identity(owner, variable), (None, None))
-            if left == before[variable.description]:
+            if left == before:
                 self._modified_earlier = EARLIER_RUN.format(variable.description)
+        self._roles[role] = self.code[role]
 
-    def _changed(self, role: type) -> Iterator[tuple[object, ProgramVariable]]:
-        code = self.code[role]
-        for owner, variable in code.variables():
-            has_changed = snapshot(variable.value) != self._before[role].get(variable.description)
-            if has_changed and not is_memo(variable.value, variable.name, variable.users or code.functions):
-                yield owner, variable
+    def _changed(self, *, is_last: bool = False) -> Iterator[tuple[object, ProgramVariable]]:
+        """Yield the modified variables among those whose turn it is, with their owners."""
+        unchanged = set()
+        for code in self._roles.values():
+            for owner, variable in code.variables():
+                key = id(owner), variable.description
+                if baseline := self._before.get(key):  # otherwise, a node has added the variable
+                    is_due = is_last or self._calls - baseline.compared_at >= baseline.gap
+                    if key in unchanged or not is_due:
+                        continue
+                    baseline.compared_at = self._calls
+                    if snapshot(variable.value) == baseline.snapshot:
+                        unchanged.add(key)
+                        continue
+                if not is_memo(variable.value, variable.name, variable.users or code.functions):
+                    yield owner, variable
 
 
 def _identity(owner: object, variable: ProgramVariable) -> object:

@@ -17,7 +17,6 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterable, Iterator, Mapping
-from contextlib import suppress
 from enum import Enum, EnumType
 from functools import partial
 from itertools import chain
@@ -31,13 +30,11 @@ from labkit.interpreter.namespaces import FILES, file_of, is_learners, namespace
 from labkit.mistakes.lint import syntax_tree
 from labkit.mistakes.references import References
 from labkit.mistakes.snapshots import SCALARS, CachedFunction, is_in_program, snapshot
+from labkit.nodes.node_code import ProgramVariable, defaults_and_closure
 from labkit.nodes.plain_data.plain import surely_plain
 
 _ATOMIC = frozenset({*SCALARS, FunctionType, ModuleType, EnumType, type, property})
 """The types whose instances need no snapshot. The scan finds the variables inside them separately."""
-
-_CLASS_CELLS = ("__class__", "__classdict__", "__conditional_annotations__")
-"""The closure variables that Python creates for ``super()`` and for annotations, and changes by itself."""
 
 
 class SharedState:
@@ -252,19 +249,6 @@ def _lookups(function: ast.FunctionDef) -> Iterator[_DictLookup]:
 # -- Finding a program's variables ---------------------------------------------------------------------------
 
 
-class ProgramVariable(NamedTuple):
-    """A place that can hold shared state.
-
-    `description` identifies it in messages, as in "Raft.votes", and `name` is its name in the source code.
-    `users` lists the only functions that can see it, and is empty if all can.
-    """
-
-    description: str
-    name: str
-    value: Any
-    users: tuple[FunctionType, ...] = ()
-
-
 class ProgramVariables:
     """Walks through a program's modules, classes and functions, and collects their variables.
 
@@ -345,21 +329,3 @@ class ProgramVariables:
                 for variable in defaults_and_closure(name, function):
                     self._add(variable)
                     self._visit_value(variable.description, variable.value)
-
-
-def defaults_and_closure(name: str, function: FunctionType) -> Iterator[ProgramVariable]:
-    """Yield the values that a function keeps between calls: default arguments and closure variables."""
-    code = function.__code__
-    arguments = code.co_varnames[: code.co_argcount]
-    # Positional defaults belong to the last arguments.
-    defaults = dict(zip(reversed(arguments), reversed(function.__defaults__ or ()), strict=False))
-    defaults.update(function.__kwdefaults__ or {})
-    for argument, value in defaults.items():
-        yield ProgramVariable(
-            f"the default argument {argument} of {name}", argument, value, users=(function,)
-        )
-    for variable, cell in zip(code.co_freevars, function.__closure__ or (), strict=True):
-        with suppress(ValueError):  # the cell is empty
-            if variable not in _CLASS_CELLS:
-                description = f"the closure variable {variable} of {name}"
-                yield ProgramVariable(description, variable, cell.cell_contents, users=(function,))

@@ -18,7 +18,8 @@ The whole kit uses these terms:
 Read ``node``, ``message``, ``handle``, ``system``, ``trace`` and ``facts`` first. The rest, by subject:
 
 - Records of a run: ``history``, ``events``, ``schedule_step`` and ``network_change``.
-- Using a learner's code: ``program``, ``node_class_rules`` and ``stops``.
+- Using a learner's code: ``program``, ``node_class_rules``, ``node_code`` and ``stops``.
+- A node's use of ``time``: ``clock_references`` simulates it, and ``clock_dependence`` tests it.
 - Reading a node's state: ``views`` for a lab's check; otherwise ``observation``, ``node_copy`` and
   ``attribute_reads``, or ``containers`` on a cluster. Copies are made with ``recipes`` and ``constants``.
 - Text: ``wording``, ``phrases``, ``fault_names``, ``tracebacks``, ``exception_text`` and ``object_text``.

@@ -13,7 +13,7 @@ _FRAME = re.compile(r"(?m)^  (?P<file>.+), line (?P<line>\d+), in (?P<function>[
 """Matches the start of a traceback line, such as "  cell 3, line 2, in on_start"."""
 _EXCEPTION_TYPE = re.compile(r"\b(?=\w*[A-Z])\w+(?=: )")
 """Matches the type in "Type: message". It has a capital letter, unlike a prefix such as "cell 3:"."""
-_NO_CLOCK = "this check explores schedules without a clock"
+NO_CLOCK = "this check explores schedules without a clock"
 BLOCKED_CALL = r"BlockingCall: (\w+\(\)) "
 """Matches the exception for a blocking call, and captures the call."""
 OMISSION = (
@@ -29,7 +29,7 @@ class Raised(NamedTuple):
     type: str
     frames: tuple[tuple[str, int], ...]
     reads_clock: bool
-    """Whether the exception was raised because a handler read ``now_ms`` in a run without a clock."""
+    """Whether the exception was raised because a handler needs the time in a run without a clock."""
 
 
 def read_exception(text: str) -> Raised:
@@ -38,7 +38,7 @@ def read_exception(text: str) -> Raised:
     >>> read_exception("n1 raised KeyError: 'x'\n  cell 3, line 2, in on_start: table['x']")
     Raised(type='KeyError', frames=(('cell 3', 2),), reads_clock=False)
     """
-    reads_clock = _NO_CLOCK in text
+    reads_clock = NO_CLOCK in text
     frames = list(_FRAME.finditer(text))
     if not frames:
         return Raised(type="", frames=(), reads_clock=reads_clock)

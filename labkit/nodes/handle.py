@@ -14,14 +14,17 @@ traceback into the learner's cell, and does not crash the check.
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import lru_cache
 from typing import Any, Protocol
 
-from labkit.interpreter import running
+from labkit.interpreter import running, simulated_time
 from labkit.nodes import stops
 from labkit.nodes.attribute_reads import AttributeReads
+from labkit.nodes.clock_dependence import ClockDependence, UntimedEvent, still_us
+from labkit.nodes.clock_references import ClockReferences
 from labkit.nodes.events import Effect
 from labkit.nodes.exception_text import exercise_id_in_stub_error
 from labkit.nodes.history import Operation
@@ -71,8 +74,8 @@ class LocalHandle:
     """
 
     __slots__ = (
-        "_events_until_size_check", "_id", "_peers", "_seed", "_stated", "_system", "copy", "node", "reads",
-        "role",
+        "_dependence", "_events_until_size_check", "_id", "_origin", "_peers", "_seed", "_stated", "_system",
+        "_untimed_events", "clock_references", "copy", "node", "reads", "role",
     )  # fmt: skip
 
     def __init__(
@@ -81,6 +84,7 @@ class LocalHandle:
         self.role = role  # the node's class
         self.copy: Callable[[Any], Any] = copied  # a ``HostedProgram`` replaces this
         self.reads: AttributeReads | None = None  # its program's; without them, ``observe`` returns views
+        self.clock_references = ClockReferences()  # those of a learner's own class
         self._id: NodeId = copied(id)
         self._seed = seed
         self._peers: tuple[NodeId, ...] = copied(tuple(peers))
@@ -90,15 +94,24 @@ class LocalHandle:
         self.node: Node
 
     def start(self, storage: Mapping[str, Any], life: int, now_us: int | None) -> list[Effect]:
-        node = self.place({name: self.copy(value) for name, value in storage.items()}, life)
-        return self._run(now_us, node.on_start)
+        self.place({name: self.copy(value) for name, value in storage.items()}, life)
+        run = self._run_untimed if now_us is None else self._run
+        return run(now_us, "on_start")
 
-    def place(self, storage: Mapping[str, Any], life: int) -> Node:
-        """Create the node without running ``on_start``, so that the model checker can restore a state."""
+    def place(
+        self, storage: Mapping[str, Any], life: int, restore: Callable[[Node], None] | None = None
+    ) -> Node:
+        """Create the node without running ``on_start``. The model checker can then `restore` a state."""
         seed = f"{hashed(self._seed)}/{self._id}/{life}"
         self.node = make_node(
             self.role, self._id, self._peers, system=self._system, storage=storage, seed=seed
         )
+        if restore:
+            restore(self.node)
+        # A shadow of the node needs these (see ``clock_dependence``).
+        self._origin = storage, life, restore
+        self._untimed_events: list[UntimedEvent] = []
+        self._dependence: ClockDependence | None = None
         return self.node
 
     def forget(self) -> None:
@@ -106,22 +119,25 @@ class LocalHandle:
         self._stated = {}
 
     def deliver(self, source: NodeId, message: Any, now_us: int | None) -> list[Effect]:
-        return self._run(now_us, self.node.on_message, self.copy(source), self.copy(message))
+        run = self._run_untimed if now_us is None else self._run
+        return run(now_us, "on_message", self.copy(source), self.copy(message))
 
     def fire(self, timer: Any, now_us: int | None) -> list[Effect]:
-        return self._run(now_us, self.node.on_timer, self.copy(timer))
+        run = self._run_untimed if now_us is None else self._run
+        return run(now_us, "on_timer", self.copy(timer))
 
     def invoke(self, operation: Operation, now_us: int | None) -> list[Effect]:
         if not isinstance(self.node, Client):
             return [("error", f"{self._id} is not a Client, so it cannot invoke {operation.f}.")]
         client, f, key, value = self.copy((operation.client, operation.f, operation.key, operation.value))
         operation = replace(operation, client=client, f=f, key=key, value=value)
-        return self._run(now_us, self.node.on_invoke, operation)
+        run = self._run_untimed if now_us is None else self._run
+        return run(now_us, "on_invoke", operation)
 
     def observe(self) -> dict[str, Any]:
         if self.reads is not None:
-            return Observation(NodeState(self.node, self.reads))
-        state = self.node.observe().items()
+            return Observation(NodeState(self.node, self.reads, self.clock_references))
+        state = self.clock_references.observing(self.node, self.node.observe).items()
         return {str(name): value if type(value) in ALWAYS_PLAIN else view(value) for name, value in state}
 
     def attributes(self) -> dict[str, Any]:
@@ -132,7 +148,44 @@ class LocalHandle:
     def close(self) -> None:
         pass
 
-    def _run(self, now_us: int | None, handler: Callable[..., None], *arguments: Any) -> list[Effect]:
+    def repeat(self, handler: str, arguments: tuple[Any, ...], untimed_us: int) -> list[Effect]:
+        """As a shadow, run another node's event without a clock. ``time`` then gives `untimed_us`."""
+        simulated_time.settings.untimed_us = untimed_us
+        return self._run(None, handler, *arguments)
+
+    def views_of(self, names: Sequence[str]) -> dict[str, Any]:
+        """Return comparable copies of these observable values, leaving out any that cannot be read."""
+        views = {}
+        for name in names:
+            with suppress(Exception):  # a property may raise anything
+                views[name] = view(self.observe().get(name))
+        return views
+
+    def _new_shadow(self) -> LocalHandle:
+        shadow = LocalHandle(self.role, self._id, self._peers, self._system, self._seed)
+        shadow.reads = self.reads
+        shadow.clock_references = self.clock_references
+        shadow.place(*self._origin)
+        return shadow
+
+    def _run_untimed(self, _now_us: int | None, handler: str, *arguments: Any) -> list[Effect]:
+        """Like ``_run``, without a clock. If the effects depend on the time, an error replaces them."""
+        clock = simulated_time.settings
+        clock.untimed_us = still_us(handler)
+        clock.untimed_readings.clear()
+        effects = self._run(None, handler, *arguments)
+        self._untimed_events.append((handler, arguments))
+        if not clock.untimed_readings and self._dependence is None:
+            return effects
+
+        self._dependence = self._dependence or ClockDependence(self._id, self._new_shadow)
+        names = list(self.reads.found) if self.reads else []
+        if error := self._dependence.error(self, self._untimed_events, effects, names):
+            stops.report_failure(f"{self._id} raised {error}")
+            return [*(effect for effect in effects if effect[0] == "print"), ("error", error)]
+        return effects
+
+    def _run(self, now_us: int | None, handler: str, *arguments: Any) -> list[Effect]:
         """Call one handler, and return its effects. An exception becomes the last effect."""
         node = self.node
         effects = node._effects
@@ -142,9 +195,11 @@ class LocalHandle:
 
         if running.before_handler:
             running.before_handler(self.role)
-        running.node = node
         try:
-            handler(*arguments)
+            if self.clock_references:
+                self.clock_references.replace()
+            running.node = node
+            getattr(node, handler)(*arguments)
             if node._states_facts:  # its class declares invariants in `facts()`
                 effects.extend(_record_new_facts(node, self._stated))
         except KeyboardInterrupt:
@@ -159,6 +214,8 @@ class LocalHandle:
             stops.report_failure(f"{self._id} raised {description}")
         finally:
             running.node = None
+            if self.clock_references:
+                self.clock_references.restore()
 
         self._events_until_size_check -= 1
         if self._events_until_size_check == 0:

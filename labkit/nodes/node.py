@@ -5,7 +5,7 @@ The runtime calls a node's handlers (``on_start``, ``on_message``, ``on_timer``)
 runtime applies the effects in order after the handler returns. A crash can truncate the list at any point, so
 tests can expose bugs such as sending a reply before saving the state.
 
-A node must use only ``now_ms`` for time and ``self.random`` for randomness. It must not use sockets, files or
+A node should use ``now_ms`` for time and ``self.random`` for randomness. It must not use sockets, files or
 threads. In a crash, the node loses its attributes but keeps its ``storage``.
 
 A node may send and save only plain data (see ``plain_data``).

@@ -10,6 +10,7 @@ from types import MemberDescriptorType
 from typing import Any
 
 from labkit.nodes.attribute_reads import AttributeReads
+from labkit.nodes.clock_references import ClockReferences
 from labkit.nodes.node import Node, own_attributes
 from labkit.nodes.node_copy import SHARED_TYPES, Copier, copy_of_node
 
@@ -19,12 +20,14 @@ _MISSING: Any = object()
 class NodeState:
     """A copy of a node at one moment. Its observations share it, and never change it."""
 
-    __slots__ = ("_computed", "node", "reads", "reported")
+    __slots__ = ("_clock", "_computed", "node", "reads", "reported")
 
-    def __init__(self, node: Node, reads: AttributeReads) -> None:
+    def __init__(self, node: Node, reads: AttributeReads, clock: ClockReferences) -> None:
+        self._clock = clock
         self.node = copy_of_node(node, reads.constants)
         self.reads = reads
-        self.reported = {str(name): value for name, value in self.node.observe().items()}
+        reported = clock.observing(self.node, self.node.observe)
+        self.reported = {str(name): value for name, value in reported.items()}
         self._computed: dict[tuple[str, int | None], Any] = {}  # by name and time
 
     def unreported(self, name: Any, now_us: int | None) -> Any:
@@ -43,7 +46,7 @@ class NodeState:
         if (name, now_us) not in self._computed:
             twin = copy_of_node(self.node, self.reads.constants)  # a property may change its node
             twin._now_us = now_us
-            self._computed[name, now_us] = getattr(twin, name)
+            self._computed[name, now_us] = self._clock.observing(twin, lambda: getattr(twin, name))
         return self._computed[name, now_us]
 
 

@@ -16,7 +16,10 @@ from importlib import import_module
 from typing import Any, Protocol, Self, TypeGuard
 
 from labkit.interpreter.class_caches import clear_class_caches
+from labkit.interpreter.namespaces import is_learners
+from labkit.interpreter.simulated_time import settings
 from labkit.nodes.attribute_reads import AttributeReads
+from labkit.nodes.clock_references import ClockReferences
 from labkit.nodes.exception_text import exercise_id_in_stub_error
 from labkit.nodes.handle import Handle, LocalHandle
 from labkit.nodes.message import NodeId
@@ -84,6 +87,7 @@ class LocalProgram:
         self.nodes = 0  # the number of handles created
         self.classes: Mapping[str, type] = program_classes(namespace)
         self._reads: AttributeReads | None = None  # None if its nodes are observed as views
+        self._clock_references: dict[type, ClockReferences] = {}
 
     @classmethod
     def of(cls, *roles: type[Node]) -> LocalProgram:
@@ -123,7 +127,15 @@ class LocalProgram:
         handle = LocalHandle(self.role(role), id, peers, system, seed)
         handle.copy = self._copy
         handle.reads = self._reads
+        handle.clock_references = self._clock_references_of(handle.role)
         return handle
+
+    def _clock_references_of(self, role: type) -> ClockReferences:
+        if is_learners(self.namespace) or settings.is_real:  # the loader has given a program the substitutes
+            return ClockReferences()
+        if role not in self._clock_references:
+            self._clock_references[role] = ClockReferences.of(role)
+        return self._clock_references[role]
 
     def call(self, function: str, *given: Any) -> Any:
         target = self.namespace.get(function) or self._stub(function)

@@ -27,7 +27,7 @@ from labkit.runs.simulator.simulation import Simulation
 class NotebookSimulation(Simulation):
     """A simulation that warns when it stops early, since no check is there to report it.
 
-    It also ends with a violation if its nodes share memory or read the wall clock.
+    It also ends with a violation if its nodes share memory.
     """
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
@@ -59,8 +59,8 @@ class NotebookSimulation(Simulation):
                 yield
         finally:
             self._is_watching = False
-        if mistake := SHARED_STATE_MESSAGE.format(watcher.modified) if watcher.modified else watcher.clock:
-            self._report_violation(RAISED, mistake)
+        if watcher.modified:
+            self._report_violation(RAISED, SHARED_STATE_MESSAGE.format(watcher.modified))
 
     def _end_at(self, violation: Violation) -> None:
         super()._end_at(violation)
@@ -117,8 +117,8 @@ def simulate(
       grows if the workload prolongs the run. With `service_ms` or `rate_per_s`, it is 30,000 per 100 ms.
 
     The same `seed` always gives the same run. An exception in a handler, or a conflict between
-    ``Node.facts``, stops it with a notice, and is kept in ``run.violation``. So is a node's use of the wall
-    clock, or of a variable that it shares with other nodes. Examine the run with
+    ``Node.facts``, stops it with a notice, and is kept in ``run.violation``. So is a node's change to a
+    variable that it shares with other nodes. Examine the run with
     ``check_linearizable(run, Register())``, ``spacetime(run)``, ``debug(run)`` or ``run.history.to_frame()``.
     """
     has_default_limit = events_max is None

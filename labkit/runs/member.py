@@ -6,6 +6,7 @@ from collections.abc import Callable
 from math import inf
 from typing import Any
 
+from labkit.interpreter.simulated_time import JumpedTime
 from labkit.nodes.handle import Handle
 from labkit.nodes.message import NodeId
 from labkit.nodes.system import Call
@@ -20,8 +21,8 @@ class Member:
 
     __slots__ = (
         "backlog", "busy", "calls", "crash_after", "disk", "drift_ppm", "first_arrival", "handle", "id",
-        "incarnation", "is_on_time", "observation", "paused", "queued_timers", "skew_us", "timer_bits",
-        "timer_serial", "timers", "up", "waiting",
+        "incarnation", "is_on_time", "jumps_us", "observation", "paused", "queued_timers", "skew_us",
+        "timer_bits", "timer_serial", "timers", "up", "waiting",
     )  # fmt: skip
 
     def __init__(self, id: NodeId, handle: Handle, calls: tuple[Call, ...]) -> None:
@@ -47,7 +48,8 @@ class Member:
         # The local clock
         self.skew_us = 0
         self.drift_ppm = 0
-        self.is_on_time = True  # it has neither skew nor drift
+        self.jumps_us = 0  # the sum of its jumps, which a monotonic clock leaves out
+        self.is_on_time = True  # it has no skew, drift or jumps
 
         # A client's workload
         self.calls = list(calls)
@@ -57,4 +59,17 @@ class Member:
 
     def clock_us(self, now_us: int) -> int:
         """Convert virtual time to this node's local time, with its skew and drift."""
-        return now_us + self.skew_us + now_us * self.drift_ppm // MILLION
+        return JumpedTime.of(now_us + self.skew_us + now_us * self.drift_ppm // MILLION, self.jumps_us)
+
+    def set_clock(self, now_us: int, skew_us: int, drift_ppm: int) -> None:
+        """Change the local clock at the virtual time `now_us`.
+
+        A skew at time 0 is the machine's initial offset. It also moves the monotonic clock, though only
+        forward, so that a node cannot use that clock as one that all machines share.
+        """
+        before_us = self.clock_us(now_us)
+        self.skew_us = skew_us
+        self.drift_ppm = drift_ppm
+        jump_us = self.clock_us(now_us) - before_us
+        self.jumps_us += jump_us if now_us else jump_us - abs(jump_us)
+        self.is_on_time = not (skew_us or drift_ppm or self.jumps_us)

@@ -76,7 +76,6 @@ CAUSES: tuple[Cause | ErrorPattern, ...] = (
     Cause.NOT_LOADED,
     Cause.REDEFINED_CLASS,
     Cause.SHARED_STATE,
-    Cause.WALL_CLOCK,
 )
 """The failures that may indicate a saving or execution problem rather than a bug, in order of priority.
 

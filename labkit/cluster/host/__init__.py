@@ -33,6 +33,7 @@ from labkit.cluster.host.machine import machine_name, start_time
 from labkit.cluster.host.unpickling import unpickled_program
 from labkit.cluster.host.untraced import UntracedServer
 from labkit.cluster.host.wire import Incoming
+from labkit.interpreter import simulated_time
 from labkit.loading.bundle import Bundle
 from labkit.nodes.containers import flatten_state
 from labkit.nodes.message import NodeId
@@ -97,6 +98,7 @@ class Host:
 
     async def _prepare(self, request: PrepareRequest) -> tuple[str, int]:
         """Load the member without starting it. Return its address."""
+        simulated_time.settings.is_real = True
         if isinstance(request["program"], bytes):
             program, problems = unpickled_program(request["program"]), []
         else:

@@ -17,10 +17,9 @@ class Cause(StrEnum):
     CHECK_CRASHED = auto()
     NEVER_RETURNED = auto()  # the watchdog interrupted a call
     NOT_LOADED = auto()  # the code that the check needs failed to load
-    # The following are found by ``inspector.Inspector``. All but the first three can accompany a pass.
+    # The following are found by ``inspector.Inspector``. All but the first two can accompany a pass.
     REDEFINED_CLASS = auto()
     SHARED_STATE = auto()
-    WALL_CLOCK = auto()
     CLASS_MISTAKE = auto()  # a name clash, or a method whose body never runs
     RANDOMNESS = auto()
     NONDETERMINISM = auto()  # another source of it, such as threads or hash()

@@ -17,7 +17,7 @@ from labkit.mistakes import nondeterminism
 from labkit.mistakes.class_mistakes import class_mistakes
 from labkit.mistakes.shared import SharedState
 
-ALWAYS_FAIL = (Cause.REDEFINED_CLASS, Cause.SHARED_STATE, Cause.WALL_CLOCK)
+ALWAYS_FAIL = (Cause.REDEFINED_CLASS, Cause.SHARED_STATE)
 """The causes that fail a check whose properties all held."""
 EXPLAIN = (Cause.CLASS_MISTAKE,)
 """The causes that come first in the report of a failure. After a pass, they are only warnings."""
@@ -26,11 +26,11 @@ ONLY_WARN = (Cause.RANDOMNESS, Cause.NONDETERMINISM, Cause.IGNORED_BREAKPOINT)
 INSPECTED = (*ALWAYS_FAIL, *EXPLAIN, *ONLY_WARN)
 SHARED_STATE_MESSAGE = (
     "a node modified {}, which all simulated nodes share; "
-    "real nodes share no memory, so keep this state in an attribute of self"
+    "real nodes share no memory, so keep this state in an attribute of self. "
+    "To count messages, use such an attribute, or len(run.trace.of_kind('send')) after a run"
 )
 
 _CAUSE_OF_NONDETERMINISM = {
-    nondeterminism.CLOCK: Cause.WALL_CLOCK,
     nondeterminism.RANDOM: Cause.RANDOMNESS,
     nondeterminism.OTHER: Cause.NONDETERMINISM,
 }

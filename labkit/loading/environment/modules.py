@@ -64,13 +64,6 @@ class _WeakModule(types.ModuleType):
         delattr(module_of(vars(self)), name)
 
 
-def copy_module(module: types.ModuleType, **replaced: Any) -> types.ModuleType:
-    """Return a shallow copy of `module`, with some members replaced."""
-    duplicate = types.ModuleType(module.__name__)
-    vars(duplicate).update(vars(module), **replaced)
-    return duplicate
-
-
 def program_builtins(known: Mapping[str, types.ModuleType]) -> dict[str, Any]:
     """Return builtins in which imports resolve to the `known` modules first, and output is captured.
 

@@ -21,7 +21,7 @@ from importlib.util import find_spec
 from types import CodeType, ModuleType
 from typing import Any
 
-from labkit.loading.environment.modules import copy_module
+from labkit.interpreter.stand_ins import copy_module
 from labkit.nodes.capture.print_capture import OTHER_LINES_MAX, StepStream
 
 LOGGING_MODULES = ("logging", "logging.config", "logging.handlers")

@@ -19,8 +19,8 @@ from types import FrameType, ModuleType
 from typing import Any
 
 from labkit.interpreter.namespaces import is_learners
+from labkit.interpreter.stand_ins import copy_module
 from labkit.loading.analysis.syntax import package_of
-from labkit.loading.environment.modules import copy_module
 from labkit.nodes.tracebacks import is_given
 
 PACKAGES = {

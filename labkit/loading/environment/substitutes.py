@@ -3,7 +3,8 @@
 The loader installs ``Substitutes`` as the program's ``__import__``. The substitutes behave like the original
 modules, with these differences:
 
-- Calls that read the wall clock or use unseeded randomness are recorded, so that a check can report them.
+- In a handler, ``time`` and ``datetime`` give the node's simulated clock.
+- Calls that use unseeded randomness are recorded, so that a check can report them.
 - ``random`` has the same methods as a node's ``self.random``.
 - ``time.sleep`` raises during a check.
 - ``functools.lru_cache`` remembers mutable results, so that a check can tell whether a node modified one.
@@ -14,7 +15,6 @@ modules, with these differences:
 from __future__ import annotations
 
 import functools
-import inspect
 import random
 from collections.abc import Callable, Iterable, Sequence
 from functools import cache
@@ -22,13 +22,13 @@ from importlib import import_module
 from types import MethodType, ModuleType
 from typing import Any
 
-from labkit.interpreter import running
+from labkit.interpreter import running, simulated_time
 from labkit.interpreter.portable_random import METHODS, portable
+from labkit.interpreter.stand_ins import AcceptsOriginalInstances, copy_module
 from labkit.loading.environment import debugger_modules
-from labkit.loading.environment.modules import copy_module
 from labkit.loading.environment.private_logging import PRIVATE_MODULES, PrivateLogging
-from labkit.mistakes.blocking import guarded_time
-from labkit.mistakes.nondeterminism import CLOCK, CLOCKS, RANDOM, note, watched_call
+from labkit.mistakes.blocking import guarded_sleep
+from labkit.mistakes.nondeterminism import note, watched_call
 from labkit.mistakes.snapshots import CachedFunction
 
 
@@ -73,30 +73,25 @@ def watched_functools() -> ModuleType:
 # -- Modules that record the calls which a replay cannot repeat ------------------------------------
 
 
-def _with_recorded_calls(module: ModuleType, names: Iterable[str], kind: str, **replaced: Any) -> ModuleType:
-    """Copy `module` so that calls of the functions in `names` are recorded as `kind`: CLOCK or RANDOM.
-
-    Names that this platform lacks are ignored. `replaced` sets further members of the copy.
-    """
-    functions = {name: getattr(module, name) for name in names if hasattr(module, name)}
-    watched = {
-        name: watched_call(function, f"{module.__name__}.{name}", kind)
-        for name, function in functions.items()
-    }
+def _with_recorded_calls(module: ModuleType, names: Iterable[str], **replaced: Any) -> ModuleType:
+    """Copy `module` so that calls of the functions in `names` are recorded. `replaced` sets other members."""
+    watched = {name: watched_call(getattr(module, name), f"{module.__name__}.{name}") for name in names}
     return copy_module(module, **watched | replaced)
 
 
 @cache
 def _time() -> ModuleType:
-    return _with_recorded_calls(guarded_time, CLOCKS, CLOCK)
+    return copy_module(simulated_time.MODULES["time"], sleep=guarded_sleep)
 
 
-@cache
 def _datetime() -> ModuleType:
-    module = import_module("datetime")
-    return copy_module(
-        module, date=watched_date_class(module.date), datetime=watched_date_class(module.datetime)
-    )
+    return simulated_time.MODULES["datetime"]
+
+
+def _seed(a: Any = None, version: int = 2) -> None:
+    """Like ``random.seed``, but without a seed it keeps the check's, so that a grade can be repeated."""
+    if a is not None:
+        random.seed(a, version)
 
 
 @cache
@@ -105,21 +100,21 @@ def _random() -> ModuleType:
     global_generator = vars(random)["_inst"]
     portable_functions = {method.__name__: MethodType(method, global_generator) for method in METHODS}
     public_names = sorted({*random.__all__, *portable_functions})
-    portable_module = copy_module(random, **portable_functions, __all__=public_names)
+    portable_module = copy_module(random, **portable_functions, seed=_seed, __all__=public_names)
 
     function_names = filter(str.islower, public_names)  # the other names are classes
-    return _with_recorded_calls(portable_module, function_names, RANDOM, Random=Random)
+    return _with_recorded_calls(portable_module, function_names, Random=Random)
 
 
 @cache
 def _secrets() -> ModuleType:
     functions = ("choice", "randbelow", "randbits", "token_bytes", "token_hex", "token_urlsafe")
-    return _with_recorded_calls(import_module("secrets"), functions, RANDOM)
+    return _with_recorded_calls(import_module("secrets"), functions)
 
 
 @cache
 def _uuid() -> ModuleType:
-    return _with_recorded_calls(import_module("uuid"), ("uuid1", "uuid4", "uuid6", "uuid7"), RANDOM)
+    return _with_recorded_calls(import_module("uuid"), ("uuid1", "uuid4", "uuid6", "uuid7"))
 
 
 SHARED_SUBSTITUTES: dict[str, Callable[[], ModuleType]] = {
@@ -128,22 +123,9 @@ SHARED_SUBSTITUTES: dict[str, Callable[[], ModuleType]] = {
 }  # fmt: skip
 """The function that builds each substitute. These have no state of their own, so all programs share them."""
 
-# -- Subclasses of Random, date and datetime that record such calls --------------------------------
-
-
-class _AcceptsOriginalInstances(type):
-    """A metaclass for a substitute class, so that ``isinstance`` accepts instances of the original."""
-
-    def __instancecheck__(cls, instance: object) -> bool:
-        is_substitute = type(cls.__base__) is type  # its base is the original, which has no metaclass
-        if is_substitute:
-            original = cls.__bases__[0]
-            return type.__instancecheck__(original, instance)
-        return type.__instancecheck__(cls, instance)  # a learner's subclass gets the ordinary test
-
 
 @portable
-class Random(random.Random, metaclass=_AcceptsOriginalInstances):
+class Random(random.Random, metaclass=AcceptsOriginalInstances):
     """A generator whose use is recorded, unless a node created it with a seed (`x`) during a run.
 
     A program should notice no difference from the original class:
@@ -158,32 +140,23 @@ class Random(random.Random, metaclass=_AcceptsOriginalInstances):
         self._is_repeatable = x is not None and is_in_handler
 
     def seed(self, a: Any = None, version: int = 2) -> None:  # the constructor calls this too
-        super().seed(a, version)
-        self.is_shared_sequence = a is not None and running.node is None
+        # A check seeds the global generator, so drawing from that makes a grade repeatable.
+        super().seed(random.getrandbits(128) if a is None else a, version)
+        is_global = running.node is None
+        self.is_shared_sequence = a is not None and is_global
         """Whether nodes would draw equal numbers in separate processes, but not in a simulation."""
+        # The grader's nodes are forks of one process, so they would all draw the same from its own state.
+        self._uses_global_generator = a is None and is_global
 
     def random(self) -> float:
         if not self._is_repeatable:
-            note("a generator from random.Random", RANDOM)
-        return super().random()
+            note("a generator from random.Random")
+        return random.random() if self._is_drawing_globally() else super().random()
 
     def getrandbits(self, k: int, /) -> int:
         if not self._is_repeatable:
-            note("a generator from random.Random", RANDOM)
-        return super().getrandbits(k)
+            note("a generator from random.Random")
+        return random.getrandbits(k) if self._is_drawing_globally() else super().getrandbits(k)
 
-
-def watched_date_class(original: Any) -> type:
-    """Return the substitute for ``date`` or ``datetime``. It records the methods that read the clock."""
-
-    def create(cls: type, *args: Any, **kwargs: Any) -> Any:
-        is_substitute = cls.__base__ is original  # otherwise, it is a learner's subclass
-        return original.__new__(original if is_substitute else cls, *args, **kwargs)
-
-    members: dict[str, Any] = {"__new__": create, "__module__": "datetime"}
-    for name in ("now", "utcnow", "today"):
-        if hasattr(original, name):
-            label = f"datetime.{original.__name__}.{name}"
-            unbound_method = inspect.getattr_static(original, name)
-            members[name] = classmethod(watched_call(unbound_method, label, CLOCK))
-    return _AcceptsOriginalInstances(original.__name__, (original,), members)
+    def _is_drawing_globally(self) -> bool:
+        return self._uses_global_generator and running.node is not None

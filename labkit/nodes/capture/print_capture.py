@@ -37,7 +37,7 @@ def capture_print(*values: Any, sep: str | None = " ", end: str | None = "\n", *
     separator = " " if sep is None else sep
     text = separator.join(map(str, values))
     sample = printing.sample.get()
-    if sample is not None:
+    if sample is not None and not running.is_shadow:
         is_first = all(effect[0] != "print" for effect in node._effects)
         sample.add(node.id, node._handler_args, text, is_first=is_first)
     node._effects.append(("print", text))
@@ -64,7 +64,7 @@ class LineRecorder:
             _, start = last
             joined = (start + line)[:JOINED_MAX]
             effects[-1] = ("print", joined)
-            if sample := printing.sample.get():
+            if (sample := printing.sample.get()) and not running.is_shadow:
                 sample.replace_last(start, joined)
         else:
             capture_print(line)

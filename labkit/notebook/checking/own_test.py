@@ -59,8 +59,6 @@ class OwnTest:
         if verdict.passed:
             for role in watcher.code:
                 refuse_misspelt_handlers(role)
-            if watcher.clock:
-                return Verdict(self.check, "unknown", watcher.clock)
         return verdict
 
     def _run_function(self, function: Callable[[Program], object], program: Program) -> None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator, Sequence
+from functools import partial
 from types import FunctionType
 from typing import Any, NamedTuple
 
@@ -188,14 +189,7 @@ class Actor:
         """
         handle = self.handle
         handle.forget()
-        node = handle.place(dict(state.storage), draft.incarnation)  # a new node, without ``on_start``
-        attributes = thaw(state.attributes, node)
-        if _PEERS in attributes:
-            PEERS_SLOT.__set__(node, attributes.pop(_PEERS))
-        if _CLASS in attributes:
-            node.__class__ = attributes.pop(_CLASS)
-        set_own_attributes(node, attributes)
-        node.random.count = state.draws  # type: ignore[attr-defined]
+        handle.place(dict(state.storage), draft.incarnation, partial(_restore, state))
 
         if step.kind == "deliver":
             return _without_prints(handle.deliver(step.source or "", step.data, NO_CLOCK))
@@ -209,6 +203,17 @@ class Actor:
         draft.can_invoke = False
         draft.in_flight = operation.id
         return _without_prints(handle.invoke(operation, NO_CLOCK))
+
+
+def _restore(state: ActorState, node: Any) -> None:
+    """Put a new node, whose ``on_start`` has not run, into `state`."""
+    attributes = thaw(state.attributes, node)
+    if _PEERS in attributes:
+        PEERS_SLOT.__set__(node, attributes.pop(_PEERS))
+    if _CLASS in attributes:
+        node.__class__ = attributes.pop(_CLASS)
+    set_own_attributes(node, attributes)
+    node.random.count = state.draws
 
 
 class _Draft:

@@ -371,14 +371,14 @@ class RepeatabilityCheck:
 def _nondeterminism_violation(step: ScheduleStep, first: StepResult, second: StepResult) -> Violation:
     """Report two different results of one step. Raise NotComparable if the cause is already known."""
     known_causes = nondeterminism.observed.keys() - {nondeterminism.OTHER}
-    if known_causes:  # ``mistakes`` has seen the clock or ``random`` in use, which gets only a warning
-        raise NotComparable("a handler uses the wall clock or unseeded randomness")
+    if known_causes:  # ``mistakes`` has seen ``random`` in use, which gets only a warning
+        raise NotComparable("a handler uses unseeded randomness")
 
     details = "; ".join(_differences(first, second)) or "a different number of effects"
     return Violation(
         REPEATABLE,
         f"{step.node} is not deterministic: from the same state, the step `{step}` had two different "
-        f"results: {details}. Look for a real clock, the random module, a global, or iteration over a set.",
+        f"results: {details}. Look for the random module, a global, or iteration over a set.",
     )
 
 

@@ -152,9 +152,7 @@ class Simulation(TimedRuntime):
     def set_clock(self, id: NodeId, *, skew_ms: float = 0, drift_ppm: int = 0) -> None:
         """Offset the node's clock by `skew_ms`, and make it run fast by `drift_ppm` parts per million."""
         member = self._members[id]
-        member.skew_us = round(skew_ms * 1000)
-        member.drift_ppm = drift_ppm
-        member.is_on_time = not (skew_ms or drift_ppm)
+        member.set_clock(self.now_us, round(skew_ms * 1000), drift_ppm)
         ahead_ms = (member.clock_us(self.now_us) - self.now_us) / 1000
         self._record_fault("clock", network_change.set_clock(id, ahead_ms, drift_ppm))
 
@@ -206,7 +204,7 @@ class Simulation(TimedRuntime):
         clocks = {
             member.id: (member.skew_us, member.drift_ppm)
             for member in self._members.values()
-            if not member.is_on_time
+            if member.skew_us or member.drift_ppm
         }
         self.fault_details[len(self._rows) - 1] = self.network.cuts, clocks
 

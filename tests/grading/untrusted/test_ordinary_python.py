@@ -39,6 +39,8 @@ HARMLESS = {
     "a memo argument": case("f(request.id)", "def f(n, memo={}):\n return memo.setdefault(n, n * 2)"),
     "a clock that is switched off": case("DEBUG and print(time.time())", "import time\nDEBUG = False"),
     "a printed clock": case("print(time.time())", "import time"),
+    "a stored time stamp": case("self.at = clock(), datetime.now()",
+        "from time import monotonic as clock\nfrom datetime import datetime"),
     "a seeded generator": case("assert isinstance(self.random, Random); Random(1).random()",
         "from random import Random"),
     "dates": case("assert isinstance(date(2020, 1, 1) + timedelta(1), date)", "from datetime import *"),
@@ -76,13 +78,6 @@ FAILING = {
     "Counter.on_message is a generator": case("yield"),
     "calls add, which is async": case("self.add()" + BUG, members="async def add(self): pass"),
     "calls add, which is a generator": case("self.add()" + BUG, members="def add(self): yield"),
-    "wall clock with time.monotonic()": case("self.at = clock()", "from time import monotonic as clock"),
-    "wall clock with time.time_ns()": case("self.at = time.time_ns()", "import time"),
-    "wall clock with time.time()": case("self.at = time.time()" + BUG, "import time"),
-    "wall clock with time.perf_counter()": case("self.at = now()" + BUG,
-        "from time import perf_counter as now"),
-    "wall clock with datetime.datetime.now()": case("self.at = datetime.now()" + BUG,
-        "from datetime import datetime"),
     "Counter.peers has the name of the kit's": case(members="def peers(self): pass"),
     "replaces the kit's method send": case(members="def send(self, message): pass"),
     "overwrites self.send": case("self.send = []"),
@@ -192,7 +187,35 @@ def test_the_grader_names_the_same_causes(lab: CourseLab, judge: LabJudge) -> No
         assert cause in verdict.what.splitlines()[0]
 
 
-@pytest.mark.parametrize("name", ["constants", "a pure cache", "a named logger", "an imported stderr"])
+@pytest.mark.slow
+def test_the_graders_own_work_on_a_large_table_is_no_hang(lab: CourseLab, judge: LabJudge) -> None:
+    source = case("TABLE[1]", "TABLE = [[n] for n in range(400_000)]")
+    (verdict,) = judge.verdicts(program_bundle(lab.lab, source), {"adds_up"}, lambda _: "seed", "small")
+    assert verdict.status == "passed", verdict.what
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("line", "top"),
+    [
+        ("raise ValueError(R.random())", "R = random.Random()"),
+        ("raise ValueError(SALT)", "SALT = random.Random().random()"),
+        ("raise ValueError(random.Random().random())", ""),
+        ("random.seed(); raise ValueError(random.random())", ""),
+    ],
+)
+def test_an_unseeded_generator_gets_the_same_verdict_every_time(
+    lab: CourseLab, judge: LabJudge, line: str, top: str
+) -> None:
+    bundle = program_bundle(lab.lab, case(line, f"import random\n{top}"))
+    first, second = (judge.verdicts(bundle, {"adds_up"}, lambda _: "seed", "small")[0].what for _ in range(2))
+    assert "ValueError: 0." in first
+    assert first == second
+
+
+@pytest.mark.parametrize(
+    "name", ["constants", "a stored time stamp", "a pure cache", "a named logger", "an imported stderr"]
+)
 def test_the_grader_can_reuse_the_process_of_a_program_without_state(lab: CourseLab, name: str) -> None:
     assert LeftoverState(program_bundle(lab.lab, (HARMLESS | OUTPUT)[name]).load().namespace).prepare_reuse()
 

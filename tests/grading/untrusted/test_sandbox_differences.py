@@ -115,11 +115,6 @@ def test_a_forbidden_operation_fails_at_its_line(lab: CourseLab, refusal: str, s
     assert {path.name for path in Path().iterdir()} <= {"limit.txt", "mine.py", "__pycache__"}
 
 
-def test_a_method_called_write_may_not_take_the_wall_clock(lab: CourseLab) -> None:
-    source = case("self.write(time.time())", "import time", "def write(self, stamp): self.stamp = stamp")
-    assert "reads the wall clock" in checked(lab, source).first.what
-
-
 @pytest.mark.parametrize("package", ["hypothesis", "jupyterlab", "ray"])
 def test_an_installed_package_that_a_grader_may_lack_is_refused(lab: CourseLab, package: str) -> None:
     assert f"imports {package}, {REFUSAL}" in checked(lab, case(package, f"import {package}")).first.what

@@ -28,7 +28,7 @@ def answer(body):
 
 def reply(body, number=2, size=None):
     """Return code that writes a forged frame to the judge, whose first request is for the contents."""
-    frame = wire.HEADER.pack(len(body) if size is None else size, number, 0) + body
+    frame = wire.HEADER.pack(len(body) if size is None else size, number, 0, 0) + body
     return f"[os.write(fd, {frame!r}) for fd in range(3, 20) if os.path.exists(fd)]\nreturn 1"
 
 

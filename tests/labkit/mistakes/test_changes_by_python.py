@@ -39,6 +39,7 @@ SHARING = {"dataclass": (f"{ENTRY}\n    made = []", "Entry.made.append(1)", "Ent
 if sys.version_info >= (3, 15):
     HARMLESS["lazy import"] = ("lazy import json\nlazy from math import floor", "json.dumps(floor(1.5))")
     HARMLESS["unused lazy import"] = ("lazy import not_installed", "call or not_installed.plot()")
+    SHARING["frozendict"] = ("TABLE = frozendict(log=[])", "TABLE['log'].append(1)", "TABLE")
     SHARING["lazy import"] = ("lazy from tables import SEEN", "SEEN.append(1)", "SEEN")
 
 

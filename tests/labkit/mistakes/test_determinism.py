@@ -105,7 +105,7 @@ class LoopsOverASet(Node):
 @pytest.mark.parametrize(
     ("cls", "what", "instead"),
     [
-        (UsesTime, "uses time", "self.now_ms"), (UsesDice, "uses random", "self.random"),
+        (UsesDice, "uses random", "self.random"),
         (UsesImportedDice, "uses uniform of random", "self.random"),
         (UsesDiceElsewhere, "uses random", "self.random"),
         (UsesThreads, "uses threading", "messages and timers"),
@@ -131,6 +131,10 @@ def test_a_loop_over_a_set_gives_advice_but_no_failure():
     assert "loops over a set" in str(report)
     assert "sorted" in str(report)
     assert findings_in(LoopsOverASet) == []
+
+
+def test_the_time_is_no_finding_since_it_is_simulated():
+    assert findings_in(UsesTime) == []
 
 
 def test_a_read_only_table_is_not_shared_state():

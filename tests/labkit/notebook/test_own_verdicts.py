@@ -1,9 +1,6 @@
 """An own test passes, fails or is inconclusive, and does so however it is called."""
 
 import itertools
-import time
-from datetime import timedelta
-from time import monotonic
 
 import pytest
 
@@ -415,47 +412,6 @@ class TestSharedState:
         server = sharing_servers()[0]
         with pytest.raises(AssertionError, match=r"a node modified OnClass\.data"):
             verify(lambda program: node_harness(server, clients=["c1"]).deliver("c1", Call(1)), server)
-
-
-def expiry():
-    return monotonic() + 1
-
-
-class TestWallClock:
-    class Direct(Store):
-        def on_start(self):
-            self.is_valid = time.time() > 0
-
-    class InHelper(Store):
-        def on_start(self):
-            self.is_valid = expiry() > 0
-
-    class Imported(Store):
-        def on_start(self):
-            import datetime
-
-            self.is_valid = datetime.datetime.now().year > 0
-
-    class OnClass(Store):
-        now = time.time
-
-    class Printing(Store):
-        def benchmark(self):
-            return time.perf_counter()
-
-        def on_start(self):
-            print(time.time())
-            self.lease_s = timedelta(minutes=1).seconds
-
-    @each_method
-    @pytest.mark.parametrize("server", [Direct, InHelper, Imported, OnClass])
-    def test_it_is_no_pass(self, explore, server):
-        assert outcome(explore, server, judge=LINEARIZABLE) == "inconclusive"
-        assert "reads the wall clock" in str(check_linearizable(simulate(server, **SETUP), Register()))
-
-    @each_method
-    def test_printing_it_and_durations_are_allowed(self, explore):
-        assert outcome(explore, self.Printing, judge=LINEARIZABLE) == "passed"
 
 
 @pytest.mark.parametrize("until_ms", [None, 100])

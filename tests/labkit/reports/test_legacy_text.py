@@ -31,7 +31,7 @@ def test_a_message_without_a_traceback_has_no_origin() -> None:
 
 def test_a_blocking_call_is_recognized() -> None:
     with pytest.raises(blocking.BlockingCall) as raised, blocking.forbidden():
-        blocking.guarded_time.sleep(0)
+        blocking.guarded_sleep(0)
     assert re.findall(BLOCKED_CALL, explain(raised.value)) == ["sleep()"]
 
 

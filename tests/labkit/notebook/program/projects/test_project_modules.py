@@ -183,13 +183,13 @@ def test_a_fault_in_a_module_is_reported_with_its_place(lab, case):
             "global last; last = 1",
             f"changes the global 'last', which all nodes share (accounts.py, line {LINE})",
         ),
-        ("time.time()", f"through added, uses time (accounts.py, line {LINE})"),
-        ("clock.now()", "through now, uses time (clock.py, line 2)"),
+        ("random.random()", f"through added, uses random (accounts.py, line {LINE})"),
+        ("dice.roll()", "through roll, uses random (dice.py, line 2)"),
     ],
 )
 def test_the_lint_follows_calls_into_modules(lab, statement, finding):
-    save(lab, with_addition(statement, "import clock, time"))
-    save(lab, {"clock.py": "import time\ndef now(): return time.time()"})
+    save(lab, with_addition(statement, "import dice, random"))
+    save(lab, {"dice.py": "import random\ndef roll(): return random.random()"})
     (found,) = LocalProgram(current_bundle(lab).load().namespace).findings(["Server"])
     assert finding in str(found)
 

@@ -4,12 +4,12 @@ from datetime import date, datetime
 
 import pytest
 
-from labkit.loading.environment.substitutes import watched_date_class
+from labkit.interpreter.simulated_time import simulated_date_class
 
 
 @pytest.mark.parametrize(("original", "clock"), [(date, "today"), (datetime, "today"), (datetime, "now")])
 def test_a_subclass_of_a_date_class_creates_its_own_instances(original, clock):
-    substitute = watched_date_class(original)
+    substitute = simulated_date_class(original)
 
     class Deadline(substitute):
         pass

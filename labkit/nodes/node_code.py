@@ -4,32 +4,59 @@ from __future__ import annotations
 
 import dis
 import sys
-import time
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from dataclasses import Field
-from datetime import date, datetime
 from enum import Enum
 from functools import cached_property, lru_cache, singledispatchmethod
-from types import BuiltinFunctionType, CodeType, FunctionType, ModuleType
+from itertools import chain
+from types import CodeType, FunctionType, MappingProxyType, ModuleType
 from typing import Any, NamedTuple
 
 from labkit.interpreter.code_objects import names_in
 from labkit.interpreter.frozen_dataclass import functions_in
+from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.interpreter.lazy_imports import resolved
-from labkit.mistakes.nondeterminism import CLOCK, CLOCKS, message_about, output_lines
-from labkit.mistakes.shared import ProgramVariable, defaults_and_closure
-from labkit.mistakes.snapshots import SCALARS
+from labkit.interpreter.object_groups import Visited, by_type
 from labkit.nodes.node import Client
+from labkit.nodes.plain_data.classes import SCALARS
 from labkit.nodes.tracebacks import NON_LEARNER_PREFIXES, is_library
 
-_CLOCK_NAMES = {
-    **{getattr(time, name): f"time.{name}" for name in CLOCKS if hasattr(time, name)},
-    datetime.now: "datetime.datetime.now",
-    datetime.utcnow: "datetime.datetime.utcnow",
-    datetime.today: "datetime.datetime.today",
-    date.today: "datetime.date.today",
-}
 _UNDEFINED = object()
+_TABLES = (dict, list, tuple, MappingProxyType, FrozenDict)
+_CLASS_CELLS = ("__class__", "__classdict__", "__conditional_annotations__")
+"""The closure variables that Python creates for ``super()`` and for annotations, and changes by itself."""
+
+
+class ProgramVariable(NamedTuple):
+    """A place that can hold shared state.
+
+    `description` identifies it in messages, as in "Raft.votes", and `name` is its name in the source code.
+    `users` lists the only functions that can see it, and is empty if all can.
+    """
+
+    description: str
+    name: str
+    value: Any
+    users: tuple[FunctionType, ...] = ()
+
+
+def defaults_and_closure(name: str, function: FunctionType) -> Iterator[ProgramVariable]:
+    """Yield the values that a function keeps between calls: default arguments and closure variables."""
+    code = function.__code__
+    arguments = code.co_varnames[: code.co_argcount]
+    # Positional defaults belong to the last arguments.
+    defaults = dict(zip(reversed(arguments), reversed(function.__defaults__ or ()), strict=False))
+    defaults.update(function.__kwdefaults__ or {})
+    for argument, value in defaults.items():
+        yield ProgramVariable(
+            f"the default argument {argument} of {name}", argument, value, users=(function,)
+        )
+    for variable, cell in zip(code.co_freevars, function.__closure__ or (), strict=True):
+        with suppress(ValueError):  # the cell is empty
+            if variable not in _CLASS_CELLS:
+                description = f"the closure variable {variable} of {name}"
+                yield ProgramVariable(description, variable, cell.cell_contents, users=(function,))
 
 
 class _Use(NamedTuple):
@@ -38,7 +65,6 @@ class _Use(NamedTuple):
     name: str
     is_import: bool
     attributes: list[str]
-    line: int
 
 
 class NodeCode:
@@ -46,16 +72,17 @@ class NodeCode:
 
     def __init__(self, role: type) -> None:
         self.functions: list[FunctionType] = []
-        self._classes: list[type] = []
-        self._globals: dict[str, tuple[Mapping[str, Any], str]] = {}  # (module, name) by description
-        self._in_tables: set[int] = set()  # the ids of the items of dicts, lists and tuples
-        self._clock_uses: list[tuple[FunctionType | None, str]] = []  # with the function that has each
+        self.classes: list[type] = []
+        self.globals: dict[str, tuple[Mapping[str, Any], str]] = {}  # (module, name) by description
+        self.imports: set[str] = set()  # the modules that import statements within the functions name
+        self._in_tables: set[int] = set()  # the ids of the functions in dicts, lists and tuples
         self._visited: dict[int, Any] = {}  # holding a value keeps its id unique
+        self._tables = Visited()
         self._visit(role)
 
     def variables(self) -> Iterator[tuple[object, ProgramVariable]]:
         """Yield the variables that all nodes share, with their current values and their owners."""
-        owners: list[type | FunctionType] = [*self._classes, *self.functions]
+        owners: list[type | FunctionType] = [*self.classes, *self.functions]
         for owner in owners:
             for name, value in vars(owner).items():
                 if not _is_dunder(name):  # Python adds some of these itself
@@ -63,12 +90,12 @@ class NodeCode:
         for function in self.functions:
             for variable in defaults_and_closure(function.__qualname__, function):
                 yield function, variable
-        for description, (module, name) in self._globals.items():
+        for description, (module, name) in self.globals.items():
             yield module, ProgramVariable(description, name, module.get(name, _UNDEFINED))
 
     def may_call(self, function: FunctionType) -> bool:
         """Whether the kit or the node's code can call one of `functions`."""
-        names = [name for cls in self._classes for name, value in vars(cls).items() if value is function]
+        names = [name for cls in self.classes for name, value in vars(cls).items() if value is function]
         return not names or id(function) in self._in_tables or any(map(self._is_called, names))
 
     def _is_called(self, name: str) -> bool:
@@ -76,11 +103,6 @@ class NodeCode:
             return True
         is_dispatched = "_" in name and "getattr" in self._names  # as in getattr(self, f"on_{kind}")
         return name in self._names or is_dispatched
-
-    @property
-    def clock(self) -> str:
-        """A message about a use of the wall clock outside a call that prints or logs, or ""."""
-        return next((text for user, text in self._clock_uses if user is None or self.may_call(user)), "")
 
     @cached_property
     def _names(self) -> set[str]:
@@ -93,10 +115,8 @@ class NodeCode:
         if isinstance(value, type):
             if not is_library(value.__module__) and not issubclass(value, Enum):
                 self._visit_class(value)
-        elif isinstance(value, dict | list | tuple):  # such as a table of handlers
-            for item in value.values() if isinstance(value, dict) else value:
-                self._in_tables.add(id(item))
-                self._visit(item)
+        elif isinstance(value, _TABLES):  # such as a table of handlers
+            self._visit_tables(value)
         elif isinstance(value, singledispatchmethod):
             self._visit(list(value.dispatcher.registry.values()))
         else:
@@ -105,15 +125,30 @@ class NodeCode:
                 if not function.__code__.co_filename.startswith(NON_LEARNER_PREFIXES):
                     self._visit_function(function)
 
+    def _visit_tables(self, table: object) -> None:
+        """Visit the items of a table and of the tables within it. Most are data, which is skipped in bulk."""
+        level = [table]
+        while not SCALARS.issuperset(map(type, level)):
+            inner: list[Any] = []
+            for kind, items in by_type(level).items():
+                if issubclass(kind, _TABLES):
+                    tables = self._tables.add_new(items, list(map(id, items)))
+                    inner += chain.from_iterable(
+                        map(kind.values, tables) if issubclass(kind, Mapping) else tables
+                    )
+                elif callable(items[0]) or hasattr(kind, "__get__"):
+                    self._in_tables.update(map(id, items))
+                    for item in items:
+                        self._visit(item)
+                elif kind not in SCALARS:
+                    self._visit(kind)
+            level = inner
+
     def _visit_class(self, cls: type) -> None:
-        self._classes.append(cls)
+        self.classes.append(cls)
         fields: dict[str, Field[Any]] = vars(cls).get("__dataclass_fields__", {})
-        factories = {name: field.default_factory for name, field in fields.items()}
-        for name, member in (*vars(cls).items(), *factories.items()):
+        for member in (*vars(cls).values(), *(field.default_factory for field in fields.values())):
             self._visit(member)
-            if clock := _clock_name(member):
-                text = f"{cls.__name__}.{name} reads the wall clock with {clock}(). Use self.now_ms."
-                self._clock_uses.append((None, text))
         for base in cls.__bases__:
             self._visit(base)
 
@@ -121,9 +156,9 @@ class NodeCode:
         self.functions.append(function)
         for variable in defaults_and_closure(function.__qualname__, function):
             self._visit(variable.value)
-        code = function.__code__
-        for use in _uses_in(code):
+        for use in _uses_in(function.__code__):
             if use.is_import:
+                self.imports.add(use.name)
                 value = sys.modules.get(use.name)
             else:
                 value = self._visit_global(use.name, function.__globals__, use.name)
@@ -132,12 +167,10 @@ class NodeCode:
                     value = self._visit_global(f"{value.__name__}.{attribute}", vars(value), attribute)
                 elif isinstance(value, ModuleType | type):
                     value = getattr(value, attribute, None)
-            if (clock := _clock_name(value)) and use.line not in output_lines(code):
-                self._clock_uses.append((function, message_about(CLOCK, code, clock, use.line)))
 
     def _visit_global(self, description: str, module: Mapping[str, Any], name: str) -> Any:
-        if self._globals.setdefault(description, (module, name))[0] is not module:  # a namesake
-            self._globals[f"{module.get('__name__')}.{name}"] = module, name
+        if self.globals.setdefault(description, (module, name))[0] is not module:  # a namesake
+            self.globals[f"{module.get('__name__')}.{name}"] = module, name
         value = resolved(module, name)
         self._visit(value)
         return value
@@ -145,11 +178,6 @@ class NodeCode:
 
 def _is_dunder(name: str) -> bool:
     return name.startswith("__") and name.endswith("__")
-
-
-def _clock_name(value: Any) -> str:
-    """Return the name of `value` if it is a function that reads the wall clock, or else ""."""
-    return _CLOCK_NAMES.get(value, "") if isinstance(value, BuiltinFunctionType) else ""
 
 
 @lru_cache(maxsize=1024)
@@ -160,12 +188,11 @@ def _uses_in(code: CodeType) -> list[_Use]:
     latest = None  # the use whose value the previous instruction has loaded
     for instruction in dis.get_instructions(code):
         name = instruction.argval
-        line = (instruction.positions and instruction.positions.lineno) or code.co_firstlineno
         match instruction.opname:
             case "EXTENDED_ARG":
                 pass
             case "LOAD_GLOBAL" | "STORE_GLOBAL" | "IMPORT_NAME":
-                latest = _Use(name, instruction.opname == "IMPORT_NAME", [], line)
+                latest = _Use(name, instruction.opname == "IMPORT_NAME", [])
                 uses.append(latest)
             case "LOAD_ATTR" | "LOAD_METHOD" | "STORE_ATTR" | "IMPORT_FROM" if latest:
                 latest.attributes.append(name)
@@ -173,7 +200,7 @@ def _uses_in(code: CodeType) -> list[_Use]:
                 imported[name] = latest
                 latest = None
             case opname if opname.startswith("LOAD_FAST") and name in imported:
-                latest = imported[name]._replace(attributes=[], line=line)
+                latest = imported[name]._replace(attributes=[])
                 uses.append(latest)
             case _:
                 latest = None

@@ -1,0 +1,146 @@
+"""Give a learner's own classes the simulated clock, although they have imported the real modules.
+
+Their references to ``time`` and ``datetime`` are replaced only while a node's code runs. The rest of the
+notebook or script, the libraries, and a cluster's copy of the classes keep the real clock.
+"""
+
+from __future__ import annotations
+
+import builtins
+import datetime
+import time
+from collections.abc import Callable, Iterator, MutableMapping
+from contextlib import suppress
+from functools import partial
+from types import BuiltinFunctionType, CellType, FunctionType, ModuleType
+from typing import Any, NamedTuple
+
+from labkit.interpreter.simulated_time import DATE_CLASSES, MODULES, TIME_FUNCTIONS, settings
+from labkit.nodes.node_code import NodeCode
+from labkit.nodes.plain_data.message_class import has_declaration, install_real_init
+from labkit.nodes.tracebacks import is_library
+
+_SUBSTITUTES: dict[Any, Any] = {
+    time: MODULES["time"],
+    datetime: MODULES["datetime"],
+    **{getattr(time, name): function for name, function in TIME_FUNCTIONS.items()},
+    **{getattr(datetime, name): cls for name, cls in DATE_CLASSES.items()},
+    **{
+        getattr(getattr(datetime, name), method): getattr(cls, method)
+        for name, cls in DATE_CLASSES.items()
+        for method in ("now", "today", "utcnow")
+        if hasattr(cls, method)
+    },
+}
+
+
+class _Reference(NamedTuple):
+    """A variable that holds `original`, with the functions that read and assign it."""
+
+    read: Callable[[], Any]
+    assign: Callable[[Any], None]
+    original: Any
+    substitute: Any
+
+
+class ClockReferences(tuple[_Reference, ...]):
+    """The variables through which a node class can reach the real clock. Most classes have none."""
+
+    __slots__ = ()
+
+    @classmethod
+    def of(cls, role: type) -> ClockReferences:
+        return cls(found for found in _references(NodeCode(role)) if found.substitute is not found.original)
+
+    def replace(self) -> None:
+        """Put the substitutes into the variables, unless the learner has assigned something else since."""
+        for read, assign, original, substitute in self:
+            if read() is original:
+                assign(substitute)
+
+    def restore(self) -> None:
+        """Undo ``replace``."""
+        for read, assign, original, substitute in self:
+            if read() is substitute:
+                assign(original)
+
+    def observing[Result](self, node: object, read: Callable[[], Result]) -> Result:
+        """Call `read`, which runs ``observe`` or a property of `node`, with the node's clock."""
+        settings.observed = node
+        self.replace()
+        try:
+            return read()
+        finally:
+            self.restore()
+            settings.observed = None
+
+
+def _references(code: NodeCode) -> Iterator[_Reference]:
+    for module, name in code.globals.values():
+        yield _item(module, name, _substitute(module.get(name)))
+    for cls in code.classes:
+        for name, member in vars(cls).items():
+            read = partial(vars(cls).get, name)
+            yield _Reference(read, partial(setattr, cls, name), member, _substitute(member))
+    for function in code.functions:
+        yield _attribute(function, "__defaults__", _substitutes(function.__defaults__))
+        for name, default in (function.__kwdefaults__ or {}).items():
+            yield _item(function.__kwdefaults__, name, _substitute(default))
+    for cell in _cells([*code.functions, *map(_constructor, code.classes)]):
+        yield _attribute(cell, "cell_contents", _substitute(cell.cell_contents))
+    if not code.imports.isdisjoint(MODULES):  # a function has an import statement
+        yield _item(vars(builtins), "__import__", partial(_import, builtins.__import__))
+
+
+def _constructor(cls: Any) -> Any:
+    """Return a class's own ``__init__``, whose closure holds the default factories of a dataclass."""
+    if has_declaration(cls):  # a message class compiles its constructor on first use
+        factories = [field.default_factory for field in cls.__dataclass_fields__.values()]
+        if any(_substitute(factory) is not factory for factory in factories):
+            install_real_init(cls)
+    return vars(cls).get("__init__")
+
+
+def _cells(functions: list[Any]) -> Iterator[CellType]:
+    """Yield the assigned closure variables of `functions`, and those of the functions in these variables."""
+    visited = set()
+    while functions:
+        function = functions.pop()
+        if type(function) is FunctionType and function not in visited:
+            visited.add(function)
+            for cell in function.__closure__ or ():
+                with suppress(ValueError):  # the cell is empty
+                    functions.append(cell.cell_contents)
+                    yield cell
+
+
+def _item(table: MutableMapping[str, Any] | Any, name: str, substitute: Any) -> _Reference:
+    return _Reference(partial(table.get, name), partial(table.__setitem__, name), table.get(name), substitute)
+
+
+def _attribute(owner: object, name: str, substitute: Any) -> _Reference:
+    read = partial(getattr, owner, name)
+    return _Reference(read, partial(setattr, owner, name), read(), substitute)
+
+
+def _substitute(value: Any) -> Any:
+    """Return the substitute for `value`, or `value` itself if it has nothing to do with the clock."""
+    kind = type(value)
+    if kind is ModuleType or kind is type or kind is BuiltinFunctionType:
+        return _SUBSTITUTES.get(value, value)
+    if kind is staticmethod and (function := _substitute(value.__func__)) is not value.__func__:
+        return staticmethod(function)
+    if kind is partial and (function := _substitute(value.func)) is not value.func:
+        return partial(function, *value.args, **value.keywords)
+    return value
+
+
+def _substitutes(defaults: tuple[Any, ...] | None) -> tuple[Any, ...] | None:
+    has_clock = any(_substitute(default) is not default for default in defaults or ())
+    return tuple(map(_substitute, defaults or ())) if has_clock else defaults
+
+
+def _import(original: Callable[..., Any], name: str, globals: Any = None, *args: Any, **kwargs: Any) -> Any:
+    module = original(name, globals, *args, **kwargs)
+    is_learners = globals and not is_library(globals.get("__name__", ""))
+    return _substitute(module) if is_learners else module
