@@ -16,7 +16,7 @@ from typing import Any
 from labkit.nodes.node import Node, Storage
 from labkit.nodes.plain_data.plain_text import words
 
-_ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+(?=[>;,]| \()")
+_ADDRESS = re.compile(r" (?:at|@) 0x[0-9a-fA-F]+(?=[>;,]| \()")
 """Matches the memory address in a repr. Removing addresses makes a counterexample's hash reproducible."""
 _LOADED_MODULE = re.compile(r"\blabkit_(?:program_(\w+)|(program|given))_\d+\b(\.?)")
 """Matches the unique name under which a module is loaded, and any dot, as in "labkit_program_log_3."."""
