@@ -21,7 +21,7 @@ from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.nodes.message import classes_of
 from labkit.nodes.node import Node
-from labkit.nodes.plain_data.classes import registered, set_name
+from labkit.nodes.plain_data.classes import mark_searched, registered, set_name
 from labkit.nodes.program import LocalProgram, ProgramError
 from labkit.nodes.system import System
 from labkit.nodes.tracebacks import explain, is_given
@@ -93,6 +93,7 @@ def _pickled(
     sent = {name: pickler.modules.get(id(vars(module))) for name, module in modules.items()}
     files = {name for name, module in modules.items() if vars(module).get("__spec__")} - {"__main__"}
     registry = {name: module for name, module in sent.items() if module or name in files}
+    pickler.dump((mark_searched, list(modules)))
     for last in (*pickler.last_calls, (set_modules, registry), None, classes):
         pickler.dump(last)
     return pickler.file.getvalue(), classes
@@ -120,4 +121,6 @@ def _declaration(name: str, cls: Any) -> str:
         key: one.value if type(one.value) in (int, str) else key for key, one in cls.__members__.items()
     }
     mixin = "int" if issubclass(cls, int) else "str" if issubclass(cls, str) else None
-    return f"{name} = enum.{'Flag' if issubclass(cls, Flag) else 'Enum'}({name!r}, {members!r}, type={mixin})"
+    if issubclass(cls, Flag):  # its values may have bits that no member names
+        return f"{name} = enum.Flag({name!r}, {members!r}, type={mixin}, boundary=enum.KEEP)"
+    return f"{name} = enum.Enum({name!r}, {members!r}, type={mixin})"

@@ -202,6 +202,8 @@ class ProgramPickler(cloudpickle.Pickler):  # type: ignore[misc]
                 self.calls.append((dict.update, _Call(vars, member), attributes))
         else:
             self._correct_members(cls, members)
+            if annotations := get_annotations(cls, format=Format.FORWARDREF):  # cloudpickle drops them
+                self.calls.append((setattr, cls, "__annotations__", annotations))
         return reduced
 
     def _correct_members(self, cls: type, members: dict[str, Any]) -> None:

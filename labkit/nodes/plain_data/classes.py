@@ -23,7 +23,9 @@ from types import FunctionType, MappingProxyType, ModuleType, SimpleNamespace
 from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary
 
+from labkit.interpreter.code_objects import names_in
 from labkit.interpreter.frozen_dict import FrozenDict
+from labkit.interpreter.lazy_imports import PLACEHOLDER, resolved
 from labkit.interpreter.namespaces import namespaces_of
 
 CLASSES_MAX = 500  # a program's further classes are left out
@@ -35,7 +37,7 @@ _NUMBERED_STEM_MAX = NAME_MAX - 10  # leaves room for a suffix such as "_2"
 _encoded_names: WeakKeyDictionary[type, str] = WeakKeyDictionary()
 """The name of every class that has been registered in this process."""
 _searched_modules: set[str] = set()
-"""The modules with a learner's code that ``program_classes`` has searched."""
+"""The modules with a learner's code whose classes have all been registered."""
 
 
 def program_classes(namespace: Mapping[str, Any]) -> dict[str, type]:
@@ -53,8 +55,13 @@ def program_classes(namespace: Mapping[str, Any]) -> dict[str, type]:
             set_name(cls, _unused_name(cls, classes))
         classes.setdefault(_encoded_names[cls], cls)
 
-    _searched_modules.update(name for name in reachable.modules if name.startswith("labkit_program"))
+    mark_searched(name for name in reachable.modules if name.startswith("labkit_program"))
     return classes
+
+
+def mark_searched(modules: Iterable[str]) -> None:
+    """Record that no other process knows a class of these modules, unless it is registered."""
+    _searched_modules.update(modules)
 
 
 def registered(candidates: Iterable[type]) -> dict[str, type]:
@@ -144,7 +151,7 @@ def is_value_class(thing: object) -> bool:
 
 
 class _Search:
-    """A breadth-first search of a program's objects. It does not enter libraries or run any code."""
+    """A breadth-first search of a program's objects. It enters no library, and runs only lazy imports."""
 
     def __init__(self, namespaces: list[Mapping[str, Any]]) -> None:
         self.modules = {str(namespace.get("__name__")) for namespace in namespaces}
@@ -195,7 +202,15 @@ class _Search:
         cells = function.__closure__ or ()
         captured = gc.get_referents(*cells)
         defaults = function.__defaults__, function.__kwdefaults__
-        return [*captured, *defaults, *vars(function).values(), *self._enter_module(function.__globals__)]
+        namespace = function.__globals__
+        imported = [resolved(namespace, name) for name in self._lazy_globals(function)]
+        return [*captured, *defaults, *vars(function).values(), *self._enter_module(namespace), *imported]
+
+    @staticmethod
+    def _lazy_globals(function: FunctionType) -> list[str]:
+        """Return the names that `function` uses, and whose ``lazy import`` has not run yet."""
+        names = names_in(function.__code__) if PLACEHOLDER else ()
+        return [name for name in names if type(function.__globals__.get(name)) is PLACEHOLDER]
 
     def _enter_module(self, namespace: Mapping[str, Any]) -> list[Any]:
         """Add a loaded module, such as an earlier lab's, to ``modules``. Return its globals if it is new."""
