@@ -41,6 +41,11 @@ from labkit.state.values.snapshot_types import MISSING, OMITTED, Extended, Insta
 
 DEPTH_MAX = 30
 """A snapshot omits the values that are nested more deeply."""
+REPEATED_MAX = 20_000
+"""How many containers and objects a snapshot shows again in a second place. In a graph of objects, their
+number can grow exponentially, and every comparison would visit them all."""
+SMALL = 10
+"""A value with at most this many containers and objects is shown in every place."""
 SCALARS = frozenset({type(None), bool, int, float, str, bytes})
 _PLAIN_CONTAINERS = frozenset({dict, list, tuple, set})
 _LIBRARIES = frozenset({"builtins", "fractions", "decimal", "datetime", "pathlib", "uuid", "numpy"})
@@ -77,6 +82,9 @@ class _Copier:
         self._immutable = (Enum, Text, *rules.immutable)
         self._copies: dict[int, Any] = {}  # by the id of the original
         self._originals: list[Any] = []  # holding an original keeps its id unique
+        self._sizes: dict[int, int] = {}  # the containers and objects that each copy shows
+        self._shown = 0
+        self._repeated = 0
 
     def copy(self, value: Any, previous: Any, depth: int) -> Any:
         cls: type = type(value)
@@ -88,13 +96,26 @@ class _Copier:
             return OMITTED
 
         address = id(value)
-        if address not in self._copies:
-            self._originals.append(value)
-            self._copies[address] = OMITTED  # what a cyclic reference finds while the copy is being made
-            try:
-                self._copies[address] = self._copy_by_type(value, previous, depth + 1)
-            except Exception:  # a learner's container or property may raise
-                self._copies[address] = Text(f"<{cls.__name__} that cannot be shown>")
+        if address in self._copies:
+            return self._repeat(address)
+        self._originals.append(value)
+        self._copies[address] = OMITTED  # what a cyclic reference finds while the copy is being made
+        shown_before = self._shown
+        self._shown += 1
+        try:
+            self._copies[address] = self._copy_by_type(value, previous, depth + 1)
+        except Exception:  # a learner's container or property may raise
+            self._copies[address] = Text(f"<{cls.__name__} that cannot be shown>")
+        self._sizes[address] = self._shown - shown_before
+        return self._copies[address]
+
+    def _repeat(self, address: int) -> Any:
+        """Return the copy of an object that has been reached before."""
+        size = self._sizes.get(address, 0)
+        if size > SMALL and self._repeated + size > REPEATED_MAX:
+            return OMITTED
+        self._shown += size
+        self._repeated += size
         return self._copies[address]
 
     def _copy_by_type(self, value: Any, previous: Any, depth: int) -> Any:
