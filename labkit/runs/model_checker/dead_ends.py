@@ -48,20 +48,22 @@ class DeadEnd(NamedTuple):
         """
         entry = current = self.entry
         cycle: list[ScheduleStep] = []
+        taken: set[ScheduleStep] = set()
         owed = {edge.step for edge, _ in self.transitions[entry]}
         while owed or current != entry:
             path = self._shortest_path(current, lambda step, end: step in owed if owed else end == entry)
             for step, current in path:
                 cycle.append(step)
-                owed.update(edge.step for edge, _ in self.transitions[current])
-            owed.difference_update(cycle)
+                taken.add(step)
+                owed.discard(step)
+                owed.update(edge.step for edge, _ in self.transitions[current] if edge.step not in taken)
         return cycle
 
     def _shortest_path(
         self, start: int, is_last: Callable[[ScheduleStep, int], bool]
     ) -> list[tuple[ScheduleStep, int]]:
         """Return the (step, next state) pairs from `start` up to the nearest one that satisfies `is_last`."""
-        paths: dict[int, list[tuple[ScheduleStep, int]]] = {start: []}
+        parents: dict[int, tuple[int, ScheduleStep] | None] = {start: None}
         queue = deque([start])
         while True:
             state = queue.popleft()
@@ -69,9 +71,14 @@ class DeadEnd(NamedTuple):
                 if target is None:
                     continue
                 if is_last(edge.step, target):
-                    return [*paths[state], (edge.step, target)]
-                if target not in paths:
-                    paths[target] = [*paths[state], (edge.step, target)]
+                    path = [(edge.step, target)]
+                    while parent := parents[state]:
+                        previous, step = parent
+                        path.append((step, state))
+                        state = previous
+                    return path[::-1]
+                if target not in parents:
+                    parents[target] = state, edge.step
                     queue.append(target)
 
 

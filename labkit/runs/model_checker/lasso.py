@@ -67,12 +67,15 @@ class LassoWorld(CheckedWorld):
         self._taken: list[ScheduleStep] = []
         self._first_state: object = None  # None if no cycle has begun, or if it cannot be a livelock
         self._possible: set[ScheduleStep] = set()  # in any state of the cycle
+        self._in_cycle: set[ScheduleStep] = set()  # the steps taken since it began
         self._watch_cycle()
 
     def perform(self, step: ScheduleStep) -> ScheduleStep | None:
         taken = super().perform(step)
         if taken:
             self._taken.append(taken)
+            if len(self._taken) > self._cycle_start:
+                self._in_cycle.add(taken)
             self._watch_cycle()
         return taken
 
@@ -86,8 +89,8 @@ class LassoWorld(CheckedWorld):
             self._first_state = None
             return
         self._possible.update(self.steps())
-        cycle = self._taken[self._cycle_start :]
-        if cycle and set(cycle) == self._possible and self._state_now() == self._first_state:
+        if self._in_cycle and self._in_cycle == self._possible and self._state_now() == self._first_state:
+            cycle = self._taken[self._cycle_start :]
             self._report_violation(LIVELOCK, _description(cycle, len(self._taken), failure))
 
     def _state_now(self) -> object:
