@@ -13,6 +13,7 @@ from warnings import warn
 from labkit.consistency.linearizability.judgement import Judgement
 from labkit.judging.verdicts.assertions import expect
 from labkit.judging.verdicts.check_types import NotExercised
+from labkit.judging.verdicts.conditions import with_python_bool
 from labkit.judging.verdicts.goals import GoalMissed
 from labkit.judging.verdicts.judges import violation_from
 from labkit.nodes.facts import Violation
@@ -92,6 +93,9 @@ def require_success(name: str, result: object) -> None:
             f"the {name} did not run, because {result.__name__} is a generator or a coroutine; "
             "write it as a plain function, without async, await or yield"
         )
-    expect(result is not False, f"the {name} returned False; use assert to say what must be true")
+    expect(
+        with_python_bool(result) is not False,
+        f"the {name} returned False; use assert to say what must be true",
+    )
     if isinstance(result, Violation | Judgement) and (violation := violation_from(name, result)):
         expect(False, violation.what, about=violation.about, safety=violation.safety)

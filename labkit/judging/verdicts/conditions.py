@@ -5,6 +5,7 @@ Unlike a judge, a condition returns True for a correct state.
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Sequence
 from typing import Any
 
@@ -47,7 +48,7 @@ def _checked(function: UserCondition | None, argument: str, scope: str) -> Condi
 
     def checked(run: Any) -> Violation | None:
         try:
-            result: object = function(run)
+            result = with_python_bool(function(run))
         except AssertionError as error:
             return violation_of_assertion(error, rule, assertion_text(error))
         except KeyError as error:
@@ -64,6 +65,11 @@ def _checked(function: UserCondition | None, argument: str, scope: str) -> Condi
         raise TypeError(f"{name} returned {brief(result)}. Return True, False or Violation(rule, what)")
 
     return checked
+
+
+def with_python_bool(result: object) -> object:
+    """Convert NumPy's boolean, the result of comparing its numbers, and return anything else unchanged."""
+    return bool(result) if type(result) is getattr(sys.modules.get("numpy"), "bool", None) else result
 
 
 def note_unsettled(schedule: Sequence[ScheduleStep]) -> None:

@@ -7,6 +7,7 @@ from functools import partial
 from html import unescape
 from random import Random
 
+import numpy
 import pytest
 
 from labkit import (
@@ -388,6 +389,28 @@ class TestLimits:
         assert any(step.cut is not None for step in example.schedule)
 
 
+class TestNumPysBooleans:
+    @each_method
+    def test_a_condition_may_return_one(self, explore):
+        assert explore(Store, 1, **SETUP, invariant=lambda run: numpy.True_)
+        with pytest.raises(CheckViolation, match="returned False"):
+            explore(Store, 1, **SETUP, invariant=lambda run: numpy.False_)
+
+    def test_at_rest_and_within_may_return_one(self):
+        bounds = Bounds(within=lambda id, state: numpy.True_)
+        assert model_check(Store, 1, **SETUP, bounds=bounds, at_rest=lambda run: numpy.True_)
+        with pytest.raises(CheckViolation, match="returned False"):
+            model_check(Store, 1, **SETUP, bounds=bounds, at_rest=lambda run: numpy.False_)
+
+    def test_a_check_that_returns_a_false_one_fails(self):
+        with pytest.raises(AssertionError, match="the check returned False"):
+            verify(lambda program: numpy.False_, Store)
+
+    def test_an_array_is_refused(self):
+        with pytest.raises(TypeError, match="Return True, False or Violation"):
+            model_check(Store, 1, **SETUP, invariant=lambda run: numpy.array([True]))
+
+
 class TestReports:
     class Mute(Store):
         def on_message(self, source, call):
@@ -404,7 +427,7 @@ class TestReports:
 
     def test_the_checker_counts_the_operations_that_never_completed(self):
         def text(server):
-            return str(check_linearizable(simulate(server, 1, **SETUP | self.WORKLOAD), Register()))
+            return str(check_linearizable(simulate(server, 1, **SETUP | self.WORKLOAD).history, Register()))
 
         assert text(self.Mute) == "linearizable: 3 operations; of 3 invoked, 1 never completed"
         assert text(Store) == "linearizable: 3 operations"
