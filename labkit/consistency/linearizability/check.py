@@ -61,7 +61,8 @@ LinearizationPoint = tuple[int, int]
 def check_linearizable(history: Iterable[Operation], model: Model, budget: int = BUDGET) -> Judgement:
     """Check that every operation appears to take effect at one instant between its request and response.
 
-    `history` may also be a run or a cluster. One that a failure has stopped early never passes.
+    `history` may also be a run or a cluster. It never passes if a failure has stopped it early, or if it
+    has no faults and an operation never ends.
     `model` is the sequential specification, such as `Register()`. The result's `verdict` is "ok",
     "violation" or "unknown", and the result is truthy only for "ok". The verdict is "unknown" if the
     search would need more than `budget` states for the whole history. With `KeyValueWithLengths`, a

@@ -17,6 +17,7 @@ from dataclasses import dataclass, field, replace
 from functools import cache, wraps
 from typing import Any, Literal, cast
 
+from labkit.consistency.stalled import stalled_operation
 from labkit.interpreter.signatures import signature
 from labkit.nodes.history import History, Operation, judges_first_steps
 from labkit.nodes.plain_data.plain_text import counted
@@ -24,6 +25,10 @@ from labkit.nodes.plain_data.plain_text import counted
 MAX_VALUE_LENGTH = 40  # the maximum length, in characters, of a value in a message or timeline
 MAX_LISTED = 12  # the maximum number of operations to list in a message
 EVENT_SPACING = 2  # the minimum number of columns between two events in a timeline
+_NEVER_ENDS = (
+    "no verdict, because an operation never ended in a run without faults: {}. "
+    "Look for a request that gets no reply. If it is only slow, raise until_ms"
+)
 
 
 on_history_check: ContextVar[Callable[[], None]] = ContextVar("on_history_check", default=lambda: None)
@@ -167,6 +172,7 @@ def needs_complete_run[Checker: Callable[..., Judgement]](checker: Checker) -> C
     A violation in such a history still counts, unless the run stopped at an unwritten exercise.
 
     A history without a successful operation has no verdict either, except within ``judging_first_steps``.
+    Nor has a run without faults in which an operation never ends.
     """
 
     @wraps(checker)
@@ -174,7 +180,7 @@ def needs_complete_run[Checker: Callable[..., Judgement]](checker: Checker) -> C
         for model in (*args, *kwargs.values()):
             require_instance(model)
         violation = getattr(history, "violation", None)
-        history = getattr(history, "history", history)
+        run, history = history, getattr(history, "history", history)
         if exercise := getattr(history, "unwritten", ""):
             return Judgement("unknown", f"no verdict: exercise {exercise} is not written, so the run stopped")
         judgement = checker(history, *args, **kwargs)
@@ -187,6 +193,8 @@ def needs_complete_run[Checker: Callable[..., Judgement]](checker: Checker) -> C
         on_history_check.get()()
         if "ok" not in outcomes:
             return judgement if judges_first_steps.get() else nothing_to_check(history)
+        if stalled := stalled_operation(run, history):
+            return Judgement("unknown", _NEVER_ENDS.format(stalled.short_form()))
         if unfinished := outcomes.count("info"):
             remark = f"; of {len(outcomes):,} invoked, {unfinished:,} never completed"
             return replace(judgement, remark=remark)
