@@ -16,6 +16,8 @@ SOAK_ARGS ?=
 LABS ?=
 REPOSITORY ?=
 WORKERS ?= auto
+PYTHONS := $(PYTHON) python3.14 python3 python3.15
+VENV_315 := build/venv3.15
 ON_ALL_CORES := -n $(WORKERS) --dist loadgroup
 # pytest's exit status 5 means that this stage has no test left to run. 2 is an interruption, 4 a wrong option.
 STAGE = $(PY) -m pytest -m "$(1)" --durations=15 $(2) $(TEST_ARGS) && ran=1 || \
@@ -33,7 +35,7 @@ export JUPYTER_PREFER_ENV_PATH := 1
 # PASSED=FILE: record passing tests in FILE, and skip the tests that it already lists.
 export LABKIT_PASSED := $(PASSED)
 
-.PHONY: lab demo hub test hub-test windows-test check-all check-lab lint bench soak build site clean
+.PHONY: lab demo hub test test-3.15 hub-test windows-test check-all check-lab lint bench soak build site clean
 .DELETE_ON_ERROR:
 
 # Open this clone's labs in JupyterLab. LAB_ARGS is passed to JupyterLab.
@@ -51,6 +53,14 @@ hub: $(VENV)/dev
 # The unit tests, some labs' reference solutions, and one wrong answer to each exercise of labs 01 to 09.
 test: $(VENV)/dev
 	$(PY) -m pytest -m "not slow and not browser" $(ON_ALL_CORES) $(TEST_ARGS)
+
+# The kit's quick tests on Python 3.15, which has no Ray. PASSED is ignored, as it lists passes on 3.14.
+test-3.15: export LABKIT_PASSED :=
+test-3.15:
+	@command -v python3.15 >/dev/null || { echo "python3.15 is not on PATH. Install it first." >&2; exit 1; }
+	$(MAKE) --no-print-directory VENV=$(VENV_315) PYTHONS=python3.15 $(VENV_315)/dev
+	$(VENV_315)/bin/python -m pytest labkit tests/labkit tests/conformance tests/conformance_hosts \
+	  -m "not slow and not browser and not ray" $(ON_ALL_CORES) $(TEST_ARGS)
 
 # As root: three students use a freshly installed hub in Chromium. One shard has a shorter version.
 hub-test: export LABKIT_HUB_FULL := 1
@@ -97,9 +107,9 @@ site: $(VENV)/site
 clean:
 	rm -rf $(VENV) build *.egg-info
 
-# Create the environment with the first Python in this list that is new enough. Only 3.14 has Ray.
+# Create the environment with the first of PYTHONS that is new enough. Only 3.14 has Ray.
 $(PY):
-	@for python in $(PYTHON) python3.14 python3 python3.15; do \
+	@for python in $(PYTHONS); do \
 	  "$$python" -c 'import sys; sys.exit(sys.version_info < (3, 14))' 2>/dev/null || continue; \
 	  echo "Creating $(VENV) with $$("$$python" --version)"; \
 	  "$$python" -m venv $(VENV) && exit 0; \

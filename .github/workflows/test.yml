@@ -39,6 +39,15 @@ jobs:
           chown -R root: .
           setting=/proc/sys/kernel/apparmor_restrict_unprivileged_userns
           if [ -e "$setting" ]; then echo 0 >"$setting"; fi
+      - name: Install Python 3.15, for the job that runs the quick tests
+        if: matrix.shard == 1
+        run: |
+          python -m venv /opt/uv
+          /opt/uv/bin/pip install --quiet --constraint constraints.txt uv
+          /opt/uv/bin/uv python install 3.15
+        env:
+          UV_PYTHON_INSTALL_DIR: /opt/python
+          UV_PYTHON_BIN_DIR: /usr/local/bin
       - run: .ci/run
         env:
           SHARD: ${{ matrix.shard }}

@@ -256,3 +256,18 @@ def test_the_github_workflow_runs_every_shard_without_skipping():
     variables = {"SHARD": "${{ matrix.shard }}", "TEST_ARGS": "--no-skips"}
     variables["QUICK"] = "${{ matrix.shard == 1 && '1' || '0' }}"
     assert job["steps"][-1] == {"run": ".ci/run", "env": variables}
+
+
+@pytest.mark.slow
+def test_the_kits_quick_tests_run_on_python_3_15_even_if_they_passed_on_3_14(project):
+    for name in ("labkit", "tests/labkit", "tests/conformance", "tests/conformance_hosts", "other/bin"):
+        (project.folder / name).mkdir(parents=True)
+    (project.folder / "tests/test_it.py").rename(project.folder / "tests/labkit/test_it.py")
+    for name in ("bin/python3.15", "other/bin/python"):
+        (project.folder / name).write_text(f'#!/bin/sh\nexec "{sys.executable}" "$@"\n')
+        (project.folder / name).chmod(0o755)
+    project.make("test", "PASSED=passed")
+    done, ran = project.make(
+        "test-3.15", "PASSED=passed", "TEST_ARGS=--no-skips", "VENV_315=other", "MAKE=true"
+    )
+    assert (done.returncode, ran) == (0, Counter(["test_quick 01", "test_quick 02"])), done.stdout
