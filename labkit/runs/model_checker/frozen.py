@@ -22,11 +22,12 @@ The model checker does this for every handler call, so the common types have inl
 from __future__ import annotations
 
 import builtins
+import gc
 import math
 from collections.abc import Iterable, Mapping
 from enum import Enum
 from sys import getrefcount
-from types import CellType, FunctionType, MethodType
+from types import CellType, FunctionType, MappingProxyType, MethodType
 from typing import Any, NamedTuple, Self
 
 from labkit.nodes.recipes import Recipe, create, fill, recipe_for
@@ -49,9 +50,6 @@ class _Plain(NamedTuple):
 
     value: Any
     kind: Any
-
-    def __repr__(self) -> str:
-        return repr(self.value)
 
 
 class _Flat(NamedTuple):
@@ -93,9 +91,6 @@ class _Reference(int):
         reference = super().__new__(cls, id(value))
         reference.value = value
         return reference
-
-    def __repr__(self) -> str:
-        return repr(self.value)
 
 
 class _NodePart(Enum):
@@ -242,6 +237,8 @@ class Freezer:
                 return None, (CellType,), (None,)
         if kind is MethodType:
             return None, (MethodType, value.__func__, value.__self__), (None,)
+        if kind is MappingProxyType:
+            return None, (kind, *gc.get_referents(value)), (None,)
         if kind is _SENTINEL:
             return None, (kind, value.__name__), (None,)
         if isinstance(value, type):
@@ -250,7 +247,7 @@ class Freezer:
 
     def _in_fixed_order(self, elements: Iterable[Any]) -> list[Any]:
         """Sort a set's elements by their snapshots, since their own order may depend on their addresses."""
-        by_snapshot = {}
+        by_snapshot: dict[Any, Any] = {}
         copied, uncopied = len(self.objects), len(self.uncopied)
         for element in elements:
             (snapshot,) = self._freeze_all((element,))

@@ -36,7 +36,7 @@ from labkit.nodes.system import Members
 from labkit.nodes.trace import ENDS, event_of
 from labkit.runs.derived_facts import Derive, by_kind
 from labkit.runs.model_checker.actor import Actor, ActorState, StepResult
-from labkit.runs.model_checker.frozen import NotComparable
+from labkit.runs.model_checker.frozen import NotComparable, thaw
 from labkit.runs.model_checker.histories import ClientEvents, Histories, HistoryState
 from labkit.runs.model_checker.inboxes import Batch
 from labkit.runs.model_checker.member_graph import (
@@ -373,6 +373,8 @@ def _nondeterminism_violation(step: ScheduleStep, first: StepResult, second: Ste
     known_causes = nondeterminism.observed.keys() - {nondeterminism.OTHER}
     if known_causes:  # ``mistakes`` has seen ``random`` in use, which gets only a warning
         raise NotComparable("a handler uses unseeded randomness")
+    if repr(first) == repr(second):  # the values of two classes with one definition are unequal
+        raise NotComparable("a handler defines a class each time it runs. Define it at the top level.")
 
     details = "; ".join(_differences(first, second)) or "a different number of effects"
     return Violation(
@@ -387,9 +389,10 @@ def _differences(first: StepResult, second: StepResult) -> list[str]:
     differences = []
     first_state = dict(first.state.attributes)
     second_state = dict(second.state.attributes)
+    first_values, second_values = thaw(first.state.attributes), thaw(second.state.attributes)
     for name in first_state | second_state:
         if first_state.get(name) != second_state.get(name):
-            differences.append(f"{name} {first_state.get(name)!r} / {second_state.get(name)!r}")
+            differences.append(f"{name} {first_values.get(name)!r} / {second_values.get(name)!r}")
     for first_effect, second_effect in zip(first.effects, second.effects, strict=False):
         if first_effect != second_effect:
             differences.append(f"{first_effect[:3]} / {second_effect[:3]}")
