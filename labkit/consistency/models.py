@@ -20,6 +20,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final
 
+from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.history import Operation
 
 
@@ -48,6 +49,8 @@ def canonical(value: Any) -> Any:
 
     >>> canonical(True) == canonical(1), canonical([1, 2]) == canonical((1, 2))
     (False, True)
+    >>> canonical(FrozenDict({"a": (1,)})) == canonical({"a": [1]})
+    True
     """
     kind = type(value)
     if kind in _PLAIN_TYPES:
@@ -60,7 +63,7 @@ def canonical(value: Any) -> Any:
         return ("list", *map(canonical, value))
     if kind is set or kind is frozenset:
         return ("set", frozenset(map(canonical, value)))
-    if kind is dict:
+    if kind is dict or kind is FrozenDict:
         return ("dict", frozenset((canonical(k), canonical(v)) for k, v in value.items()))
     return value
 

@@ -15,6 +15,7 @@ from collections.abc import Collection
 from enum import Enum
 from typing import Any
 
+from labkit.interpreter.frozen_dict import FrozenDict, keys_and_values
 from labkit.nodes.history import Operation
 
 UNAMBIGUOUS = frozenset({type(None), int, str, bytes, Operation})
@@ -65,6 +66,9 @@ class KindFinder:
             kinds = self.kinds_of([getattr(value, name) for name in cls.__message_fields__])
         elif cls is frozenset:
             kinds = self.kinds_in_set(value)
+        elif cls is FrozenDict:
+            kinds = self.kinds_of(keys_and_values(value))
+            return None if kinds is None else (tuple(value), kinds)  # ``==`` ignores the order of its keys
         elif cls is float:
             return repr(value) if value == value else None  # 0.0 equals -0.0, and NaN does not equal itself
         else:

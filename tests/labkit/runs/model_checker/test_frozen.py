@@ -133,6 +133,11 @@ CASES = {
         "self.x.move_to_end('a')",
         "[*self.x] == ['b', 'a']",
     ),
+    "read-only view": (
+        "self.y = {}; self.x = types.MappingProxyType(self.y)",
+        "self.y[1] = 2",
+        "self.x[1] == 2",
+    ),
     "NaN": ("self.x = [float('nan')]", "pass", "self.x[0] != self.x[0] + 0"),
     "lambda": (
         "self.x = collections.defaultdict(lambda: 1)",
@@ -187,6 +192,7 @@ if sys.version_info >= (3, 15):
         "self.x == {'a': [1], 'b': FREE}",
     )
     EQUAL.append(("frozendict(a=1, b=2)", "frozendict(b=2, a=1)"))
+    EQUAL.append(("Put(frozendict(a=1))", "Put(frozendict(a=True))"))
 
 
 @pytest.fixture
@@ -288,6 +294,7 @@ def test_equal_states_are_merged_whatever_the_order_of_a_set():
             "self.x = collections.namedtuple('Pair', 'a b')(1, 2)",
             "x holds a class that a handler has defined",
         ),
+        ("self.x = enum.Enum('Phase', 'A B').A", "a handler defines a class each time it runs"),
         ("self.x = {Token(), Token()}", "x holds a set of objects that differ only in identity"),
         ("self.x = functools.reduce(lambda a, _: [a], range(2000))", "x holds objects that are nested too"),
         ("self.random = __import__('random').Random(1)", "n1 assigns self.storage or self.random"),
