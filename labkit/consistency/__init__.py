@@ -20,7 +20,7 @@ staleness, and replica convergence.
 
 Reading order:
 
-1. `models`, the package `linearizability`, and `stalled`.
+1. `models`, and the package `linearizability`.
 2. Weaker consistency: `reads_from` and `order`, then `sessions`, `causal`, `sequential`, `staleness` and
    `convergence`.
 3. Transactions: `isolation`, `transactions`, `data_edges`, `dependency_graph`, `cycle_search` and

@@ -12,11 +12,11 @@ values. Otherwise it falls back on the general `search`, which `lengths` and `un
   operation that cannot be ordered.
 
 The budget counts *search nodes* (visited search states), not time, so verdicts do not depend on the machine.
-The verdict ``unknown`` means that the budget ran out, and is never a pass.
+The verdict ``unknown`` means that the budget ran out or that the run proves nothing. It is never a pass.
 
 Reading order:
 
-1. `check` is the entry point, and `judgement` has the result types.
+1. `check` is the entry point, and `judgement` has the result types. `stalled` finds endless operations.
 2. `attempts` runs the general `search`, which uses `window`, `steps` and `trail`.
 3. The specialized algorithms can be read in any order. `chains` and `appends` share `zones`.
 4. `shrinking` finds the core, and `explanation` builds the counterexample. `advice` explains "unknown".

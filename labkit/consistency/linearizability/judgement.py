@@ -17,7 +17,7 @@ from dataclasses import dataclass, field, replace
 from functools import cache, wraps
 from typing import Any, Literal, cast
 
-from labkit.consistency.stalled import stalled_operation
+from labkit.consistency.linearizability.stalled import stalled_operation
 from labkit.interpreter.signatures import signature
 from labkit.nodes.history import History, Operation, judges_first_steps
 from labkit.nodes.plain_data.plain_text import counted

@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Any
 
 from labkit.consistency.linearizability.judgement import Judgement
-from labkit.consistency.stalled import is_in_judge
+from labkit.consistency.linearizability.stalled import is_in_judge
 from labkit.judging.verdicts.check_types import Undecided
 from labkit.judging.verdicts.failed_assertions import assertion_text, violation_of_assertion
 from labkit.judging.verdicts.trials import trial
