@@ -19,6 +19,7 @@ from collections.abc import Callable, Iterable
 from contextvars import ContextVar
 from typing import Any
 
+from labkit.interpreter import running
 from labkit.nodes.capture.scorecard import elapsed_ms as elapsed_ms
 from labkit.nodes.capture.scorecard import time_ms as time_ms
 from labkit.nodes.events import Effect
@@ -58,7 +59,7 @@ def trace_report(node: Any, kind: str, index: int, report: object, *, position: 
     """
     fact = ("fact", (kind, node.id, _incarnation(node), index), report)
     node._effects.insert(effect_count(node) if position is None else position, fact)
-    if observe := report_observer.get():
+    if (observe := report_observer.get()) and not running.is_shadow:
         observe(report)
 
 
