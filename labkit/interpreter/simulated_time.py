@@ -60,8 +60,8 @@ class ClockSettings:
     """The time that a node reads in a run without a clock."""
     untimed_readings: dict[Reading, None] = field(default_factory=dict)
     """The readings of the latest handler in such a run, as an ordered set."""
-    untimed_count: int = 0
-    """The number of all readings in such runs."""
+    times_kept: int = 0
+    """How often a new or restored node in such a run has kept the time in an attribute."""
 
 
 settings = ClockSettings()
@@ -77,7 +77,6 @@ def _local_us(call: str) -> int | None:
         return now_us
     caller = sys._getframe(2)
     settings.untimed_readings[Reading(call, caller.f_code, caller.f_lineno)] = None
-    settings.untimed_count += 1
     return settings.untimed_us
 
 

@@ -139,7 +139,7 @@ def _search(
     current = trial()
     has_test = bool(experiment.judge or experiment.invariant or experiment.at_rest)
     random_state = random.getstate()
-    clock_readings = simulated_time.settings.untimed_count
+    times_kept = simulated_time.settings.times_kept
     try:
         result = _explore(experiment, bounds, stages)
     except NotComparable as reason:
@@ -180,8 +180,8 @@ def _search(
     current.evidence.append(searched(result, about))
 
     # A search tests each step for a dependence on the time. Only a whole run shows one through attributes.
-    has_read_clock = simulated_time.settings.untimed_count > clock_readings
-    if has_read_clock or (has_reached_limit and current.is_own_test):
+    has_kept_time = simulated_time.settings.times_kept > times_kept
+    if current.is_own_test and (has_reached_limit or has_kept_time):
         try_random_schedules(current, experiment, bounds)
     elif current.is_own_test:
         # A search has no state for a shared object, so it may skip the steps that modify one. A run does not.

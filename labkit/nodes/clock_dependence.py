@@ -43,6 +43,8 @@ class _Handle(Protocol):
 
     def views_of(self, names: Sequence[str]) -> dict[str, Any]: ...
 
+    def attributes(self) -> dict[str, Any]: ...
+
 
 def still_us(handler: str) -> int:
     """Return a time that stands still. It ticks once, so that a rate since the start is defined."""
@@ -53,16 +55,16 @@ class _Shadow:
     """A second instance of a node. It runs the node's events only when its behaviour is needed."""
 
     def __init__(self, handle: _Handle, *, leaps: bool) -> None:
-        self._handle = handle
+        self.handle = handle
         self._leaps = leaps
         self._events_run = 0
 
     def behaviour(self, events: Sequence[UntimedEvent], names: Sequence[str]) -> Behaviour:
         for handler, arguments in events[self._events_run :]:
             leaped_us = FIRST_LEAP_US + self._events_run * LEAP_US
-            effects = self._handle.repeat(handler, arguments, leaped_us if self._leaps else still_us(handler))
+            effects = self.handle.repeat(handler, arguments, leaped_us if self._leaps else still_us(handler))
             self._events_run += 1
-        return _behaviour(self._handle, effects, names)
+        return _behaviour(self.handle, effects, names)
 
 
 def _behaviour(handle: _Handle, effects: list[Effect], names: Sequence[str]) -> Behaviour:
@@ -105,8 +107,11 @@ class ClockDependence:
                 if suspects:
                     suspects -= _differences(actual, still.behaviour(events, names))
                 if not suspects:
-                    return ""
-        return self._explain(suspects)
+                    break
+            first_leaping, _ = self._pairs[0]
+            if len(events) == 1 and first_leaping.handle.attributes() != handle.attributes():
+                settings.times_kept += 1
+        return self._explain(suspects) if suspects else ""
 
     def _explain(self, suspects: set[int | str]) -> str:
         attributes = sorted(key for key in suspects if isinstance(key, str))

@@ -240,7 +240,14 @@ class TestWithoutAClock:
         source = source_of(*DEPENDENT[name])
         with pytest.raises(CheckViolation, match=r"behaviour depends on the time \(.*own_store.py, line"):
             explore(own(source).Server, 1, **SETUP, judge=JUDGE)
-        verdict = explore_in_a_lab(explore, source)
+
+    @pytest.mark.parametrize("name", DEPENDENT)
+    def test_it_fails_a_labs_check_too(self, name, explore):
+        def check(program):
+            explore(program, SYSTEM, judge=JUDGE)
+            walks(program, SYSTEM, count=3)  # a lab never relies on a search alone, which the grader skips
+
+        verdict = run_check(Check("1.1", "a title", check), lab_program(source_of(*DEPENDENT[name])))
         assert verdict.status == "failed"
         assert "depends on the time" in verdict.what
 
