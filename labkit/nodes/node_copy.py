@@ -79,34 +79,29 @@ class Copier:
 
     def copy(self, value: Any) -> Any:
         """Return a deep copy of `value`."""
-        try:
-            return self._copy(value)
-        except Exception:  # a class decides how it is copied, so it may raise anything
-            return value
-
-    def _copy(self, value: Any) -> Any:
         kind = type(value)
         memo = self._memo
         if kind in SHARED_TYPES:
             return value
         if id(value) in memo:
             return memo[id(value)]
-        if kind in _COLLECTIONS and _need_no_copy(value):
-            memo[id(value)] = copy = value.copy()
-        elif kind in _DICTS and _need_no_copy(value):
-            memo[id(value)] = copy = value.copy()
-            if not _need_no_copy(value.values()):
-                for key, item in value.items():
-                    copy[key] = self.copy(item)
-        elif kind is list:
-            memo[id(value)] = copy = []
-            copy += map(self.copy, value)
-        elif issubclass(kind, type) or surely_plain((value,)) or self._is_sentinel(value):
-            copy = value
-        elif hasattr(kind, "__deepcopy__"):
-            copy = deepcopy(value, memo)
-        else:
-            copy = self._rebuilt(value)
+        try:
+            if kind in _COLLECTIONS and _need_no_copy(value):
+                memo[id(value)] = copy = value.copy()
+            elif kind in _DICTS and _need_no_copy(value):
+                memo[id(value)] = copy = value.copy()
+                if not _need_no_copy(value.values()):
+                    for key, item in value.items():
+                        copy[key] = self.copy(item)
+            elif kind is list:
+                memo[id(value)] = copy = []
+                copy += map(self.copy, value)
+            elif issubclass(kind, type) or surely_plain((value,)) or self._is_sentinel(value):
+                copy = value
+            else:
+                copy = deepcopy(value, memo) if hasattr(kind, "__deepcopy__") else self._rebuilt(value)
+        except Exception:  # a class decides how it is copied, so it may raise anything
+            return value
         return copy
 
     def _is_sentinel(self, value: Any) -> bool:

@@ -140,7 +140,7 @@ class Actor:
         node: Any = self.handle.node
         freezer = Freezer(node, self._constants, self._finder)
         has_saved = draft.storage is not before.storage
-        after = ActorState(
+        fields = (
             freezer.freeze(self._attributes_of(node)),
             draft.storage,
             draft.timers,
@@ -153,7 +153,8 @@ class Actor:
             if has_saved
             else before.storage_kinds,
         )
-        return StepResult(after, effects), freezer
+        # For each handler call, this is twice as fast as the named tuples' constructors.
+        return tuple.__new__(StepResult, (tuple.__new__(ActorState, fields), effects)), freezer
 
     def _attributes_of(self, node: Any) -> dict[str, Any]:
         """Return the node's own attributes, and its peers and its class if it has replaced them."""

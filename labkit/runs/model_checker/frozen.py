@@ -30,6 +30,7 @@ from sys import getrefcount
 from types import CellType, FunctionType, MappingProxyType, MethodType
 from typing import Any, NamedTuple, Self
 
+from labkit.nodes.node import NodeRandom, Storage
 from labkit.nodes.recipes import Recipe, create, fill, recipe_for
 from labkit.runs.model_checker.equal_values import UNAMBIGUOUS, KindFinder
 
@@ -104,7 +105,7 @@ class _NodePart(Enum):
         return getattr(node, self.value, None) if self.value else node
 
 
-_NODE_PARTS = tuple(_NodePart)
+_PART_OF_TYPE = {Storage: _NodePart.STORAGE, NodeRandom: _NodePart.RANDOM}
 _RECORDS = frozenset({_Plain, _Flat, _Nested, _Object, _Alias, _Reference, _NodePart})
 _BOOLS = {value: _Plain(value, bool) for value in (False, True)}
 _NAN = _Reference(math.nan)
@@ -205,9 +206,10 @@ class Freezer:
             return value
         if type(value) is float:
             return _NAN
-        for part in _NODE_PARTS:
-            if value is part.of(self._owner):
-                return part
+        if value is self._owner:
+            return _NodePart.NODE
+        if (part := _PART_OF_TYPE.get(type(value))) and value is part.of(self._owner):
+            return part
         try:
             base, arguments, contents = self._recipe_for(value)
         except RecursionError:

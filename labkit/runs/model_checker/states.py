@@ -294,13 +294,12 @@ class Space:
 
     def _intern(self, member_index: int, snapshot: ActorState) -> LocalState:
         """Return the unique ``LocalState`` for `snapshot`, the member's state after its last step."""
-        local = self._locals.get((member_index, snapshot))
-        if local is None:
+        new = LocalState(snapshot, view=None, is_in_bounds=True)
+        local = self._locals.setdefault((member_index, snapshot), new)  # this hashes a long log only once
+        if local is new:
             member = self.members[member_index]
-            view = member.handle.observe()  # the node of that step still exists
-            is_in_bounds = self._within is None or bool(self._within(member.id, view))
-            local = LocalState(snapshot, view, is_in_bounds)
-            self._locals[member_index, snapshot] = local
+            local.view = member.handle.observe()  # the node of that step still exists
+            local.is_in_bounds = self._within is None or bool(self._within(member.id, local.view))
         return local
 
 
