@@ -8,6 +8,7 @@ from __future__ import annotations
 import gc
 from collections.abc import Collection, Iterable
 from contextlib import suppress
+from itertools import chain
 from types import FunctionType, ModuleType, SimpleNamespace
 from typing import Any
 
@@ -15,6 +16,7 @@ from labkit.interpreter.code_objects import names_in
 from labkit.interpreter.frozen_dataclass import functions_in
 from labkit.interpreter.lazy_imports import resolved
 from labkit.interpreter.namespaces import namespaces_of
+from labkit.interpreter.object_groups import by_type
 from labkit.nodes.node import Node
 from labkit.nodes.tracebacks import NON_LEARNER_PREFIXES, is_library
 
@@ -26,28 +28,33 @@ class Constants(dict[type, dict[int, Any]]):
 
     def __missing__(self, role: type) -> dict[int, Any]:
         found = self[role] = {}
-        pending: list[Any] = [role]
-        while pending:
-            value = pending.pop()
-            if type(value) not in _SCALARS and id(value) not in found and not isinstance(value, Node):
-                found[id(value)] = value
-                pending += _parts_of(value)
+        level: list[Any] = [role]
+        while level:  # in groups, because a table may have thousands of entries
+            groups, level = by_type(level), []
+            for kind, values in groups.items():
+                if kind not in _SCALARS and not issubclass(kind, Node):
+                    new = {id(value): value for value in values if id(value) not in found}
+                    found |= new
+                    level += _parts_of(kind, new.values())
         return found
 
 
-def _parts_of(value: Any) -> Iterable[Any]:
-    """Return what a learner's code or data refers to. Of a library's objects, only containers are opened."""
-    kind = type(value)
-    if kind is FunctionType and not value.__code__.co_filename.startswith(NON_LEARNER_PREFIXES):
+def _parts_of(kind: type, values: Iterable[Any]) -> Iterable[Any]:
+    """Return what these objects of one type refer to. Of a library's objects, only containers are opened."""
+    is_data = kind is SimpleNamespace or issubclass(kind, Collection) or not is_library(kind.__module__)
+    if is_data and not issubclass(kind, type):
+        return gc.get_referents(*values)
+    return chain.from_iterable(map(_parts_of_code, values))
+
+
+def _parts_of_code(value: Any) -> Iterable[Any]:
+    if isinstance(value, FunctionType) and not value.__code__.co_filename.startswith(NON_LEARNER_PREFIXES):
         return references_of(value)
-    if issubclass(kind, type):
+    if isinstance(value, type):
         return () if is_library(value.__module__) else (*value.__bases__, *vars(value).values())
-    if kind is ModuleType:
+    if isinstance(value, ModuleType):
         return () if is_library(value.__name__) else vars(value).values()
-    if kind is SimpleNamespace or issubclass(kind, Collection) or not is_library(kind.__module__):
-        return gc.get_referents(value)
-    inner = value.__func__ if isinstance(value, classmethod | staticmethod) else value
-    return functions_in(inner)
+    return functions_in(value.__func__ if isinstance(value, classmethod | staticmethod) else value)
 
 
 def references_of(function: FunctionType) -> list[Any]:
