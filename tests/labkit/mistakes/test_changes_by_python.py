@@ -54,6 +54,7 @@ def tables(tmp_path, monkeypatch):
 
 def own_server(monkeypatch, definitions, line):
     module = types.ModuleType("own_store")
+    del module.__spec__  # if it is None, Python 3.15 warns about each traceback through the module
     monkeypatch.setitem(sys.modules, module.__name__, module)
     exec(compile(PROGRAM.format(definitions=definitions, line=line), "own_store.py", "exec"), vars(module))
     return module.Server

@@ -70,6 +70,7 @@ def source_of(line, top="", member=""):
 def own(monkeypatch):
     def load(source):
         module = types.ModuleType("own_store")
+        del module.__spec__  # if it is None, Python 3.15 warns about each traceback through the module
         monkeypatch.setitem(sys.modules, module.__name__, module)
         exec(compile(source, "own_store.py", "exec"), vars(module))
         return module
