@@ -58,7 +58,19 @@ def ordered(members: Iterable[Any]) -> list[Any]:
     members = list(members)
     if all(type(member) is int for member in members):
         return sorted(members)
-    return sorted(members, key=lambda member: format_up_to(member, UNLIMITED, is_exact=True))
+    return sorted(members, key=_sort_key)
+
+
+def _sort_key(value: Any, depth: int = 0) -> str:
+    """Return the exact text of a value. It sorts a set's texts, so that each member is formatted once."""
+    group = None if atomic_text(value, True) else group_of(value, sort_set=list, is_exact=True)
+    if group is None or depth > LEVELS_MAX:
+        return format_up_to(value, UNLIMITED, is_exact=True, depth=depth)
+    parts = [_label(group, index) + _sort_key(item, depth + 1) for index, item in enumerate(group.items)]
+    if isinstance(value, set | frozenset) and not group.is_record:
+        are_ints = all(type(member) is int for member in value)
+        parts.sort(key=int if are_ints else None)
+    return group.opening + ", ".join(parts) + group.closing
 
 
 def format_up_to(value: Any, limit: int, *, is_exact: bool = False, depth: int = 0) -> str:
