@@ -15,7 +15,7 @@ from functools import singledispatch
 from types import ModuleType
 from typing import Any
 
-from labkit.nodes.capture.print_capture import StepStream
+from labkit.nodes.capture.print_capture import StepStream, capture_display
 from labkit.nodes.program import HostedProgram
 
 IMPORTS = "__sent_imports__"
@@ -27,6 +27,7 @@ _python_import = builtins.__import__
 def unpickled_program(data: bytes) -> HostedProgram:
     """Load the roles, run the calls that complete them, and load the message classes."""
     builtins.__import__ = _import
+    vars(builtins)["display"] = capture_display  # a notebook's code may use it without an import
     sys.stderr = StepStream(sys.stderr)  # so that a handler's log lines and warnings are in the trace
     unpickler = pickle.Unpickler(io.BytesIO(data))
     roles = unpickler.load()

@@ -437,6 +437,11 @@ def test_log_lines_are_in_the_trace(notebook):
     assert notebook.run("[event.data for event in run.trace.of_kind('print')]") == "['INFO:own:up', 'done']"
 
 
+def test_display_needs_no_import(notebook):
+    notebook.run(node("display(7)") + "run = start_cluster(K, 1, until_ms=0, launcher=LAUNCHER)")
+    assert notebook.run("[event.data for event in run.trace.of_kind('print')]") == "['7']"
+
+
 def test_a_recording_has_no_code_and_opens_on_its_own(notebook):
     notebook.run(MODE + "@message\nclass M:\n    mode: Mode\n    def secret_method(self): pass")
     notebook.run("def secret_function(): return 'secret text'\n" + node("secret_function() and M(Mode.B)"))
