@@ -119,8 +119,8 @@ def test_a_draft_is_given_a_position_only_once_it_is_saved(shell, save):
 
 
 @pytest.mark.slow
-def test_a_half_typed_cell_that_was_saved_is_quoted(shell, save):
-    save({EXERCISE: RIGHT, COPY: "x = 1\nids = [1, 2"})
+def test_a_half_typed_cell_that_was_saved_is_quoted_below_a_failure(shell, save):
+    save({EXERCISE: WRONG, COPY: "x = 1\nids = [1, 2"})
     assert "line 2: '[' was never closed, in `ids = [1, 2`" in shell.run(CHECK, "check-01-1")
 
 
