@@ -8,6 +8,7 @@ import sys
 import types
 import weakref
 from collections.abc import Mapping
+from functools import partial
 from typing import Any
 
 from labkit.interpreter.breakpoints import Breakpoint
@@ -19,7 +20,7 @@ _MODULE = "__loaded_module__"
 """The global in which a module refers to itself, so that it lives as long as any of its functions."""
 
 _serial = itertools.count(1)
-_freed: list[str] = []
+_freed: dict[str, object] = {}
 """The names to remove from ``sys.modules``. A callback cannot do that, as it may interrupt an iteration."""
 
 
@@ -29,7 +30,7 @@ def fresh_module(name: str) -> types.ModuleType:
     Dataclasses, typing and pickle look up a class's module there.
     """
     while _freed:
-        sys.modules.pop(_freed.pop(), None)
+        sys.modules.pop(_freed.popitem()[0], None)
     module = types.ModuleType(f"labkit_{name}_{next(_serial)}")
     del module.__spec__  # if it is None, Python 3.15 warns about each traceback through the module
     vars(module)[_MODULE] = module
@@ -51,7 +52,8 @@ class _WeakModule(types.ModuleType):
     def __init__(self, module: types.ModuleType) -> None:
         name = module.__name__
         super().__init__(name)
-        super().__setattr__("_reference", weakref.ref(module, lambda _: _freed.append(name)))
+        # A callback in Python would swallow an interrupt that arrives during a garbage collection.
+        super().__setattr__("_reference", weakref.ref(module, partial(_freed.setdefault, name)))
 
     def __getattribute__(self, name: str) -> Any:
         module = super().__getattribute__("_reference")()

@@ -21,7 +21,7 @@ from functools import cache, partial
 from itertools import chain
 from types import FunctionType, MappingProxyType, ModuleType, SimpleNamespace
 from typing import Any, NamedTuple
-from weakref import WeakKeyDictionary
+from weakref import ref
 
 from labkit.interpreter.code_objects import names_in
 from labkit.interpreter.frozen_dict import FrozenDict
@@ -34,8 +34,11 @@ NAME_MAX = 100  # a longer class name is truncated
 _NUMBERED_STEM_MAX = NAME_MAX - 10  # leaves room for a suffix such as "_2"
 
 
-_encoded_names: WeakKeyDictionary[type, str] = WeakKeyDictionary()
-"""The name of every class that has been registered in this process."""
+_encoded_names: dict[ref[type], str] = {}
+"""The name of every class that has been registered in this process.
+
+The callback of a ``WeakKeyDictionary`` would swallow an interrupt that arrives during a garbage collection.
+"""
 _searched_modules: set[str] = set()
 """The modules with a learner's code whose classes have all been registered."""
 
@@ -51,9 +54,9 @@ def program_classes(namespace: Mapping[str, Any]) -> dict[str, type]:
     for cls in candidates:
         if len(classes) >= CLASSES_MAX or len(getattr(cls, "__message_fields__", ())) > FIELDS_MAX:
             continue
-        if cls not in _encoded_names:
+        if not has_encoded_name(cls):
             set_name(cls, _unused_name(cls, classes))
-        classes.setdefault(_encoded_names[cls], cls)
+        classes.setdefault(name_of(cls), cls)
 
     mark_searched(name for name in reachable.modules if name.startswith("labkit_program"))
     return classes
@@ -68,30 +71,30 @@ def registered(candidates: Iterable[type]) -> dict[str, type]:
     """Register these classes, and return them by encoded name. If two share one, the first keeps it."""
     classes: dict[str, type] = {}
     for cls in dict.fromkeys(candidates):
-        if cls not in _encoded_names or _encoded_names[cls] in classes:
+        if not has_encoded_name(cls) or name_of(cls) in classes:
             set_name(cls, _unused_name(cls, classes))
-        classes[_encoded_names[cls]] = cls
+        classes[name_of(cls)] = cls
     return classes
 
 
 def name_of(cls: type) -> str:
     """Return the name of a class in encoded values: its own, with a suffix if another class has that name."""
-    return _encoded_names.get(cls) or cls.__name__
+    return _encoded_names.get(ref(cls)) or cls.__name__
 
 
 def set_name(cls: type, name: str) -> None:
     """Record that `cls` belongs to a program, and is encoded as `name`."""
-    _encoded_names[cls] = name
+    _encoded_names[ref(cls, _encoded_names.pop)] = name
 
 
 def has_encoded_name(cls: type) -> bool:
     """Whether `cls` is registered."""
-    return cls in _encoded_names
+    return ref(cls) in _encoded_names
 
 
 def is_unregistered_program_class(cls: type) -> bool:
     """Whether `cls` is from a loaded program but was not found in it, as when a handler defines the class."""
-    return cls not in _encoded_names and cls.__module__ in _searched_modules
+    return not has_encoded_name(cls) and cls.__module__ in _searched_modules
 
 
 def _global_classes(namespaces: Iterable[Mapping[str, Any]]) -> list[type]:

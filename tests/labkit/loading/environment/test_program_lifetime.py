@@ -10,9 +10,12 @@ import weakref
 import pytest
 
 from labkit import debug, model_check, simulate, start_cluster
+from labkit.interpreter.class_caches import clear_class_caches
+from labkit.interpreter.garbage_collection import gc_disabled
 from labkit.interpreter.namespaces import namespaces_of
 from labkit.loading.bundle import Bundle, Section
 from labkit.loading.environment.modules import fresh_module
+from labkit.nodes.program import LocalProgram
 from tests.labkit.notebook.tiny_kernel import kernel, tiny  # noqa: F401
 from tests.testkit.tiny import ADD
 
@@ -141,3 +144,16 @@ def test_a_program_with_many_modules_keeps_them_all():
     parts = [namespace["Part"] for namespace in namespaces_of(loaded.namespace)[1:]]
     assert [sys.modules[part.__module__].Part for part in parts] == parts
     assert len(parts) == 600
+
+
+def test_freeing_a_program_runs_no_code_that_could_swallow_an_interrupt():
+    collect()
+    with gc_disabled():
+        name = LocalProgram.of(load()).role("Ring").__module__
+        clear_class_caches()
+        events = []
+        sys.setprofile(lambda frame, event, _: events.append((event, frame.f_code.co_qualname)))
+        gc.collect()
+        sys.setprofile(None)
+    assert name not in programs()
+    assert [function for event, function in events if event == "call"] == []
