@@ -171,8 +171,8 @@ def needs_complete_run[Checker: Callable[..., Judgement]](checker: Checker) -> C
 
     A violation in such a history still counts, unless the run stopped at an unwritten exercise.
 
-    A history without a successful operation has no verdict either, except within ``judging_first_steps``.
-    Nor has a run without faults in which an operation never ends.
+    Outside ``judging_first_steps``, a history without a successful operation has no verdict either. Nor has a
+    run without faults in which an operation never ends.
     """
 
     @wraps(checker)
@@ -193,7 +193,7 @@ def needs_complete_run[Checker: Callable[..., Judgement]](checker: Checker) -> C
         on_history_check.get()()
         if "ok" not in outcomes:
             return judgement if judges_first_steps.get() else nothing_to_check(history)
-        if stalled := stalled_operation(run, history):
+        if not judges_first_steps.get() and (stalled := stalled_operation(run, history)):
             return Judgement("unknown", _NEVER_ENDS.format(stalled.short_form()))
         if unfinished := outcomes.count("info"):
             remark = f"; of {len(outcomes):,} invoked, {unfinished:,} never completed"

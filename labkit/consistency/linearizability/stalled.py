@@ -6,7 +6,6 @@ operation may stay unfinished in a correct protocol. So may one that was in flig
 
 from __future__ import annotations
 
-from contextvars import ContextVar
 from typing import Any
 
 from labkit.nodes.history import History, Operation
@@ -16,14 +15,11 @@ WAIT_MIN_MS = 1_000
 SLOWDOWN_MIN = 2
 """While a run is busy, an operation is stalled after WAIT_MIN_MS, and this many times the longest latency."""
 
-is_in_judge = ContextVar("is_in_judge", default=False)
-"""Whether a test's judge is running. A test looks for unfinished operations itself, over all of its runs."""
-
 
 def stalled_operation(run: Any, history: History) -> Operation | None:
     """Return the oldest operation of a timed `run` that has stalled without a fault, or None."""
     in_flight = [op for op in history if op.invoked_us is not None and op.returned_us is None]
-    if not in_flight or is_in_judge.get() or not isinstance(trace := getattr(run, "trace", None), Trace):
+    if not in_flight or not isinstance(trace := getattr(run, "trace", None), Trace):
         return None
     now_us = getattr(run, "now_us", None)
     if now_us is None or any(getattr(run, "faults", {}).values()):

@@ -7,7 +7,6 @@ from dataclasses import replace
 from typing import Any
 
 from labkit.consistency.linearizability.judgement import Judgement
-from labkit.consistency.linearizability.stalled import is_in_judge
 from labkit.judging.verdicts.check_types import Undecided
 from labkit.judging.verdicts.failed_assertions import assertion_text, violation_of_assertion
 from labkit.judging.verdicts.trials import trial
@@ -27,8 +26,7 @@ def checked_judge(judge: Callable[[Any], object] | None) -> Judge | None:
 
     def checked(run: Any) -> Violation | None:
         try:
-            with is_in_judge.set(True):
-                result = judge(run)
+            result = judge(run)
         except AssertionError as error:
             if not is_own_test:
                 raise
