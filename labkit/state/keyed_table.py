@@ -20,8 +20,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from itertools import chain, groupby
-from os.path import commonprefix
+from itertools import chain, groupby, takewhile
 from typing import Any
 
 from labkit.state.cell_notation import Cell
@@ -196,7 +195,8 @@ def shorten_cells(cells: Sequence[Cell], width: int) -> list[Cell]:
     """Cut a column's texts to `width`. If long texts differ, show the part where they begin to differ."""
     texts = list({cell.text for cell in cells if cell.text})
     are_long_and_different = len(texts) > 1 and max(map(len, texts)) > width
-    prefix_length = len(commonprefix(texts)) if are_long_and_different else 0  # noqa: RUF071 - not paths
+    common = takewhile(lambda characters: len(set(characters)) == 1, zip(*texts, strict=False))
+    prefix_length = len(list(common)) if are_long_and_different else 0
 
     # ``cut`` keeps half of the width from each end of a text. If the common prefix would fill the first half,
     # start shortly before the difference instead.

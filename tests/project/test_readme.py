@@ -19,7 +19,7 @@ LINKS = sorted({(page, link or image) for page in PAGES for link, image in LINK.
 TARGETS = {
     one or other
     for page in PAGES
-    for one, other in re.findall(r"^make ([a-z-]+)|`make ([a-z-]+)", page.read_text(), re.MULTILINE)
+    for one, other in re.findall(r"^make ([a-z][\w.-]*)|`make ([a-z][\w.-]*)", page.read_text(), re.MULTILINE)
 }
 
 

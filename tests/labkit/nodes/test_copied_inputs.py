@@ -64,7 +64,7 @@ def received(value, program_class=LocalProgram):
 
 
 @pytest.mark.parametrize(
-    "value", ["get", b"get", 1000, 1 << 70, -0.0, ("a", 1), frozenset({1}), Box("a"), Price(2)], ids=repr
+    "value", ["get", b"get", 9999, 1 << 70, -0.0, ("a", 1), frozenset({1}), Box("a"), Price(2)], ids=repr
 )
 def test_every_input_is_an_equal_copy(value):
     for copy in received(value):
