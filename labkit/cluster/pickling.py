@@ -45,6 +45,7 @@ from labkit.nodes.tracebacks import NON_LEARNER_PREFIXES, is_given, report_label
 
 READS_ANY_GLOBAL = {"globals", "eval", "exec"}
 CACHE_TYPE = type(functools.cache(len))
+SENTINEL_TYPE: Any = getattr(builtins, "sentinel", None)  # new in Python 3.15
 
 
 class _Call:
@@ -290,7 +291,7 @@ def _reseeder(kind: type) -> Callable[[Any], None] | None:
     if issubclass(kind, Random):
         return Random.seed
     numpy_random = sys.modules.get("numpy.random")
-    return kind.__init__ if numpy_random and issubclass(kind, numpy_random.BitGenerator) else None  # type: ignore[misc]
+    return kind.__init__ if numpy_random and issubclass(kind, numpy_random.BitGenerator) else None
 
 
 # Each of the next functions reduces some objects that cloudpickle cannot send. For others, it returns None.
@@ -312,7 +313,7 @@ def _reduce_definition(value: Any) -> Any:
         return kind, (value.__forward_arg__,)
     if kind is TypeVar and value.__infer_variance__:  # as in ``def f[T: Bound]``, whose bound may raise
         return kind, (value.__name__,)
-    if kind is getattr(builtins, "sentinel", None) and is_own(value.__module__):  # new in Python 3.15
+    if kind is SENTINEL_TYPE and is_own(value.__module__):
         return functools.partial(kind, repr=repr(value)), (value.__name__,)
     return None
 
@@ -320,9 +321,10 @@ def _reduce_definition(value: Any) -> Any:
 def _reduce_compiled(definition: Any) -> Any:
     """Find a class or function whose ``__module__`` cannot be imported, as in ``cryptography``."""
     if definition.__module__ and definition.__module__ not in sys.modules:
+        attribute = definition.__name__
         for name, module in sys.modules.copy().items():
-            if getattr(module, "__dict__", {}).get(definition.__name__) is definition and not is_own(name):
-                return getattr, (module, definition.__name__)
+            if getattr(module, "__dict__", {}).get(attribute) is definition and not is_own(name):
+                return getattr, (module, attribute)
     return None
 
 
