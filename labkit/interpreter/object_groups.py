@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from itertools import compress, repeat
+from collections.abc import Iterator
+from itertools import chain, compress, repeat
 from operator import is_
 from typing import Any
 
@@ -26,6 +27,9 @@ class Visited:
     def __init__(self) -> None:
         self._ids: set[int] = set()
         self._kept: list[list[Any]] = []  # holding an object keeps its id unique
+
+    def __iter__(self) -> Iterator[Any]:
+        return chain.from_iterable(self._kept)
 
     def add_new(self, objects: list[Any], ids: list[int]) -> list[Any]:
         """Add `objects`, which have these `ids`. Return those that were not in the set, once each."""

@@ -24,7 +24,7 @@ from labkit.mistakes.shared import is_memo
 from labkit.mistakes.snapshots import snapshot
 from labkit.nodes.node import Client
 from labkit.nodes.node_class_rules import HANDLERS
-from labkit.nodes.node_code import NodeCode, ProgramVariable
+from labkit.nodes.node_code import NodeCode, ProgramVariable, code_of
 from labkit.nodes.tracebacks import is_given, similar_name
 
 COMPARISON_GROWTH = 1.2
@@ -99,7 +99,7 @@ class NodeWatcher:
 
     def _begin(self, role: type) -> None:
         if role not in self.code:
-            self.code[role] = NodeCode(role)
+            self.code[role] = code_of(role)
         for owner, variable in self.code[role].variables():
             if (id(owner), variable.description) in self._before:  # another class uses it too
                 continue

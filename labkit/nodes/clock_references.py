@@ -8,15 +8,16 @@ from __future__ import annotations
 
 import builtins
 import datetime
+import gc
 import time
-from collections.abc import Callable, Iterator, MutableMapping
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import partial
-from types import BuiltinFunctionType, CellType, FunctionType, ModuleType
+from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, ModuleType
 from typing import Any, NamedTuple
 
 from labkit.interpreter.simulated_time import DATE_CLASSES, MODULES, TIME_FUNCTIONS, settings
-from labkit.nodes.node_code import NodeCode
+from labkit.nodes.node_code import NodeCode, code_of
 from labkit.nodes.plain_data.message_class import has_declaration, install_real_init
 from labkit.nodes.tracebacks import is_library
 
@@ -50,7 +51,7 @@ class ClockReferences(tuple[_Reference, ...]):
 
     @classmethod
     def of(cls, role: type) -> ClockReferences:
-        return cls(found for found in _references(NodeCode(role)) if found.substitute is not found.original)
+        return cls(found for found in _references(code_of(role)) if found.substitute is not found.original)
 
     def replace(self) -> None:
         """Put the substitutes into the variables, unless the learner has assigned something else since."""
@@ -82,12 +83,17 @@ def _references(code: NodeCode) -> Iterator[_Reference]:
         for name, member in vars(cls).items():
             read = partial(vars(cls).get, name)
             yield _Reference(read, partial(setattr, cls, name), member, _substitute(member))
-    for function in code.functions:
-        yield _attribute(function, "__defaults__", _substitutes(function.__defaults__))
-        for name, default in (function.__kwdefaults__ or {}).items():
-            yield _item(function.__kwdefaults__, name, _substitute(default))
-    for cell in _cells([*code.functions, *map(_constructor, code.classes)]):
-        yield _attribute(cell, "cell_contents", _substitute(cell.cell_contents))
+    for function in _with_enclosed([*code.functions, *map(_constructor, code.classes)]):
+        if any(_substitute(default) is not default for default in function.__defaults__ or ()):
+            defaults = tuple(map(_substitute, function.__defaults__ or ()))
+            yield _attribute(function, "__defaults__")._replace(substitute=defaults)
+        yield from _items(function.__kwdefaults__ or {})
+        for cell in function.__closure__ or ():
+            with suppress(ValueError):  # the cell is empty
+                yield _attribute(cell, "cell_contents")
+    if any(_substitute(value) is not value for value in code.held.values()):
+        for holder in code.holders:
+            yield from _items(holder) if isinstance(holder, dict | list) else _attributes(holder)
     if not code.imports.isdisjoint(MODULES):  # a function has an import statement
         yield _item(vars(builtins), "__import__", partial(_import, builtins.__import__))
 
@@ -101,26 +107,41 @@ def _constructor(cls: Any) -> Any:
     return vars(cls).get("__init__")
 
 
-def _cells(functions: list[Any]) -> Iterator[CellType]:
-    """Yield the assigned closure variables of `functions`, and those of the functions in these variables."""
-    visited = set()
+def _with_enclosed(functions: list[Any]) -> set[FunctionType]:
+    """Return `functions`, and the functions in their closures."""
+    found = set()
     while functions:
         function = functions.pop()
-        if type(function) is FunctionType and function not in visited:
-            visited.add(function)
-            for cell in function.__closure__ or ():
-                with suppress(ValueError):  # the cell is empty
-                    functions.append(cell.cell_contents)
-                    yield cell
+        if type(function) is FunctionType and function not in found:
+            found.add(function)
+            functions += gc.get_referents(*function.__closure__ or ())
+    return found
 
 
-def _item(table: MutableMapping[str, Any] | Any, name: str, substitute: Any) -> _Reference:
-    return _Reference(partial(table.get, name), partial(table.__setitem__, name), table.get(name), substitute)
+def _item(table: Any, key: Any, substitute: Any) -> _Reference:
+    read = partial(table.get if isinstance(table, dict) else table.__getitem__, key)
+    return _Reference(read, partial(table.__setitem__, key), read(), substitute)
 
 
-def _attribute(owner: object, name: str, substitute: Any) -> _Reference:
+def _items(table: dict[Any, Any] | list[Any]) -> Iterator[_Reference]:
+    for key, value in table.items() if isinstance(table, dict) else enumerate(table):
+        if (substitute := _substitute(value)) is not value:
+            yield _item(table, key, substitute)
+
+
+def _attribute(owner: object, name: str) -> _Reference:
     read = partial(getattr, owner, name)
-    return _Reference(read, partial(setattr, owner, name), read(), substitute)
+    value = read()
+    return _Reference(read, partial(object.__setattr__, owner, name), value, _substitute(value))
+
+
+def _attributes(instance: object) -> Iterator[_Reference]:
+    """Yield the attributes of an object, even if it is frozen or has slots."""
+    members = (item for cls in type(instance).__mro__ for item in vars(cls).items())
+    slots = [name for name, member in members if type(member) is MemberDescriptorType]
+    for name in (*getattr(instance, "__dict__", ()), *slots):
+        with suppress(AttributeError):  # the slot is empty
+            yield _attribute(instance, name)
 
 
 def _substitute(value: Any) -> Any:
@@ -133,11 +154,6 @@ def _substitute(value: Any) -> Any:
     if kind is partial and (function := _substitute(value.func)) is not value.func:
         return partial(function, *value.args, **value.keywords)
     return value
-
-
-def _substitutes(defaults: tuple[Any, ...] | None) -> tuple[Any, ...] | None:
-    has_clock = any(_substitute(default) is not default for default in defaults or ())
-    return tuple(map(_substitute, defaults or ())) if has_clock else defaults
 
 
 def _import(original: Callable[..., Any], name: str, globals: Any = None, *args: Any, **kwargs: Any) -> Any:

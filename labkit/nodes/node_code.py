@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 import dis
+import gc
 import sys
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import Field
 from enum import Enum
 from functools import cached_property, lru_cache, singledispatchmethod
-from itertools import chain
-from types import CodeType, FunctionType, MappingProxyType, ModuleType
+from types import CodeType, FunctionType, MappingProxyType, ModuleType, SimpleNamespace
 from typing import Any, NamedTuple
 
+from labkit.interpreter.class_caches import class_cache
 from labkit.interpreter.code_objects import names_in
 from labkit.interpreter.frozen_dataclass import functions_in
 from labkit.interpreter.frozen_dict import FrozenDict
@@ -23,7 +24,7 @@ from labkit.nodes.plain_data.classes import SCALARS
 from labkit.nodes.tracebacks import NON_LEARNER_PREFIXES, is_library
 
 _UNDEFINED = object()
-_TABLES = (dict, list, tuple, MappingProxyType, FrozenDict)
+_TABLES = (dict, list, tuple, MappingProxyType, FrozenDict, SimpleNamespace)
 _CLASS_CELLS = ("__class__", "__classdict__", "__conditional_annotations__")
 """The closure variables that Python creates for ``super()`` and for annotations, and changes by itself."""
 
@@ -75,9 +76,9 @@ class NodeCode:
         self.classes: list[type] = []
         self.globals: dict[str, tuple[Mapping[str, Any], str]] = {}  # (module, name) by description
         self.imports: set[str] = set()  # the modules that import statements within the functions name
-        self._in_tables: set[int] = set()  # the ids of the functions in dicts, lists and tuples
+        self.holders = Visited()  # the tables, and the instances of the learner's classes
+        self.held: dict[int, Any] = {}  # by id, the functions, classes and modules in the holders
         self._visited: dict[int, Any] = {}  # holding a value keeps its id unique
-        self._tables = Visited()
         self._visit(role)
 
     def variables(self) -> Iterator[tuple[object, ProgramVariable]]:
@@ -96,7 +97,7 @@ class NodeCode:
     def may_call(self, function: FunctionType) -> bool:
         """Whether the kit or the node's code can call one of `functions`."""
         names = [name for cls in self.classes for name, value in vars(cls).items() if value is function]
-        return not names or id(function) in self._in_tables or any(map(self._is_called, names))
+        return not names or id(function) in self.held or any(map(self._is_called, names))
 
     def _is_called(self, name: str) -> bool:
         if _is_dunder(name) or hasattr(Client, name):
@@ -115,33 +116,29 @@ class NodeCode:
         if isinstance(value, type):
             if not is_library(value.__module__) and not issubclass(value, Enum):
                 self._visit_class(value)
-        elif isinstance(value, _TABLES):  # such as a table of handlers
-            self._visit_tables(value)
         elif isinstance(value, singledispatchmethod):
             self._visit(list(value.dispatcher.registry.values()))
         else:
             self._visit(type(value))
+            if _is_holder(type(value)):
+                self._visit_holder(value)
             for function in functions_in(value):
                 if not function.__code__.co_filename.startswith(NON_LEARNER_PREFIXES):
                     self._visit_function(function)
 
-    def _visit_tables(self, table: object) -> None:
-        """Visit the items of a table and of the tables within it. Most are data, which is skipped in bulk."""
-        level = [table]
+    def _visit_holder(self, holder: object) -> None:
+        """Visit what a table or an object holds, at any depth. Most is data, which is skipped in bulk."""
+        level = [holder]
         while not SCALARS.issuperset(map(type, level)):
             inner: list[Any] = []
             for kind, items in by_type(level).items():
-                if issubclass(kind, _TABLES):
-                    tables = self._tables.add_new(items, list(map(id, items)))
-                    inner += chain.from_iterable(
-                        map(kind.values, tables) if issubclass(kind, Mapping) else tables
-                    )
-                elif callable(items[0]) or hasattr(kind, "__get__"):
-                    self._in_tables.update(map(id, items))
-                    for item in items:
+                if _is_holder(kind):
+                    inner += gc.get_referents(*self.holders.add_new(items, list(map(id, items))))
+                if callable(items[0]) or hasattr(kind, "__get__") or kind is ModuleType:
+                    distinct = dict(zip(map(id, items), items, strict=True))
+                    self.held |= distinct
+                    for item in distinct.values():
                         self._visit(item)
-                elif kind not in SCALARS:
-                    self._visit(kind)
             level = inner
 
     def _visit_class(self, cls: type) -> None:
@@ -174,6 +171,17 @@ class NodeCode:
         value = resolved(module, name)
         self._visit(value)
         return value
+
+
+@class_cache
+def code_of(role: type) -> NodeCode:
+    """Return the code of `role` as it was at its first use in the latest program."""
+    return NodeCode(role)
+
+
+def _is_holder(kind: type) -> bool:
+    """Whether the instances of `kind` are tables, such as one of handlers, or the learner's own objects."""
+    return issubclass(kind, _TABLES) or not (is_library(kind.__module__) or issubclass(kind, type | Enum))
 
 
 def _is_dunder(name: str) -> bool:

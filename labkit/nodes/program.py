@@ -112,6 +112,8 @@ class LocalProgram:
         If a test of the program `part_of` uses the copy, its ``unknown_attributes`` covers both.
         """
         program = copy(self)
+        clear_class_caches()  # each test begins here, and the learner may have redefined a helper since
+        program._clock_references = {}
         shared_reads = part_of._reads if isinstance(part_of, LocalProgram) else None
         program._reads = shared_reads or AttributeReads()
         return program

@@ -91,6 +91,7 @@ def program_of(request, own):
     return lab_program
 
 
+LEASE = "class Lease:\n    clock: object = time.monotonic"
 READINGS = {
     "module": ("time.time()",),
     "nanoseconds": ("time.time_ns() / 1e9",),
@@ -111,6 +112,16 @@ READINGS = {
         "Sent().at",
         "@message\nclass Sent:\n    at: float = dataclasses.field(default_factory=time.time)",
     ),
+    "default of a field": ("Lease().clock()", f"@dataclasses.dataclass\n{LEASE}"),
+    "frozen settings": (
+        "L.clock()",
+        f"@dataclasses.dataclass(frozen=True, slots=True)\n{LEASE}\nL = Lease()",
+    ),
+    "object in an object": (
+        "APP.lease.clock()",
+        f"import types\n@dataclasses.dataclass\n{LEASE}\nAPP = types.SimpleNamespace(lease=Lease())",
+    ),
+    "table": ("CLOCKS['wall'][0].time()", "CLOCKS = {'wall': [time]}"),
     "datetime": ("datetime.datetime.now().timestamp()",),
     "datetime class": ("D.now(datetime.UTC).timestamp()", "from datetime import datetime as D"),
     "partial": ("now().timestamp()", "now = functools.partial(datetime.datetime.now, tz=datetime.UTC)"),
