@@ -18,9 +18,11 @@ from typing import Any, Protocol
 from labkit.interpreter import running
 from labkit.interpreter.simulated_time import Reading, settings
 from labkit.nodes import stops
-from labkit.nodes.events import Effect
+from labkit.nodes.events import Effect, row_of
 from labkit.nodes.exception_text import NO_CLOCK
 from labkit.nodes.tracebacks import report_label
+from labkit.nodes.wording import log_line
+from labkit.state.text import cut, readable
 
 CONFIRMATIONS = 16
 """The number of shadows of each kind. Chance alone then explains a difference less than once in 4 ** 16."""
@@ -28,7 +30,8 @@ FIRST_LEAP_US = 4_000_000_000 * 1_000_000
 """It ends in 2096, beyond any real time that the program may have stored before the run."""
 LEAP_US = 867_661_234_567
 """Ten days, an hour, a minute and about a second, so that every field of a date changes."""
-READINGS_SHOWN = 3
+READINGS_SHOWN = 4
+EFFECT_CHARS_MAX = 100
 
 type UntimedEvent = tuple[str, tuple[Any, ...]]
 """A handler's name and its arguments."""
@@ -102,7 +105,8 @@ class ClockDependence:
                         (_Shadow(self._new_shadow(), leaps=True), _Shadow(self._new_shadow(), leaps=False))
                     )
                 leaping, still = self._pairs[index]
-                different = _differences(actual, leaping.behaviour(events, names))
+                leaped = leaping.behaviour(events, names)
+                different = _differences(actual, leaped)
                 suspects = suspects & different if index else different
                 if suspects:
                     suspects -= _differences(actual, still.behaviour(events, names))
@@ -111,19 +115,27 @@ class ClockDependence:
             first_leaping, _ = self._pairs[0]
             if len(events) == 1 and first_leaping.handle.attributes() != handle.attributes():
                 settings.times_kept += 1
-        return self._explain(suspects) if suspects else ""
+        return self._explain(min(suspects, key=str), actual, leaped) if suspects else ""
 
-    def _explain(self, suspects: set[int | str]) -> str:
-        attributes = sorted(key for key in suspects if isinstance(key, str))
-        what = f"attribute {attributes[0]}" if len(attributes) == len(suspects) else "behaviour"
-        places = "; ".join(
-            f"{call}() in {report_label(code.co_filename)}, line {line}"
+    def _explain(self, key: int | str, actual: Behaviour, leaped: Behaviour) -> str:
+        if isinstance(key, str):
+            what = f"attribute {key}"
+            now, later = (readable(behaviour.get(key)) for behaviour in (actual, leaped))
+        else:
+            what = "behaviour"
+            now, later = (self._described(behaviour.get(key)) for behaviour in (actual, leaped))
+        places = "".join(
+            f"\nIt calls {call}() in {report_label(code.co_filename)}, line {line}"
             for call, code, line in list(self._readings)[-READINGS_SHOWN:]
         )
         return (
-            f"RuntimeError: {self._id}'s {what} depends on the time ({places}), but {NO_CLOCK}. "
-            "Here, a node may only print the time. Use messages and timers instead."
+            f"RuntimeError: {self._id}'s {what} depends on the time, but {NO_CLOCK}. "
+            "Use messages and timers instead. In your own test, you can also use scenarios, which has one.\n"
+            f"If time stands still: {now}\nIf days pass between events: {later}{places}"
         )
+
+    def _described(self, effect: Effect | None) -> str:
+        return cut(log_line(row_of(effect, self._id)), EFFECT_CHARS_MAX) if effect else "nothing more happens"
 
 
 @contextmanager

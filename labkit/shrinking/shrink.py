@@ -56,12 +56,14 @@ def shrink(
     cause: str | None = None,
     *,
     replayed_max: float = inf,
+    needs_time: bool = False,
 ) -> list[ScheduleStep] | None:
     """Return the shortest schedule found that still violates `rule`.
 
     `rule` is the name of an invariant. If a handler raised an exception, `cause` can require the same one, as
     in "KeyError in raft.py, line 12" (the format of ``origin``). The search stops early once its candidates
-    add up to `replayed_max` steps.
+    add up to `replayed_max` steps. `needs_time` says that the failure is a node's use of the time in a run
+    without a clock.
 
     Return None if `schedule` has more than STEPS_MAX steps, if the failure does not occur without a clock, or
     if no short schedule satisfies the timing bounds in ``experiment.pace``.
@@ -70,8 +72,8 @@ def shrink(
         return None
     experiment = _limited_to_duplicates_of(experiment, schedule)
 
-    reproduce = partial(_reproduce, experiment, rule, cause)
-    reproduce_ignoring_timing = partial(_reproduce, replace(experiment, pace=None), rule, cause)
+    reproduce = partial(_reproduce, experiment, rule, cause, needs_time)
+    reproduce_ignoring_timing = partial(_reproduce, replace(experiment, pace=None), rule, cause, needs_time)
 
     shortest = reproduce_ignoring_timing(schedule)
     if shortest is None:
@@ -98,13 +100,17 @@ def shrink(
 
 @gc_disabled()  # garbage collection is wasted here: the replay's objects are freed on return
 def _reproduce(
-    experiment: Experiment, invariant: str, exception: str | None, schedule: Sequence[ScheduleStep]
+    experiment: Experiment,
+    invariant: str,
+    exception: str | None,
+    needs_time: bool,
+    schedule: Sequence[ScheduleStep],
 ) -> list[ScheduleStep] | None:
     """Replay `schedule`. Return the steps taken if it fails in the given way, and otherwise None."""
     world, taken, violation = experiment.replay(schedule)
     if violation is None or violation.rule != invariant:
         return None
-    if violation.reads_clock:  # the node failed only because a replay has no clock
+    if violation.reads_clock != needs_time:  # as when the node fails only because a replay has no clock
         return None
     if exception is not None and exception != origin(violation.what):
         return None
@@ -155,7 +161,14 @@ def counterexample(
         cycle = {"cycle_start": experiment.cycle_start}
     else:
         cause = origin(violation.what)
-        shrunk = shrink(experiment, schedule, violation.rule, cause, replayed_max=replayed_max)
+        shrunk = shrink(
+            experiment,
+            schedule,
+            violation.rule,
+            cause,
+            replayed_max=replayed_max,
+            needs_time=violation.reads_clock,
+        )
         cycle = {}
     if shrunk is None:
         excerpt = [FormattedStep(step) for step in schedule[-TAIL:]]

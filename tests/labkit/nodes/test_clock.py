@@ -250,7 +250,7 @@ class TestWithoutAClock:
     @pytest.mark.parametrize("name", DEPENDENT)
     def test_behaviour_that_depends_on_the_time_fails_and_names_the_line(self, name, explore, own):
         source = source_of(*DEPENDENT[name])
-        with pytest.raises(CheckViolation, match=r"behaviour depends on the time \(.*own_store.py, line"):
+        with pytest.raises(CheckViolation, match=r"(?s)behaviour depends on the time.*own_store.py, line"):
             explore(own(source).Server, 1, **SETUP, judge=JUDGE)
 
     @pytest.mark.parametrize("name", DEPENDENT)
@@ -286,6 +286,13 @@ def test_randomness_is_not_taken_for_a_dependence_on_the_time(name):
     source = source_of(f"dprint(time.time()); {PRINTED_AMID_RANDOMNESS[name]}")
     check = Check("1.1", "a title", lambda program: walks(program, SYSTEM, judge=JUDGE, count=60))
     assert run_check(check, lab_program(source)).passed
+
+
+def test_a_dependence_has_a_shrunk_counterexample_and_names_the_effect():
+    verdict = explore_in_a_lab(walks, source_of(*DEPENDENT["lease"]))
+    assert [step.step.kind for step in verdict.counterexample.steps] == ["invoke", "deliver"]
+    assert verdict.counterexample.setup["kind"] == "schedule"
+    assert "is_expired" in verdict.what.partition("If days pass between events:")[2]
 
 
 def test_a_report_shows_only_the_nodes_own_output():
