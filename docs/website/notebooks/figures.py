@@ -19,7 +19,7 @@ from labkit.figures.tour import Slides
 
 VIEWS = {"spacetime": SpaceTime.scripts, "history": HistoryFigure.scripts, "tour": Slides.scripts}
 """The figures that are interactive without a kernel, and the files in labkit/figures/js that they need."""
-PYGMENTS_STYLE = re.compile(r"<style>\.output_html .*?</style>", re.DOTALL)
+PYGMENTS_STYLE = re.compile(r"<style>pre \{ line-height.*?</style>", re.DOTALL)
 """IPython's colours for a listing. The website's theme has its own."""
 MOUNT = """\
 (() => {{
