@@ -27,7 +27,7 @@ UNTESTED = "not tested"
 
 MACHINES = {
     "linux": Machine("Linux", "3.14", RAY, "tested on x86_64, not on ARM"),
-    "linux new": Machine("Linux", "3.15", PROCESSES, "tested on x86_64, not on ARM"),
+    "linux new": Machine("Linux", "3.15", PROCESSES, "quick tests only, on x86_64"),
     "darwin": Machine("macOS, Apple silicon", "3.14", RAY, UNTESTED),
     "darwin new": Machine("macOS, Apple silicon", "3.15", PROCESSES, UNTESTED),
     "darwin intel": Machine("macOS, Intel", "3.14 or 3.15", PROCESSES, UNTESTED),
