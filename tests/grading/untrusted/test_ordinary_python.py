@@ -221,7 +221,7 @@ def test_the_grader_can_reuse_the_process_of_a_program_without_state(lab: Course
 
 
 def test_a_load_error_in_an_unrelated_cell_does_not_hide_a_failure(lab: CourseLab) -> None:
-    cells = (Section("cell 1", "x = 1 / 0"), Section("cell 2", case("pass" + BUG)))
+    cells = (Section("cell 1", "class Unused:\n x = 1 / 0"), Section("cell 2", case("pass" + BUG)))
     report = check_bundle(lab.lab, Bundle(lab.lab.given_source, cells), "92.1")
     assert report.summary == "✗ 92.1: the reply is the sum so far"
     assert "ZeroDivisionError" in report.warnings[0]

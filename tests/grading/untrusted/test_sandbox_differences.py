@@ -136,11 +136,12 @@ def test_an_experiment_in_another_cell_gets_no_warning(lab: CourseLab, experimen
 
 
 def test_only_a_restricted_program_is_restricted(lab: CourseLab) -> None:
-    bundle = Bundle(sections=(Section("cell 1", "def save():\n import mine\n open('a.txt', 'w').close()"),))
+    source = "class Saver:\n def save():\n  import mine\n  open('a.txt', 'w').close()"
+    bundle = Bundle(sections=(Section("cell 1", source),))
     restricted = Bundle.from_encoded(as_graded(lab.lab, bundle).encoded())  # as in a tour's processes
     with pytest.raises(ModuleNotFoundError):
-        restricted.load().namespace["save"]()
-    bundle.load().namespace["save"]()
+        restricted.load().namespace["Saver"].save()
+    bundle.load().namespace["Saver"].save()
     assert (Path("a.txt").exists(), restricted.digest) == (True, bundle.digest)
 
 
