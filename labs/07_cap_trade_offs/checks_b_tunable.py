@@ -834,7 +834,7 @@ def older_answers_do_not_count(program):
     operation = node.invoke("read ONE", "tea")
     found(node, n2=OLD)
     expect(node.outcome(operation) is None, f"the session has read {NEW}, and then accepted {OLD} from n2")
-    done = ", ".join(str(effect[0]) for effect in node.effects)
+    done = ", ".join(str(effect[0]) for effect in node.effects if effect[0] != "print")
     expect(
         not done,
         f"after a stale reply from n2, c1's effects were: {done}; expected none",

@@ -130,3 +130,13 @@ def on_enough(self):
     if self.level == "LINEARIZABLE" and (key, newest.tag) not in self.on_majority:
         return self.keep(newest.tag, newest.value)
     return self.end(newest.tag, newest.value)
+
+
+@answer("7.8", variant="a time stamp for debugging")
+def on_enough(self):
+    import time
+
+    print(time.time(), self.replies)
+    is_looking = self.is_read and isinstance(self.request, Look)
+    if not is_looking or self.newest().tag >= self.seen.get(self.pending.key, NO_TAG):
+        self.go_on()
