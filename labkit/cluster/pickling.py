@@ -203,7 +203,7 @@ class ProgramPickler(cloudpickle.Pickler):  # type: ignore[misc]
                 self.calls.append((dict.update, _Call(vars, member), attributes))
         else:
             self._correct_members(cls, members)
-            if annotations := get_annotations(cls, format=Format.FORWARDREF):  # cloudpickle drops them
+            if annotations := _annotations_of(cls):  # cloudpickle drops them
                 self.calls.append((setattr, cls, "__annotations__", annotations))
         return reduced
 
@@ -370,7 +370,15 @@ def _make_annotations_readable(function: FunctionType) -> None:
     try:
         get_annotations(function)
     except Exception:
-        function.__annotations__ = get_annotations(function, format=Format.FORWARDREF)
+        function.__annotations__ = _annotations_of(function)
+
+
+def _annotations_of(definition: Any) -> dict[str, Any]:
+    """Return the annotations, or none if one cannot be evaluated, such as ``"NodeId" | None``."""
+    try:
+        return get_annotations(definition, format=Format.FORWARDREF)
+    except Exception:
+        return {}
 
 
 def _is_own_code(member: Any) -> bool:

@@ -212,6 +212,7 @@ NODES = {
     "ordinary": "pass",
     "slots": "__slots__ = ('copy', 'extra', *STATE_NAMES)",
     "slots and dict": "__slots__ = ('extra', '__dict__')",
+    "annotation that cannot be evaluated": "leader: 'NodeId' | None = None",
     "property": "broken = property(lambda self: 1 / 0)",
 }
 
