@@ -62,7 +62,7 @@ def check_linearizable(history: Iterable[Operation], model: Model, budget: int =
     """Check that every operation appears to take effect at one instant between its request and response.
 
     `history` may also be a run or a cluster. It never passes if a failure has stopped it early, or if it
-    has no faults and an operation never ends.
+    has no faults and an operation never ends. While the nodes are busy, that takes a wait of a second.
     `model` is the sequential specification, such as `Register()`. The result's `verdict` is "ok",
     "violation" or "unknown", and the result is truthy only for "ok". The verdict is "unknown" if the
     search would need more than `budget` states for the whole history. With `KeyValueWithLengths`, a

@@ -18,8 +18,8 @@ SLOWDOWN_MIN = 2
 
 def stalled_operation(run: Any, history: History) -> Operation | None:
     """Return the oldest operation of a timed `run` that has stalled without a fault, or None."""
-    in_flight = [op for op in history if op.invoked_us is not None and op.returned_us is None]
-    if not in_flight or not isinstance(trace := getattr(run, "trace", None), Trace):
+    unanswered = [op for op in history if op.invoked_us is not None and op.outcome == "info"]
+    if not unanswered or not isinstance(trace := getattr(run, "trace", None), Trace):
         return None
     now_us = getattr(run, "now_us", None)
     if now_us is None or any(getattr(run, "faults", {}).values()):
@@ -27,6 +27,12 @@ def stalled_operation(run: Any, history: History) -> Operation | None:
     if any((event.time_us or 0) <= now_us for event in trace.of_kind("drop", *FAULTS)):
         return None
 
+    # A timeout alone may mean overload, so it counts only if no operation of that kind has had an answer.
+    answered = {op.f for op in history if op.outcome != "info"}
+    if given_up := [op for op in unanswered if op.returned_us is not None and op.f not in answered]:
+        return given_up[0]
+
+    in_flight = [op for op in unanswered if op.returned_us is None]
     ended = {event.id for event in trace.of_kind(*ENDS)}  # a cluster's trace may be ahead of its history
     oldest = next((op for op in in_flight if op.id not in ended), None)
     if oldest is None:

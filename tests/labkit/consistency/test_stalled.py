@@ -60,6 +60,24 @@ def test_an_operation_that_never_ends_leaves_no_verdict(checker, server, until_m
     assert checker(run.history, Register())
 
 
+@pytest.mark.parametrize(("server", "verdict"), [(IgnoresReads, "unknown"), (Store, "ok")])
+def test_a_client_that_gives_up_on_every_read_leaves_no_verdict(server, verdict):
+    class Impatient(User):
+        def on_invoke(self, operation):
+            super().on_invoke(operation)
+            self.set_timer("timeout", 100)
+
+        def on_message(self, source, reply):
+            self.cancel_timer("timeout")
+            super().on_message(source, reply)
+
+        def on_timer(self, name):
+            self.give_up(self.operation)
+
+    run = simulate(server, **SETUP | {"client": Impatient})
+    assert check_linearizable(run, Register()).verdict == verdict
+
+
 def test_a_violation_still_counts():
     class Forgets(Store):
         def on_message(self, source, call):
