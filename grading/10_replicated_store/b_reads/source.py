@@ -290,7 +290,7 @@ show_source(LeaseStore.on_ping, LeaseStore.promise)
 # We assume that no clock runs more than `CLOCK_RATIO` = 1.1 times as fast as another.
 #
 # We also assume that the clock is **monotonic**: nobody sets it back during a lease.
-# Our nodes can read only `self.now_ms`, a wall clock that does not guarantee this (lab 02, part a).
+# Our nodes read `self.now_ms`, a wall clock that does not guarantee this (lab 02, part a).
 # A real implementation must time its lease with a monotonic clock, and section 8 shows why.
 
 # %% claim
