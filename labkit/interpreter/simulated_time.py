@@ -1,6 +1,6 @@
 """Substitutes for ``time`` and ``datetime`` that give the running node's simulated clock.
 
-``time.time()`` is ``self.now_ms`` in seconds, so a run starts in 1970. ``time.monotonic()`` and the other
+``time.time()`` is ``self.now_ms`` in seconds, so a run starts in 1970. ``time.monotonic()`` and the
 stopwatches leave out the jumps of that clock. Outside a simulated node, the substitutes read the real clock.
 """
 
@@ -91,6 +91,15 @@ def _monotonic_ns(now_us: int) -> int:
     return (now_us - jumps_of(now_us)) * 1000
 
 
+def _stopwatch_ns(now_us: int) -> int:
+    """Add a nanosecond for each reading, so that a node can divide by a duration that it has measured."""
+    if running.node is None:
+        return _monotonic_ns(now_us)
+    readings: int = getattr(running.node, "_stopwatch_readings", 0)
+    running.node._stopwatch_readings = readings + 1
+    return _monotonic_ns(now_us) + readings
+
+
 def _chosen_ns(now_us: int, clock: int) -> int:
     return _wall_ns(now_us) if clock == time.CLOCK_REALTIME else _monotonic_ns(now_us)
 
@@ -102,7 +111,8 @@ def _in_seconds(nanoseconds: Callable[..., int]) -> Callable[..., float]:
 _CLOCKS: dict[str, Callable[..., int]] = {
     "time": _wall_ns,
     "clock_gettime": _chosen_ns,
-    **dict.fromkeys(("monotonic", "perf_counter", "process_time", "thread_time"), _monotonic_ns),
+    "monotonic": _monotonic_ns,
+    **dict.fromkeys(("perf_counter", "process_time", "thread_time"), _stopwatch_ns),
 }
 _SIMULATED: dict[str, Callable[..., Any]] = {
     **{name: _in_seconds(clock) for name, clock in _CLOCKS.items()},

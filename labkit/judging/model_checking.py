@@ -182,7 +182,7 @@ def _search(
     # A search tests each step for a dependence on the time. Only a whole run shows one through attributes.
     has_kept_time = simulated_time.settings.times_kept > times_kept
     if current.is_own_test and (has_reached_limit or has_kept_time):
-        try_random_schedules(current, experiment, bounds)
+        try_random_schedules(current, experiment, bounds, is_complete=not has_reached_limit)
     elif current.is_own_test:
         # A search has no state for a shared object, so it may skip the steps that modify one. A run does not.
         world, _ = random_walk(Experiment(experiment.program, experiment.system), SEED, Walk())

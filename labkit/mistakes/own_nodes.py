@@ -32,6 +32,7 @@ COMPARISON_GROWTH = 1.2
 SMALL_SIZE = 1_000
 VALUES_PER_CALL = 20
 """If a snapshot has more than SMALL_SIZE values, it waits one more handler call for every 20 further ones."""
+OUTLINE_ITEMS_MAX = 100
 EARLIER_RUN = "{} in an earlier run (to reset it, run its definition again)"
 
 _Snapshot = list[Any]
@@ -47,8 +48,16 @@ class _Baseline:
     """A variable's snapshot, and the number of handler calls at its latest comparison."""
 
     snapshot: _Snapshot
+    outline: _Snapshot | None  # of a large variable: a snapshot without its large parts
     compared_at: int
-    gap: int  # the least number of calls between two comparisons
+    gap: int  # the least number of calls between two comparisons of the whole snapshot
+
+    def matches(self, value: Any, calls: int, *, is_last: bool) -> bool:
+        """Compare `value` with the snapshot if its turn has come, and otherwise only with the outline."""
+        if not is_last and calls - self.compared_at < self.gap:
+            return snapshot(value, OUTLINE_ITEMS_MAX) == self.outline
+        self.compared_at = calls
+        return snapshot(value) == self.snapshot
 
 
 class NodeWatcher:
@@ -105,26 +114,25 @@ class NodeWatcher:
                 continue
             before = snapshot(variable.value)
             gap = (sum(map(len, before)) - SMALL_SIZE) // VALUES_PER_CALL
-            self._before[id(owner), variable.description] = _Baseline(before, self._calls, gap)
+            outline = snapshot(variable.value, OUTLINE_ITEMS_MAX) if gap > 0 else None
+            self._before[id(owner), variable.description] = _Baseline(before, outline, self._calls, gap)
             left, _ = _left_modified.get(_identity(owner, variable), (None, None))
             if left == before:
                 self._modified_earlier = EARLIER_RUN.format(variable.description)
         self._roles[role] = self.code[role]
 
     def _changed(self, *, is_last: bool = False) -> Iterator[tuple[object, ProgramVariable]]:
-        """Yield the modified variables among those whose turn it is, with their owners."""
+        """Yield the modified variables, with their owners."""
         unchanged = set()
         for code in self._roles.values():
             for owner, variable in code.variables():
                 key = id(owner), variable.description
-                if baseline := self._before.get(key):  # otherwise, a node has added the variable
-                    is_due = is_last or self._calls - baseline.compared_at >= baseline.gap
-                    if key in unchanged or not is_due:
-                        continue
-                    baseline.compared_at = self._calls
-                    if snapshot(variable.value) == baseline.snapshot:
-                        unchanged.add(key)
-                        continue
+                if key in unchanged:  # another class uses it too
+                    continue
+                baseline = self._before.get(key)  # None if a node has added the variable
+                if baseline and baseline.matches(variable.value, self._calls, is_last=is_last):
+                    unchanged.add(key)
+                    continue
                 if not is_memo(variable.value, variable.name, variable.users or code.functions):
                     yield owner, variable
 

@@ -17,16 +17,24 @@ from __future__ import annotations
 import gc
 import operator
 from array import array
-from collections import deque
+from collections import OrderedDict, deque
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import is_dataclass
 from enum import Enum
 from functools import partial, update_wrapper
 from itertools import chain, count
+from math import inf
 from random import Random
-from types import BuiltinMethodType, CellType, GeneratorType, MappingProxyType, MethodType, MethodWrapperType
-from typing import Any
+from types import (
+    BuiltinMethodType,
+    CellType,
+    GeneratorType,
+    MappingProxyType,
+    MethodType,
+    MethodWrapperType,
+    SimpleNamespace,
+)
+from typing import Any, Generic
 
 from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.interpreter.object_groups import Visited, by_type
@@ -35,6 +43,7 @@ from labkit.nodes.tracebacks import is_library
 
 SCALARS = frozenset({type(None), bool, int, float, complex, str, bytes})
 _COLLECTIONS = frozenset({list, set, deque, frozenset})
+_SIZED = frozenset({*_COLLECTIONS, tuple, dict, FrozenDict})
 _BOUND_METHODS = (MethodType, BuiltinMethodType, MethodWrapperType)
 _WRAPPERS = (MappingProxyType, CellType, partial, enumerate, filter, map, zip)
 _DATA_MODULES = frozenset({"_thread", "argparse", "collections", "queue", "types", "weakref"})
@@ -43,12 +52,13 @@ RESULTS_MAX = 1_000
 """The number of mutable results that are watched for each cached function."""
 
 
-def snapshot(value: Any) -> list[Any]:
+def snapshot(value: Any, items_max: float = inf) -> list[Any]:
     """Return a list that equals a later snapshot of `value` unless the value has been modified.
 
     The list covers everything that the value holds, at any depth. Objects of one type are handled together,
     such as all values of a dict, and then all their items, so that a large table needs no loop in Python.
     Classes, functions, loggers and the objects of other libraries are only compared by identity.
+    Collections with more than `items_max` items in all are only compared by their lengths.
     """
     entries: list[Any] = []
     visited = Visited()
@@ -62,6 +72,8 @@ def snapshot(value: Any) -> list[Any]:
         elif kind is None:
             entries.append(list(map(type, batch)))
             batches += by_type(batch).values()
+        elif items_max < inf and kind in _SIZED and sum(map(len, batch)) > items_max:
+            entries.append(list(map(len, batch)))
         else:
             identities = list(map(id, batch))
             own_states, parts = _contents_of_all(visited.add_new(batch, identities))
@@ -91,20 +103,22 @@ def _contents_of_all(objects: list[Any]) -> tuple[list[Any], list[Any]]:
 
 
 def _is_record(value: Any) -> bool:
-    """Whether `value` is a dataclass whose data is either all in slots, or all in its ``__dict__``."""
+    """Whether `value` is a program's object whose data is either all in slots, or all in its ``__dict__``."""
     kind = type(value)
-    classes = kind.__mro__[:-1]
+    classes = [cls for cls in kind.__mro__ if cls not in (object, Generic)]
+    if not classes or any(is_library(cls.__module__) for cls in classes):
+        return kind is SimpleNamespace
     members = {type(member).__name__ for cls in classes for member in vars(cls).values()}
     has_both = kind.__dictoffset__ and "member_descriptor" in members
-    is_plain = all(is_dataclass(cls) and not is_library(cls.__module__) for cls in classes)
-    return bool(classes) and is_plain and not has_both and "cached_property" not in members
+    return not has_both and "cached_property" not in members and not is_logging(value)
 
 
 def _contents(value: Any) -> tuple[Any, list[Any]]:
     """Return an object's own state, such as an iterator's position, and the objects that it holds."""
     kind = type(value)
     if isinstance(value, dict):
-        return None, [*dict.keys(value), *dict.values(value), *_attributes(value)]
+        keys = OrderedDict.keys(value) if isinstance(value, OrderedDict) else dict.keys(value)
+        return None, [*keys, *dict.values(value), *_attributes(value)]
     if isinstance(value, tuple | list | set | frozenset | deque | bytearray | array):
         return None, [*value, *_attributes(value)]
     if kind is GeneratorType:

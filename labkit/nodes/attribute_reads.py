@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from types import FunctionType
 
 from labkit.interpreter.code_objects import instructions_in
+from labkit.interpreter.simulated_time import Reading
 from labkit.nodes.constants import Constants
 from labkit.nodes.node import Client, Node
 from labkit.nodes.tracebacks import is_library, similar_name
@@ -21,6 +22,8 @@ class AttributeReads:
 
     def __init__(self) -> None:
         self.found: set[str] = set()
+        self.found_without_clock: set[str] = set()
+        self.time_readings: dict[Reading, None] = {}  # by properties and ``observe``, without a clock
         self.missed: defaultdict[str, set[type]] = defaultdict(set)  # the classes of the nodes without it
         self.constants = Constants()  # the observations share these objects with the nodes
 

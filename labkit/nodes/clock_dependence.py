@@ -20,6 +20,7 @@ from labkit.interpreter.simulated_time import Reading, settings
 from labkit.nodes import stops
 from labkit.nodes.events import Effect, row_of
 from labkit.nodes.exception_text import NO_CLOCK
+from labkit.nodes.plain_data.plain import is_message
 from labkit.nodes.tracebacks import report_label
 from labkit.nodes.wording import log_line
 from labkit.state.text import cut, readable
@@ -37,6 +38,8 @@ type UntimedEvent = tuple[str, tuple[Any, ...]]
 """A handler's name and its arguments."""
 type Behaviour = dict[int | str, Any]
 """The effects of one event by their position, and the observed attributes by name."""
+type Path = tuple[Any, ...]
+"""A place within a behaviour: its key, followed by positions and field names."""
 
 
 class _Handle(Protocol):
@@ -75,8 +78,24 @@ def _behaviour(handle: _Handle, effects: list[Effect], names: Sequence[str]) -> 
     return dict([*actions, *handle.views_of(names).items()])
 
 
-def _differences(one: Behaviour, other: Behaviour) -> set[int | str]:
-    return {key for key in one.keys() | other.keys() if one.get(key) != other.get(key)}
+def _differences(one: Any, other: Any, path: Path = ()) -> Iterator[Path]:
+    """Yield the places of the smallest parts that differ, as a time stamp does beside a random id."""
+    if one == other:
+        return
+    if type(one) is type(other) and is_message(one):
+        one, other = ({name: getattr(sent, name) for name in one.__message_fields__} for sent in (one, other))
+    elif type(one) is type(other) is tuple and len(one) == len(other):
+        one, other = dict(enumerate(one)), dict(enumerate(other))
+    if type(one) is type(other) is dict:
+        for key in one | other:
+            yield from _differences(one.get(key), other.get(key), (*path, key))
+    else:
+        yield path
+
+
+def _overlap(one: Path, other: Path) -> bool:
+    """Whether one of two places is within the other."""
+    return one[: len(other)] == other[: len(one)]
 
 
 class ClockDependence:
@@ -98,7 +117,7 @@ class ClockDependence:
         self._readings |= settings.untimed_readings
         with _unnoticed():
             actual = _behaviour(handle, effects, names)
-            suspects: set[int | str] = set()
+            suspects: set[Path] = set()
             for index in range(CONFIRMATIONS):
                 if index == len(self._pairs):
                     self._pairs.append(
@@ -106,16 +125,19 @@ class ClockDependence:
                     )
                 leaping, still = self._pairs[index]
                 leaped = leaping.behaviour(events, names)
-                different = _differences(actual, leaped)
+                different = set(_differences(actual, leaped))
                 suspects = suspects & different if index else different
                 if suspects:
-                    suspects -= _differences(actual, still.behaviour(events, names))
+                    random = list(_differences(actual, still.behaviour(events, names)))
+                    suspects = {
+                        path for path in suspects if not any(_overlap(path, other) for other in random)
+                    }
                 if not suspects:
                     break
             first_leaping, _ = self._pairs[0]
             if len(events) == 1 and first_leaping.handle.attributes() != handle.attributes():
                 settings.times_kept += 1
-        return self._explain(min(suspects, key=str), actual, leaped) if suspects else ""
+        return self._explain(min((path[0] for path in suspects), key=str), actual, leaped) if suspects else ""
 
     def _explain(self, key: int | str, actual: Behaviour, leaped: Behaviour) -> str:
         if isinstance(key, str):

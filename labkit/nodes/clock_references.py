@@ -68,6 +68,7 @@ class ClockReferences(tuple[_Reference, ...]):
     def observing[Result](self, node: object, read: Callable[[], Result]) -> Result:
         """Call `read`, which runs ``observe`` or a property of `node`, with the node's clock."""
         settings.observed = node
+        settings.untimed_readings.clear()
         self.replace()
         try:
             return read()
@@ -77,7 +78,8 @@ class ClockReferences(tuple[_Reference, ...]):
 
 
 def _references(code: NodeCode) -> Iterator[_Reference]:
-    for module, name in code.globals.values():
+    aliases = [(module, name) for module, name in code.library_names if module["__name__"] not in MODULES]
+    for module, name in (*code.globals.values(), *aliases):
         yield _item(module, name, _substitute(module.get(name)))
     for cls in code.classes:
         for name, member in vars(cls).items():

@@ -175,11 +175,13 @@ class LocalHandle:
         clock.untimed_readings.clear()
         effects = self._run(None, handler, *arguments)
         self._untimed_events.append((handler, arguments))
+        if self.reads and self.reads.time_readings:
+            clock.untimed_readings |= self.reads.time_readings
         if not clock.untimed_readings and self._dependence is None:
             return effects
 
         self._dependence = self._dependence or ClockDependence(self._id, self._new_shadow)
-        names = list(self.reads.found) if self.reads else []
+        names = list(self.reads.found_without_clock) if self.reads else []
         if error := self._dependence.error(self, self._untimed_events, effects, names):
             stops.report_failure(f"{self._id} raised {error}")
             return [*(effect for effect in effects if effect[0] == "print"), ("error", error)]

@@ -46,7 +46,10 @@ class Node:
     new instance at boot and after every restart, so set attributes in ``on_start``, not in ``__init__``.
     """
 
-    __slots__ = ("_effects", "_handler_args", "_now_us", "_system", "id", "peers", "random", "storage")
+    __slots__ = (
+        "_effects", "_handler_args", "_now_us", "_stopwatch_readings", "_system", "id", "peers", "random",
+        "storage",
+    )  # fmt: skip
     _states_facts: ClassVar[bool] = False  # whether the class overrides `facts`
 
     id: NodeId

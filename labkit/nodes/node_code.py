@@ -10,7 +10,7 @@ from contextlib import suppress
 from dataclasses import Field
 from enum import Enum
 from functools import cached_property, lru_cache, singledispatchmethod
-from types import CodeType, FunctionType, MappingProxyType, ModuleType, SimpleNamespace
+from types import CodeType, FunctionType, MappingProxyType, MethodType, ModuleType, SimpleNamespace
 from typing import Any, NamedTuple
 
 from labkit.interpreter.class_caches import class_cache
@@ -75,6 +75,7 @@ class NodeCode:
         self.functions: list[FunctionType] = []
         self.classes: list[type] = []
         self.globals: dict[str, tuple[Mapping[str, Any], str]] = {}  # (module, name) by description
+        self.library_names: list[tuple[Mapping[str, Any], str]] = []  # as for ``timeit.default_timer``
         self.imports: set[str] = set()  # the modules that import statements within the functions name
         self.holders = Visited()  # the tables, and the instances of the learner's classes
         self.held: dict[int, Any] = {}  # by id, the functions, classes and modules in the holders
@@ -114,8 +115,10 @@ class NodeCode:
             return
         self._visited[id(value)] = value
         if isinstance(value, type):
-            if not is_library(value.__module__) and not issubclass(value, Enum):
+            if not is_library(value.__module__):
                 self._visit_class(value)
+        elif isinstance(value, MethodType):
+            self._visit([value.__func__, value.__self__])
         elif isinstance(value, singledispatchmethod):
             self._visit(list(value.dispatcher.registry.values()))
         else:
@@ -142,7 +145,8 @@ class NodeCode:
             level = inner
 
     def _visit_class(self, cls: type) -> None:
-        self.classes.append(cls)
+        if not issubclass(cls, Enum):  # Python adds to its attributes, as for a combination of flags
+            self.classes.append(cls)
         fields: dict[str, Field[Any]] = vars(cls).get("__dataclass_fields__", {})
         for member in (*vars(cls).values(), *(field.default_factory for field in fields.values())):
             self._visit(member)
@@ -162,8 +166,9 @@ class NodeCode:
             for attribute in use.attributes:
                 if isinstance(value, ModuleType) and not is_library(value.__name__):
                     value = self._visit_global(f"{value.__name__}.{attribute}", vars(value), attribute)
-                elif isinstance(value, ModuleType | type):
-                    value = getattr(value, attribute, None)
+                elif isinstance(value, ModuleType):
+                    self.library_names.append((vars(value), attribute))
+                    value = vars(value).get(attribute)
 
     def _visit_global(self, description: str, module: Mapping[str, Any], name: str) -> Any:
         if self.globals.setdefault(description, (module, name))[0] is not module:  # a namesake

@@ -5,10 +5,11 @@ A lab's check gets views instead (see ``views``), because its nodes may run in a
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from types import MemberDescriptorType
 from typing import Any
 
+from labkit.interpreter import simulated_time
 from labkit.nodes.attribute_reads import AttributeReads
 from labkit.nodes.clock_references import ClockReferences
 from labkit.nodes.node import Node, own_attributes
@@ -26,9 +27,14 @@ class NodeState:
         self._clock = clock
         self.node = copy_of_node(node, reads.constants)
         self.reads = reads
-        reported = clock.observing(self.node, self.node.observe)
+        reported = self._read(self.node, self.node.observe)
         self.reported = {str(name): value for name, value in reported.items()}
         self._computed: dict[tuple[str, int | None], Any] = {}  # by name and time
+
+    def _read(self, node: Node, read: Callable[[], Any]) -> Any:
+        value = self._clock.observing(node, read)
+        self.reads.time_readings |= simulated_time.settings.untimed_readings
+        return value
 
     def unreported(self, name: Any, now_us: int | None) -> Any:
         """Return ``node.name`` at the local time `now_us`, or _MISSING if the node has not set it.
@@ -46,7 +52,7 @@ class NodeState:
         if (name, now_us) not in self._computed:
             twin = copy_of_node(self.node, self.reads.constants)  # a property may change its node
             twin._now_us = now_us
-            self._computed[name, now_us] = self._clock.observing(twin, lambda: getattr(twin, name))
+            self._computed[name, now_us] = self._read(twin, lambda: getattr(twin, name))
         return self._computed[name, now_us]
 
 
@@ -77,6 +83,8 @@ class Observation(dict[str, Any]):
         elif type(value) not in SHARED_TYPES and value is state.reported.get(name):
             self[name] = value = self._copy(value)
         state.reads.found.add(name)
+        if self.now_us is None:
+            state.reads.found_without_clock.add(name)
         return value
 
     def _copy(self, value: Any) -> Any:

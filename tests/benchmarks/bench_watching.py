@@ -27,12 +27,19 @@ class Route:
     weight: int
 
 
+class Address:
+    def __init__(self, server, weight):
+        self.server = server
+        self.weight = weight
+
+
 TABLES = {
     "no table": {},
     "strings": {f"key {n}": "n1" for n in range(ENTRIES)},
     "tuples": {f"key {n}": ("n1", n) for n in range(ENTRIES)},
     "lists": {f"key {n}": ["n1", n] for n in range(ENTRIES)},
     "dataclasses": {f"key {n}": Route("n1", n) for n in range(ENTRIES)},
+    "objects": {f"key {n}": Address("n1", n) for n in range(ENTRIES)},
 }
 
 

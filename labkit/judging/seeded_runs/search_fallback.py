@@ -16,6 +16,8 @@ from labkit.runs.schedules.experiment import Experiment
 from labkit.runs.schedules.explorer import Walk, random_walk
 
 SCHEDULES = 1_200
+SCHEDULES_FOR_CLOCK = 100
+"""These follow a complete search in which a node keeps the time, to see whether it ever acts on that."""
 STEPS_MAX = 100
 TRACE_EVENTS_MAX = 220_000
 """No further schedule begins after this many events in total, so a busy protocol gets fewer schedules."""
@@ -23,13 +25,16 @@ DEMOTIONS = (None, 10, 10)
 """One schedule in three is uniform. The others use priorities, which find rare bugs in Paxos much sooner."""
 
 
-def try_random_schedules(current: Trial, experiment: Experiment, bounds: Bounds) -> None:
-    """Fail the check if a schedule within `bounds` has a violation."""
+def try_random_schedules(
+    current: Trial, experiment: Experiment, bounds: Bounds, *, is_complete: bool
+) -> None:
+    """Fail the check if a schedule within `bounds` has a violation. `is_complete` describes the search."""
     if not begin_experiment(current, experiment):
         return
+    schedules = SCHEDULES_FOR_CLOCK if is_complete else SCHEDULES
     count = 0
     trace_events = 0
-    for seed, limits in zip(seeds_to_run(current, SCHEDULES), cycle(_walks_within(bounds))):
+    for seed, limits in zip(seeds_to_run(current, schedules), cycle(_walks_within(bounds))):
         world, schedule = random_walk(experiment, seed, limits, within=bounds.within)
         violation = experiment.verdict(world)
         current.note_coverage(world)

@@ -73,3 +73,10 @@ def test_assigning_a_field_shows(kind):
     before = snapshot(table)
     table[1].content = 3
     assert snapshot(table) != before
+
+
+def test_reordering_an_ordered_dict_shows():
+    recent = OrderedDict(a=1, b=2)
+    before = snapshot(recent)
+    recent.move_to_end("a")
+    assert snapshot(recent) != before

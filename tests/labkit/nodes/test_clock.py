@@ -17,6 +17,7 @@ from labkit import (
     node_harness,
     scenarios,
     simulate,
+    verify,
     walks,
 )
 from labkit.judging.verdict import run_check
@@ -122,6 +123,15 @@ READINGS = {
         f"import types\n@dataclasses.dataclass\n{LEASE}\nAPP = types.SimpleNamespace(lease=Lease())",
     ),
     "table": ("CLOCKS['wall'][0].time()", "CLOCKS = {'wall': [time]}"),
+    "bound method": (
+        "now()",
+        "class Clock:\n    def now(self): return clock()\nclock = time.time\nnow = Clock().now",
+    ),
+    "method of an Enum": (
+        "Role.LEADER.now()",
+        "import enum\nclock = time.time\n"
+        "class Role(enum.Enum):\n    LEADER = 1\n    def now(self): return clock()",
+    ),
     "datetime": ("datetime.datetime.now().timestamp()",),
     "datetime class": ("D.now(datetime.UTC).timestamp()", "from datetime import datetime as D"),
     "partial": ("now().timestamp()", "now = functools.partial(datetime.datetime.now, tz=datetime.UTC)"),
@@ -138,6 +148,16 @@ class TestWithAClock:
         node.pass_ms(90_250)
         node.deliver("c1", Call(1))
         assert node.observe()["seen"] == 90.25
+
+    def test_a_librarys_name_for_the_clock_is_simulated_too(self, own):
+        server = own(source_of("self.seen = timeit.default_timer()", "import timeit")).Server
+        assert simulate(server, 1, **SETUP).observe("n1")["seen"] < 1
+
+    def test_a_stopwatch_never_measures_zero(self, program_of):
+        line = "start = time.perf_counter(); self.rate = 1 / (time.perf_counter() - start)"
+        node = node_harness(program_of(source_of(line)), "Server", clients=["c1"])
+        node.deliver("c1", Call(1))
+        assert node.observe()["rate"] == pytest.approx(1e9)
 
     def test_dates_and_formatted_times_are_simulated_too(self, program_of):
         line = (
@@ -214,6 +234,7 @@ PRINTED_AMID_RANDOMNESS = {
 DEPENDENT = {
     "saved": ("self.storage.save(at=time.time())",),
     "saved as text": ("self.storage.save(at=time.strftime('%H:%M'))",),
+    "saved beside a unique id": ("self.storage.save(tag=(time.time(), uuid.uuid4().hex))",),
     "timer": ("self.set_timer('t', time.time() % 7)",),
     "lease": ("time.time() - self.started > 3_600 and self.storage.save(is_expired=True)",),
     "deadline from before the run": ("time.time() > END and self.storage.sync()", "END = time.time() + 5"),
@@ -233,7 +254,7 @@ def explore_in_a_lab(explore, source):
 
 @pytest.fixture(autouse=True)
 def _few_schedules(monkeypatch):
-    monkeypatch.setattr("labkit.judging.seeded_runs.search_fallback.SCHEDULES", 3)
+    monkeypatch.setattr("labkit.judging.seeded_runs.search_fallback.SCHEDULES_FOR_CLOCK", 3)
 
 
 @pytest.mark.parametrize("explore", [model_check, walks])
@@ -270,6 +291,12 @@ class TestWithoutAClock:
         with pytest.raises(CheckViolation, match=f"n1's attribute {attribute} depends on the time"):
             explore(server, 1, **SETUP, invariant=lambda run: not run.observe("n1")[attribute])
 
+    def test_nor_can_it_if_only_a_property_reads_the_time(self, explore, own):
+        source = source_of("pass", member="is_expired = property(lambda self: time.time() > 5)")
+        server = own(source.replace("self.last = time.time()", "0")).Server
+        with pytest.raises(CheckViolation, match="n1's attribute is_expired depends on the time"):
+            explore(server, 1, **SETUP, invariant=lambda run: not run.observe("n1")["is_expired"])
+
     def test_a_condition_on_other_attributes_passes(self, explore, own):
         server = own(source_of(*ONLY_PRINTED["kept in an attribute"])).Server
         options = {"count": 3} if explore is walks else {}
@@ -293,6 +320,16 @@ def test_a_dependence_has_a_shrunk_counterexample_and_names_the_effect():
     assert [step.step.kind for step in verdict.counterexample.steps] == ["invoke", "deliver"]
     assert verdict.counterexample.setup["kind"] == "schedule"
     assert "is_expired" in verdict.what.partition("If days pass between events:")[2]
+
+
+def test_a_timed_run_may_read_a_time_stamp_before_walks_that_do_not(own):
+    module = own(source_of(*ONLY_PRINTED["kept in an attribute"]))
+
+    def check(program):
+        scenarios(program, SYSTEM, runs=1, invariant=lambda run: run.observe("n1")["last"] >= 0)
+        walks(program, SYSTEM, count=3, judge=JUDGE)
+
+    assert verify(check, module.Server, module.User)
 
 
 def test_a_report_shows_only_the_nodes_own_output():

@@ -384,6 +384,31 @@ class TestSharedState:
         table.clear()
         assert outcome(walks, new_server(writes=False), judge=LINEARIZABLE) == "passed"
 
+    def test_a_change_that_is_undone_is_seen_beside_a_large_table(self):
+        shared = {"table": dict.fromkeys(range(2_000)), "lock": None}
+
+        class Locking(Store):
+            def on_message(self, source, call):
+                shared["lock"] = call.value  # the write takes the lock, and the read releases it
+                super().on_message(source, call)
+
+        assert "a node modified the closure variable shared" in simulate(Locking, 1, **SETUP).violation.what
+
+    def test_code_behind_a_bound_method_is_watched_too(self):
+        class Registry:
+            entries = []  # noqa: RUF012 - the mistake under test
+
+            def add(self, entry):
+                self.entries.append(entry)
+
+        add = Registry().add
+
+        class Registering(Store):
+            def on_start(self):
+                add(self.id)
+
+        assert "a node modified Registry.entries" in simulate(Registering, 1, **SETUP).violation.what
+
     def test_a_continued_simulation_is_watched_too(self):
         run = simulate(sharing_servers()[0], client=User, workload={"c1": []})
         assert run.violation is None
