@@ -92,12 +92,12 @@ def _monotonic_ns(now_us: int) -> int:
 
 
 def _stopwatch_ns(now_us: int) -> int:
-    """Add a nanosecond for each reading, so that a node can divide by a duration that it has measured."""
+    """Add a microsecond for each reading, so that a node can divide by a duration that it has measured."""
     if running.node is None:
         return _monotonic_ns(now_us)
     readings: int = getattr(running.node, "_stopwatch_readings", 0)
     running.node._stopwatch_readings = readings + 1
-    return _monotonic_ns(now_us) + readings
+    return _monotonic_ns(now_us) + readings * 1000
 
 
 def _chosen_ns(now_us: int, clock: int) -> int:

@@ -13,6 +13,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import partial
+from operator import is_not
 from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, ModuleType
 from typing import Any, NamedTuple
 
@@ -86,9 +87,7 @@ def _references(code: NodeCode) -> Iterator[_Reference]:
             read = partial(vars(cls).get, name)
             yield _Reference(read, partial(setattr, cls, name), member, _substitute(member))
     for function in _with_enclosed([*code.functions, *map(_constructor, code.classes)]):
-        if any(_substitute(default) is not default for default in function.__defaults__ or ()):
-            defaults = tuple(map(_substitute, function.__defaults__ or ()))
-            yield _attribute(function, "__defaults__")._replace(substitute=defaults)
+        yield _attribute(function, "__defaults__")
         yield from _items(function.__kwdefaults__ or {})
         for cell in function.__closure__ or ():
             with suppress(ValueError):  # the cell is empty
@@ -155,6 +154,11 @@ def _substitute(value: Any) -> Any:
         return staticmethod(function)
     if kind is partial and (function := _substitute(value.func)) is not value.func:
         return partial(function, *value.args, **value.keywords)
+    is_tuple = kind is tuple or (isinstance(value, tuple) and hasattr(kind, "_make"))
+    if is_tuple and any(map(callable, value)):  # such as default arguments, or settings in a named tuple
+        items = [item if isinstance(item, tuple) else _substitute(item) for item in value]
+        if any(map(is_not, items, value)):
+            return getattr(kind, "_make", tuple)(items)
     return value
 
 

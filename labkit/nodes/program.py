@@ -133,7 +133,10 @@ class LocalProgram:
         return handle
 
     def _clock_references_of(self, role: type) -> ClockReferences:
-        if is_learners(self.namespace) or settings.is_real:  # the loader has given a program the substitutes
+        has_substitutes = is_learners(self.namespace) and role.__module__.startswith(
+            "labkit_"
+        )  # the loader's
+        if has_substitutes or settings.is_real:
             return ClockReferences()
         if role not in self._clock_references:
             self._clock_references[role] = ClockReferences.of(role)

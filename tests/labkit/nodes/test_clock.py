@@ -122,6 +122,10 @@ READINGS = {
         "APP.lease.clock()",
         f"import types\n@dataclasses.dataclass\n{LEASE}\nAPP = types.SimpleNamespace(lease=Lease())",
     ),
+    "named tuple": (
+        "L.clock()",
+        f"import typing\n{LEASE.replace(':', '(typing.NamedTuple):', 1)}\nL = Lease()",
+    ),
     "table": ("CLOCKS['wall'][0].time()", "CLOCKS = {'wall': [time]}"),
     "bound method": (
         "now()",
@@ -153,11 +157,16 @@ class TestWithAClock:
         server = own(source_of("self.seen = timeit.default_timer()", "import timeit")).Server
         assert simulate(server, 1, **SETUP).observe("n1")["seen"] < 1
 
+    def test_an_own_server_is_simulated_beside_a_loaded_client(self, own):
+        server = own(source_of("self.seen = time.time()")).Server
+        client = lab_program(source_of("pass", "class Caller(User): ...")).role("Caller")
+        assert simulate(server, 1, **SETUP | {"client": client}).observe("n1")["seen"] < 1
+
     def test_a_stopwatch_never_measures_zero(self, program_of):
         line = "start = time.perf_counter(); self.rate = 1 / (time.perf_counter() - start)"
         node = node_harness(program_of(source_of(line)), "Server", clients=["c1"])
         node.deliver("c1", Call(1))
-        assert node.observe()["rate"] == pytest.approx(1e9)
+        assert node.observe()["rate"] == pytest.approx(1e6)
 
     def test_dates_and_formatted_times_are_simulated_too(self, program_of):
         line = (
@@ -222,6 +231,7 @@ ONLY_PRINTED = {
     "formatted first": ("stamp = datetime.datetime.now().isoformat(); dprint(f'[{stamp}] {call}')",),
     "kept in an attribute": ("dprint(int(time.time() - self.last)); self.last = time.time()",),
     "rate since the start": ("dprint(1 / (time.time() - self.started))",),
+    "rate by a stopwatch": ("start = time.perf_counter(); dprint(1 / (time.perf_counter() - start))",),
     "start before the run": ("dprint(time.time() - START)", "START = time.time()"),
     "printed only if slow": ("time.time() - self.last > 1 and dprint('slow')",),
 }
