@@ -2,23 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Set
 from itertools import chain, compress, repeat
 from operator import is_
 from typing import Any
 
 
-def by_type(objects: list[Any]) -> dict[type, list[Any]]:
-    """Group objects by their exact type, in order.
+def by_type(objects: list[Any], without: Set[type] = frozenset()) -> dict[type, list[Any]]:
+    """Group objects by their exact type, in order. Leave out the types in `without`.
 
     >>> by_type([1, "a", 2])
     {<class 'int'>: [1, 2], <class 'str'>: ['a']}
     """
     kinds = list(map(type, objects))
     distinct = dict.fromkeys(kinds)
-    if len(distinct) == 1:
-        return {kinds[0]: objects}
-    return {kind: list(compress(objects, map(is_, kinds, repeat(kind)))) for kind in distinct}
+    return {
+        kind: objects if len(distinct) == 1 else list(compress(objects, map(is_, kinds, repeat(kind))))
+        for kind in distinct
+        if kind not in without
+    }
 
 
 class Visited:

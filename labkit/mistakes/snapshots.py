@@ -76,30 +76,31 @@ def snapshot(value: Any, items_max: float = inf) -> list[Any]:
             entries.append(list(map(len, batch)))
         else:
             identities = list(map(id, batch))
-            own_states, parts = _contents_of_all(visited.add_new(batch, identities))
-            entries += [identities, own_states, list(map(len, parts))]
-            batches.append(list(chain.from_iterable(parts)))
+            shape, parts = _contents_of_all(visited.add_new(batch, identities))
+            entries += [identities, shape]
+            batches.append(parts)
     return entries
 
 
 def _contents_of_all(objects: list[Any]) -> tuple[list[Any], list[Any]]:
-    """Like ``_contents``, for objects of one type. The parts of an object may be several collections."""
+    """For objects of one type, return their shapes, such as lengths and names, and all that they hold."""
     if not objects:
         return [], []
     kind = type(objects[0])
     if kind in _COLLECTIONS or (issubclass(kind, tuple) and not kind.__dictoffset__):
-        return [], objects
+        return list(map(len, objects)), list(chain.from_iterable(objects))
     if _is_record(objects[0]):
         if not kind.__dictoffset__:
-            return [], list(map(gc.get_referents, objects))  # the values of its slots
+            return [], gc.get_referents(*objects)  # the values of each one's slots, and then its class
         objects = list(map(vars, objects))
     elif kind is not dict and kind is not FrozenDict:
         own_states, parts = zip(*map(_contents, objects), strict=True)
-        return list(own_states), list(parts)
+        return [*own_states, *map(len, parts)], list(chain.from_iterable(parts))
 
+    lengths = list(map(len, objects))
     keys = list(chain.from_iterable(objects))
-    values = list(map(type(objects[0]).values, objects))
-    return (keys, values) if SCALARS.issuperset(map(type, keys)) else ([], [*objects, *values])
+    values = list(chain.from_iterable(map(type(objects[0]).values, objects)))
+    return (lengths + keys, values) if SCALARS.issuperset(map(type, keys)) else (lengths, keys + values)
 
 
 def _is_record(value: Any) -> bool:

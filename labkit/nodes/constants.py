@@ -30,9 +30,9 @@ class Constants(dict[type, dict[int, Any]]):
         found = self[role] = {}
         level: list[Any] = [role]
         while level:  # in groups, because a table may have thousands of entries
-            groups, level = by_type(level), []
+            groups, level = by_type(level, without=_SCALARS), []
             for kind, values in groups.items():
-                if kind not in _SCALARS and not issubclass(kind, Node):
+                if not issubclass(kind, Node):
                     new = {id(value): value for value in values if id(value) not in found}
                     found |= new
                     level += _parts_of(kind, new.values())

@@ -10,6 +10,7 @@ from contextlib import suppress
 from dataclasses import Field
 from enum import Enum
 from functools import cached_property, lru_cache, singledispatchmethod
+from itertools import chain
 from types import CodeType, FunctionType, MappingProxyType, MethodType, ModuleType, SimpleNamespace
 from typing import Any, NamedTuple
 
@@ -134,9 +135,9 @@ class NodeCode:
         level = [holder]
         while not SCALARS.issuperset(map(type, level)):
             inner: list[Any] = []
-            for kind, items in by_type(level).items():
+            for kind, items in by_type(level, without=SCALARS).items():
                 if _is_holder(kind):
-                    inner += gc.get_referents(*self.holders.add_new(items, list(map(id, items))))
+                    inner += _held_by(kind, self.holders.add_new(items, list(map(id, items))))
                 if callable(items[0]) or hasattr(kind, "__get__") or kind is ModuleType:
                     distinct = dict(zip(map(id, items), items, strict=True))
                     self.held |= distinct
@@ -187,6 +188,15 @@ def code_of(role: type) -> NodeCode:
 def _is_holder(kind: type) -> bool:
     """Whether the instances of `kind` are tables, such as one of handlers, or the learner's own objects."""
     return issubclass(kind, _TABLES) or not (is_library(kind.__module__) or issubclass(kind, type | Enum))
+
+
+def _held_by(kind: type, holders: list[Any]) -> list[Any]:
+    """Return the items and attributes of `holders`, and their class."""
+    has_only_a_dict = kind.__base__ is object and kind.__dictoffset__ and not hasattr(kind, "__slots__")
+    if has_only_a_dict and holders:  # a shortcut, which names the class only once
+        tables: Iterator[Any] = map(vars, holders)
+        return [*chain.from_iterable(map(dict.values, tables)), kind]
+    return gc.get_referents(*holders)
 
 
 def _is_dunder(name: str) -> bool:
