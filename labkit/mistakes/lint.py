@@ -205,7 +205,7 @@ class _BytecodeLinter:
             reads_global = instruction.opname in ("LOAD_GLOBAL", "LOAD_NAME")
             if instruction.opname == "STORE_GLOBAL":
                 problem = f"changes the global {name!r}, which all nodes share"
-                yield LintFinding(where, line, problem, instead="self", is_observable=True)
+                yield LintFinding(where, line, problem, instead="an attribute of self", is_observable=True)
             elif instruction.opname == "IMPORT_NAME" and _top_package(name) in FORBIDDEN_MODULES:
                 yield _forbidden_module_finding(where, line, f"imports {name}", module=name)
             elif reads_global:

@@ -18,7 +18,10 @@ NO_INVARIANT = (
     "no invariant was checked, apart from any assertions in the handlers: "
     "pass invariant= or judge=, or define facts()"
 )
-NONE_COMPLETED = "no operation ever completed: see whether the client calls self.complete"
+NONE_COMPLETED = (
+    "no operation ever completed: see whether the client calls self.complete, "
+    "and whether the faults let any operation succeed"
+)
 NO_HISTORY = "the judge had no history to check: pass client= and workload="
 
 
