@@ -9,7 +9,16 @@ from grading.untrusted.programs import remote_program
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 
-SOURCE = "import random\nAT_LOAD = random.random()\ndef draw(): return AT_LOAD, random.random()"
+SOURCE = """
+import random
+from labkit import exercise
+
+AT_LOAD = random.random()
+
+@exercise("1.1")
+def draw():
+    return AT_LOAD, random.random()
+"""
 
 
 def draws():
