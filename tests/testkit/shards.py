@@ -22,6 +22,7 @@ WEBSITE = "tests/website/"
 PINNED = {
     "03b_membership.ipynb": 5,
     "21a_system_health.ipynb": 5,
+    "tests/conformance_hosts/test_styles.py": 2,
     "tests/grading/hub/test_hub_class.py": 2,
     "tests/labkit/cluster/processes/test_ray.py": 4,
     "tests/project/test_shards.py": 2,
