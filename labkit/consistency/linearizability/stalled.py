@@ -22,19 +22,28 @@ def stalled_operation(run: Any, history: History) -> Operation | None:
     if not unanswered or not isinstance(trace := getattr(run, "trace", None), Trace):
         return None
     now_us = getattr(run, "now_us", None)
-    if now_us is None or any(getattr(run, "faults", {}).values()):
+    if now_us is None or _has_faults(run, trace, now_us):
         return None
-    if any((event.time_us or 0) <= now_us for event in trace.of_kind("drop", *FAULTS)):
-        return None
+    return _given_up(unanswered, history) or _overdue(unanswered, history, run, trace, now_us)
 
-    # A timeout alone may mean overload, so it counts only if no operation of that kind has had an answer.
+
+def _has_faults(run: Any, trace: Trace, now_us: int) -> bool:
+    has_counted_any = any(getattr(run, "faults", {}).values())
+    return has_counted_any or any((event.time_us or 0) <= now_us for event in trace.of_kind("drop", *FAULTS))
+
+
+def _given_up(unanswered: list[Operation], history: History) -> Operation | None:
+    """A timeout alone may mean overload, so it counts only if no operation of that kind has had an answer."""
     answered = {op.f for op in history if op.outcome != "info"}
-    if given_up := [op for op in unanswered if op.returned_us is not None and op.f not in answered]:
-        return given_up[0]
+    return next((op for op in unanswered if op.returned_us is not None and op.f not in answered), None)
 
-    in_flight = [op for op in unanswered if op.returned_us is None]
+
+def _overdue(
+    unanswered: list[Operation], history: History, run: Any, trace: Trace, now_us: int
+) -> Operation | None:
+    """Return the oldest operation in flight, if it has waited too long or can no longer get an answer."""
     ended = {event.id for event in trace.of_kind(*ENDS)}  # a cluster's trace may be ahead of its history
-    oldest = next((op for op in in_flight if op.id not in ended), None)
+    oldest = next((op for op in unanswered if op.returned_us is None and op.id not in ended), None)
     if oldest is None:
         return None
     waited_us = now_us - (oldest.invoked_us or 0)
