@@ -18,9 +18,8 @@ from labkit.interpreter.lazy_imports import resolved
 from labkit.interpreter.namespaces import namespaces_of
 from labkit.interpreter.object_groups import by_type
 from labkit.nodes.node import Node
+from labkit.nodes.plain_data.classes import SCALARS
 from labkit.nodes.tracebacks import NON_LEARNER_PREFIXES, is_library
-
-_SCALARS = frozenset({type(None), bool, int, float, str, bytes})
 
 
 class Constants(dict[type, dict[int, Any]]):
@@ -30,7 +29,7 @@ class Constants(dict[type, dict[int, Any]]):
         found = self[role] = {}
         level: list[Any] = [role]
         while level:  # in groups, because a table may have thousands of entries
-            groups, level = by_type(level, without=_SCALARS), []
+            groups, level = by_type(level, without=SCALARS), []
             for kind, values in groups.items():
                 if not issubclass(kind, Node):
                     new = {id(value): value for value in values if id(value) not in found}
