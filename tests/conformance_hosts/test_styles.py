@@ -358,7 +358,7 @@ PICKLABLE = {
 @pytest.mark.slow
 @pytest.mark.parametrize("variant", [Variant(ack=CACHED_CLASS)], ids=["cache"])
 def test_a_cluster_refuses_a_message_class_that_only_a_cache_holds(script: ModuleType) -> None:
-    """A process starts with empty caches, so its handler defines the class anew."""
+    """A process starts with empty caches, so its handler defines the class again."""
     with start_cluster(
         script.Server, 2, client=script.Caller, workload=WORKLOAD, launcher="subprocess"
     ) as run:

@@ -1,4 +1,4 @@
-"""What Python changes by itself, for annotations and lazy imports, is not shared state."""
+"""The changes that Python makes for annotations and lazy imports are not shared state."""
 
 import gc
 import importlib

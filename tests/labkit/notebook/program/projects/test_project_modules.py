@@ -184,12 +184,12 @@ def test_a_fault_in_a_module_is_reported_with_its_place(lab, case):
             f"changes the global 'last', which all nodes share (accounts.py, line {LINE})",
         ),
         ("random.random()", f"through added, uses random (accounts.py, line {LINE})"),
-        ("dice.roll()", "through roll, uses random (dice.py, line 2)"),
+        ("jitter.delay()", "through delay, uses random (jitter.py, line 2)"),
     ],
 )
 def test_the_lint_follows_calls_into_modules(lab, statement, finding):
-    save(lab, with_addition(statement, "import dice, random"))
-    save(lab, {"dice.py": "import random\ndef roll(): return random.random()"})
+    save(lab, with_addition(statement, "import jitter, random"))
+    save(lab, {"jitter.py": "import random\ndef delay(): return random.random()"})
     (found,) = LocalProgram(current_bundle(lab).load().namespace).findings(["Server"])
     assert finding in str(found)
 
