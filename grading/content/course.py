@@ -379,11 +379,10 @@ def _originals_first(modules: Iterable[types.ModuleType]) -> list[types.ModuleTy
 
 
 def _graded(checks: Iterable[Check]) -> list[Check]:
-    """Select the checks that run in the simulator. Of several with one name, only the first counts."""
+    """Select the checks that count: of several with one name, only the first."""
     by_name: dict[str, Check] = {}
     for check in checks:
-        if check.runtime == "simulation":
-            by_name.setdefault(check.name, check)
+        by_name.setdefault(check.name, check)
     return list(by_name.values())
 
 

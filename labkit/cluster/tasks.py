@@ -49,16 +49,15 @@ def _loaded(program: Bundle) -> LocalProgram:
 
 
 def on_ray(
-    function: Callable[..., Any], tasks: Iterable[Task], count: int, what: str, address: str | None = None
+    function: Callable[..., Any], tasks: Iterable[Task], count: int, what: str
 ) -> Iterator[tuple[int, Any]]:
     """Run ``function(*task)`` for each of `count` tasks, and yield (index, result) as they finish.
 
-    The next task is taken from `tasks` only when a core is free, so it may depend on earlier results. `what`
-    names the tasks in the progress message. After an interrupt or an error, the remaining tasks are killed,
-    because they would keep their cores and block the next call.
+    `what` names the tasks in the progress message. After an interrupt or an error, the remaining tasks are
+    killed, because they would keep their cores and block the next call.
     """
     try:
-        launcher = launcher_for("ray", address)
+        launcher = launcher_for("ray", None)
     except ClusterError as error:
         raise ClusterError(error.problem, alternative='To run without Ray, pass on="here".') from None
     import ray

@@ -8,13 +8,12 @@
 - The *base seed* determines all of a trial's random choices. It is "public" in a notebook.
 - A *scenario* is a function that scripts one simulated run.
 - A *judge* examines a finished run, for example for linearizability, and returns a ``Violation`` or None.
-- A *share* is one task's part of the runs, if a check is split over parallel tasks.
 
 ``labkit.nodes``, ``loading``, ``runs``, ``reports`` and ``diagnosis`` define the other terms.
 
 Reading order:
 
-1. Running a check: ``verdict``, ``verdicts/``, ``classification``, ``parallel``.
+1. Running a check: ``verdict``, ``verdicts/``, ``classification``.
 2. Testing one node: ``node_harness``, ``model_based_testing``.
 3. Testing a system: ``seeded_runs/``, ``rules``, ``model_checking``, ``randomized_testing``, ``directed/``.
 4. Repeating a failure for the debugger: ``reproduce``, ``saved_runs``.

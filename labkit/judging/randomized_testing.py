@@ -18,7 +18,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 
 from labkit.judging.model_checking import SKIPPED_IN_GRADER
-from labkit.judging.seeded_runs.experiments import begin_experiment, seed_of_run, seeds_to_run, share
+from labkit.judging.seeded_runs.experiments import begin_experiment, seed_of_run, seeds_to_run
 from labkit.judging.seeded_runs.random_walks import run_walks
 from labkit.judging.seeded_runs.schedule_failure import fail
 from labkit.judging.seeded_runs.timed import play_one
@@ -163,9 +163,6 @@ def _model_check(current: Trial, experiment: Experiment, small: Small, states: i
         current.evidence.append(SKIPPED_IN_GRADER)
         return
     if not begin_experiment(current, experiment):
-        return
-    batch_number = current.experiments
-    if not share.get().owns(batch_number):  # a search has no seeds, so one share runs all of it
         return
 
     phases: list[tuple[Bounds, tuple[Stage, ...]]] = [(small.bounds, ())]

@@ -18,7 +18,6 @@ from weakref import WeakKeyDictionary
 
 from labkit.interpreter import breakpoints
 from labkit.judging.classification import run_and_classify
-from labkit.judging.seeded_runs.experiments import share
 from labkit.judging.verdicts.assertions import monitored as monitored
 from labkit.judging.verdicts.causes import explained
 from labkit.judging.verdicts.check_types import Check as Check
@@ -53,9 +52,7 @@ def run_check(
     """
     if seed == "public":  # the default, which gives way to the seed of a replayed counterexample
         seed = base_seed_of(replaying)
-    # A Ray task runs only a share of the seeds, so it cannot tell which failure the report will explain.
-    shrinks_fully = minimize or share.get().total > 1
-    current = Trial(check, seed, budget, replaying, minimizes=minimize, shrinks_fully=shrinks_fully)
+    current = Trial(check, seed, budget, replaying, minimizes=minimize)
     return run_trial(current, program)
 
 

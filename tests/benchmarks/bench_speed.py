@@ -71,7 +71,7 @@ def checks(id: str) -> None:
     lab = open_lab(id)
     loaded = lab.program(lab.submitted(), []).load()
     program = LocalProgram(loaded.namespace)
-    mine = [check for check in lab.lab.load_checks(loaded.given) if check.runtime == "simulation"]
+    mine = lab.lab.load_checks(loaded.given)
     took, turns = compared(lambda: [run_check(check, program) for check in mine])
     print(f"lab {id}: {len(mine):3} public checks {took:9.2f} s {turns / 1e6:9.1f}M iterations", flush=True)
 

@@ -36,12 +36,7 @@ class SeedSweep:
         """The failed and inconclusive verdicts of all calls so far, each with its seed."""
 
     def __call__(self, suite: Suite, _ticker: Ticker) -> Report:
-        # A check on real processes has no seed.
-        checks = [check for check in suite.checks if check.runtime == "simulation"]
-        tasks = self._tasks(checks)
-        if not tasks:
-            return Report(suite.job.exercise, tuple(map(suite.run, suite.checks)))
-
+        tasks = self._tasks(suite.checks)
         tally = _SweepTally()
         with ProgressBar(suite.job.exercise, len(tasks)) as bar:
             # The generator is not stored in a variable, so that it is closed as soon as the loop is left.
@@ -56,8 +51,7 @@ class SeedSweep:
                     self._seeded_verdicts.append((verdict, seed))
                     tally.inconclusive[check.name] = verdict
 
-        warnings = _skipped_warnings(len(suite.checks) - len(checks))
-        return Report(suite.job.exercise, tally.verdicts(checks), warnings)
+        return Report(suite.job.exercise, tally.verdicts(suite.checks))
 
     def seed_of(self, report: Report) -> str:
         """Return the seed of a report's first verdict if that did not pass, or else the default, "public".
@@ -128,12 +122,6 @@ class _SweepTally:
 def _is_same_outcome(recorded: Verdict, reported: Verdict) -> bool:
     """Whether two verdicts are equal, with their checks compared only by name."""
     return recorded.check.name == reported.check.name and replace(recorded, check=reported.check) == reported
-
-
-def _skipped_warnings(skipped: int) -> tuple[str, ...]:
-    if not skipped:
-        return ()
-    return (f"--seeds leaves out {counted(skipped, 'check')} on real processes.",)
 
 
 class ProgressBar:

@@ -39,10 +39,7 @@ from labkit.runs.runtime import Runtime
 from labkit.state.text import brief
 
 VARIANTS_MAX = 23
-"""The most variants of a case to run. A run's number is its case's index times this, plus its variant.
-
-It is prime, so that the runs' numbers spread evenly over parallel tasks.
-"""
+"""The most variants of a case to run. A run's number is its case's index times this, plus its variant."""
 
 PAUSE_MS = 600_000
 AFTER_PAUSE_MS = 250

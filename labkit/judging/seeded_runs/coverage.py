@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 
-from labkit.judging.seeded_runs.experiments import runs_every_seed
 from labkit.judging.verdicts.trials import Trial, trial
 from labkit.nodes.program import Program
 from labkit.nodes.schedule_step import ScheduleStep
@@ -47,7 +46,7 @@ def requiring_coverage(
     current.needs_operations = False
     with current.watcher.watching():
         yield
-    if current.caveats or not runs_every_seed(current):
+    if current.caveats or current.replaying:
         return
 
     planned = sum(len(calls) for _, calls in system.workload)

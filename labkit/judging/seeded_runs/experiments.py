@@ -1,20 +1,17 @@
-"""Decide which of a check's runs this process executes, and with which seeds.
+"""Decide which of a check's runs to execute, and with which seeds.
 
 Each batch of runs, such as a call of ``walks``, counts as one experiment. They are numbered from 1, and run 7
-of the second one has a seed like "public/2/7". All runs are executed, except in two situations:
-
-- The check is split over parallel tasks. Each task then executes its share of the runs.
-- The check *replays* a saved counterexample. Only the run that found it is then repeated.
+of the second one has a seed like "public/2/7". If the check *replays* a saved counterexample, only the run
+that found it is repeated.
 
 Numbers follow the order of the calls in the check's source, even if ``Check.order`` runs them in another.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from contextlib import suppress
-from contextvars import ContextVar
-from typing import NamedTuple, NoReturn
+from typing import NoReturn
 
 from labkit.judging.seeded_runs.schedule_failure import replay_schedule
 from labkit.judging.verdicts.check_types import NoLongerFails, Undecided
@@ -22,34 +19,6 @@ from labkit.judging.verdicts.trials import Trial
 from labkit.nodes.program import Program
 from labkit.reports.counterexample import Counterexample
 from labkit.runs.schedules.experiment import Experiment
-
-
-class Share(NamedTuple):
-    """One task's part of the runs: share number 3 of 8 has the runs 3, 11, 19 and so on."""
-
-    number: int
-    total: int
-    failing_experiments: Mapping[str, int]  # by check name, as far as other shares have found them
-
-    def owns(self, number: int) -> bool:
-        """Whether the run with this number belongs to this share."""
-        return number % self.total == self.number
-
-    def needs(self, current: Trial) -> bool:
-        """Whether the current experiment can still affect the verdict: no earlier one is known to fail."""
-        failing = self.failing_experiments.get(current.check.name)
-        return failing is None or _turn_of(current, current.experiments) <= _turn_of(current, failing)
-
-
-def _turn_of(current: Trial, experiment: int) -> tuple[float, int]:
-    """Return a key that sorts experiments in the order in which they run."""
-    return current.ranks.get(experiment, 0), experiment
-
-
-_ALL_RUNS = Share(number=0, total=1, failing_experiments={})
-
-share: ContextVar[Share] = ContextVar("share", default=_ALL_RUNS)
-"""This process's share of the runs. By default, it has them all."""
 
 
 def call_check(current: Trial, program: Program) -> None:
@@ -78,11 +47,10 @@ def _replay(current: Trial, program: Program, saved: Counterexample) -> NoReturn
 
 
 def seeds_to_run(current: Trial, count: int) -> Iterable[str]:
-    """Return this process's share of an experiment's `count` seeds or, in a replay, only the saved seed."""
+    """Return an experiment's `count` seeds or, in a replay, only the saved seed."""
     if current.replaying:
         return [current.replaying.seed]
-    own = share.get()
-    return (seed_of_run(current, number) for number in range(own.number, count, own.total))
+    return (seed_of_run(current, number) for number in range(count))
 
 
 def numbers_to_run(current: Trial, numbers: Iterable[int]) -> Iterable[int]:
@@ -90,12 +58,7 @@ def numbers_to_run(current: Trial, numbers: Iterable[int]) -> Iterable[int]:
     if current.replaying:
         _, _, saved_number = current.replaying.seed.rpartition("/")
         return [int(saved_number)]
-    return filter(share.get().owns, numbers)
-
-
-def runs_every_seed(current: Trial) -> bool:
-    """Whether this process executes all the runs of an experiment."""
-    return not current.replaying and share.get().total == 1
+    return numbers
 
 
 def seed_of_run(current: Trial, number: int) -> str:
@@ -116,9 +79,8 @@ def begin_experiment(current: Trial, experiment: Experiment, *, is_timed: bool =
     if saved is None:
         if order := current.check.order:
             rank = current.ranks[current.experiments] = order(len(experiment.system.nodes))
-            if rank != current.running_rank:
-                return False
-        return share.get().needs(current)
+            return rank == current.running_rank
+        return True
 
     if saved.setup.get("experiment") != current.experiments:
         return False

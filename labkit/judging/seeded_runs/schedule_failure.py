@@ -69,7 +69,7 @@ def shrunk_counterexample(
         violation,
         check=current.check.exercise,
         seed=experiment.seed,
-        replayed_max=replay_budget(current, schedule) if current.shrinks_fully else LATER_REPLAYED_MAX,
+        replayed_max=replay_budget(current, schedule) if current.minimizes else LATER_REPLAYED_MAX,
     )
     label = {"name": current.check.name, "experiment": current.experiments}
     return replace(example, setup={**label, **example.setup})

@@ -8,9 +8,6 @@
 
 A failure raises ``CheckViolation``. A pass adds a line to the trial's evidence. Invariants are checked after
 every event, on the facts that nodes state and that the `derive` functions extract from events.
-
-The helpers from ``experiments`` skip runs if the check only replays a saved failure, or if this process has
-only a share of a check that runs in parallel.
 """
 
 from __future__ import annotations
@@ -21,7 +18,6 @@ from collections.abc import Callable, Iterable, Sequence
 from labkit.judging.seeded_runs.experiments import (
     begin_experiment,
     numbers_to_run,
-    runs_every_seed,
     seed_of_run,
     seeds_to_run,
 )
@@ -92,7 +88,7 @@ def scenarios(
     except CheckViolation as failure:
         failure.what += own.note
         raise
-    if runs_every_seed(current):
+    if not current.replaying:
         own.require_effects()
 
 
@@ -109,8 +105,8 @@ def _run_seeds(
     for seed in seeds_to_run(current, run_count):
         faults += play_one(current, experiment.seeded(seed), play, link, reducible=reducible).faults
 
-    if not runs_every_seed(current):
-        needs = ()  # a replay or a subset of the seeds need not include every fault
+    if current.replaying:
+        needs = ()  # one run need not include every fault
     while missing := [name for name in needs if not faults[name]]:
         if run_count >= RUNS_FACTOR_MAX * runs:
             names = ", ".join(map(plural, missing))

@@ -30,7 +30,6 @@ def checks(
     source: str = "",
     look_at: str = "",
     not_shown: str = "",
-    runtime: str = "simulation",
     fixed_seed: bool = False,
     invariants: Mapping[str, Requirement] | None = None,
     order: Callable[[int], float] | None = None,
@@ -47,7 +46,7 @@ def checks(
     """
 
     def decorate(function: Callable[[Program], Any]) -> Check:
-        check = Check(exercise, title, function, points, source, look_at, not_shown, runtime, fixed_seed)
+        check = Check(exercise, title, function, points, source, look_at, not_shown, fixed_seed)
         return replace(check, invariants=invariants or {}, order=order)
 
     return decorate

@@ -85,11 +85,7 @@ class NoLongerFails(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Check:
-    """A test of one property of an exercise ("9.1") or exercise group ("9.E"), created by ``checks``.
-
-    With ``runtime="cluster"``, the function gets the program's source code and runs it in real processes
-    (``cluster.cluster_check``). The grader skips such checks, because its verdicts must not depend on timing.
-    """
+    """A test of one property of an exercise ("9.1") or exercise group ("9.E"), created by ``checks``."""
 
     exercise: str
     title: str
@@ -98,7 +94,6 @@ class Check:
     source: str = ""  # where the property comes from, such as a section of a paper
     look_at: str = ""  # a hint at the likely bug
     not_shown: str = ""  # what a pass does not prove
-    runtime: str = "simulation"
     fixed_seed: bool = False  # whether the grader uses the notebook's seed instead of a secret one
     invariants: Mapping[str, Requirement] = field(default_factory=dict, compare=False)
     """By an invariant's name, the requirement to report if that invariant is violated."""

@@ -55,7 +55,7 @@ class Trial:
     """Counts the states that scenarios have waited for, by (description, whether it was reached)."""
     experiments: int = 0  # the number of batches of runs begun so far
     drawn: bool = False  # whether the check has read ``seed``
-    minimizes: bool = True  # whether a failing timed run is minimized
+    minimizes: bool = True  # if False, a timed run is not minimized, and shrinking has a small budget
     explains: bool = True  # False if only the status matters: a failure then has no counterexample
     program: Program | None = None
     replayed: Replayed | None = None  # the run that repeated ``replaying``, for the debugger
@@ -68,7 +68,6 @@ class Trial:
     """
     ranks: dict[int, float] = field(default_factory=dict)  # by experiment number; see ``Check.order``
     running_rank: float | None = None  # the rank whose experiments run now; None while they are only listed
-    shrinks_fully: bool = True  # False if shrinking a schedule has only a small budget
     unwritten: set[str] = field(default_factory=set)  # the exercises whose stubs the check has reached
     # Only a learner's own test reports these.
     caveats: list[str] = field(default_factory=list)  # the reasons why a pass would be inconclusive

@@ -25,7 +25,6 @@ from labkit.notebook.checking.attempts import Attempt, judge, settle
 from labkit.notebook.checking.blame import failing_prerequisites
 from labkit.notebook.checking.explainer import with_broken_rules
 from labkit.notebook.checking.project_module import latest_program
-from labkit.notebook.checking.ray_executor import on_ray
 from labkit.notebook.checking.replay_executor import replaying
 from labkit.notebook.checking.runner import (
     Executor,
@@ -60,9 +59,7 @@ class CheckFailed(AssertionError):
     """Raised for a check that does not pass, under nbval or nbgrader, or with ``LABKIT_STRICT=1``."""
 
 
-def check(
-    exercise: str, *, budget: str = "", should: str = "pass", on: str = "here", address: str | None = None
-) -> Report:
+def check(exercise: str, *, budget: str = "", should: str = "pass") -> Report:
     """Run the checks of an exercise ("9.1") or a part ("9.E") on your notebook, as the grader will.
 
     That is the saved notebook, with the cells that you have run since you saved it.
@@ -73,10 +70,8 @@ def check(
     counterexample has no output, the report shows the first output from elsewhere in the check.
 
     ``should="fail"`` is for a provided example that is wrong on purpose: the check is expected to fail.
-    ``on="ray"`` spreads the runs over all cores, or over the Ray cluster at `address`, and gives the
-    same verdict.
     """
-    report, *settled = check_quietly(exercise, budget=budget, should=should, on=on, address=address)
+    report, *settled = check_quietly(exercise, budget=budget, should=should)
     failed = [earlier for earlier in settled if earlier.has_failed]
     if failed and is_strict():  # nbval takes a cell's first line as its error
         _fail(failed[0])
@@ -87,11 +82,9 @@ def check(
 
 
 @watched()  # on KeyboardInterrupt, the traceback shows the learner's code instead of the kit's
-def check_quietly(
-    exercise: str, *, budget: str = "", should: str = "pass", on: str = "here", address: str | None = None
-) -> list[Report]:
+def check_quietly(exercise: str, *, budget: str = "", should: str = "pass") -> list[Report]:
     """Like ``check``, but show nothing. Return its report, then those of the passes that it settled."""
-    _validate_options(on, should)
+    _validate_options(should)
 
     # Read these before the learner's code runs, since it could change the directory or the environment.
     lab = lab_of(exercise)
@@ -99,7 +92,7 @@ def check_quietly(
 
     budget = budget or os.environ.get("LABKIT_BUDGET", "public")
     program = current_program(lab, exercise)
-    executor = on_ray(address) if on == "ray" else _local_executor(program, exercise, strict=strict)
+    executor = _local_executor(program, exercise, strict=strict)
 
     breakpoint_policy = breakpoints.ignored() if strict else nullcontext()  # nobody could answer one
     with breakpoint_policy, Ticker(exercise) as ticker:
@@ -135,9 +128,7 @@ def _settled_report(lab: Lab, attempt: Attempt) -> Report:
     return with_debugger(report, lab, bundle, path) if path else report
 
 
-def _validate_options(on: str, should: str) -> None:
-    if on not in ("here", "ray"):
-        raise ValueError(f'on={on!r} is not valid; use on="here" or on="ray"')
+def _validate_options(should: str) -> None:
     if should not in ("pass", "fail"):
         raise ValueError(f'should={should!r} is not valid; use should="pass" or should="fail"')
 

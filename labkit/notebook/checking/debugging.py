@@ -143,8 +143,6 @@ def _reproduce_saved(
     program = LocalProgram(loaded.namespace)
     example = failures.read_counterexample(path, program)
     check = failures.originating_check(failures.checks_of(lab, loaded, exercise), program, example)
-    if check is not None and check.runtime != "simulation":
-        raise CourseError("this check runs real processes, so its run cannot be repeated in the debugger")
     try:
         return reproduce_quickly(check, program, example), example
     except NotReproducible as reason:

@@ -125,8 +125,6 @@ def _infer_check_name(checks: list[Check], program: LocalProgram, example: Count
 
     first_passing = ""
     for check in checks:
-        if check.runtime != "simulation":
-            continue
         verdict = run_check(check, program, budget="small", replaying=example)
         if verdict.counterexample and verdict.counterexample.seed == model_checking.SEED:
             return check.name

@@ -21,13 +21,13 @@ from labkit.notebook.checking.suite import Job, Suite
 
 
 def passes(job: Job) -> bool:
-    """Whether the job has simulated checks, and all of them pass."""
+    """Whether the job has checks, and all of them pass."""
     results = (verdict.passed for verdict in verdicts(job))
     return next(results, False) and all(results)
 
 
 def fails(job: Job) -> bool:
-    """Whether one of the job's simulated checks fails."""
+    """Whether one of the job's checks fails."""
     return any(verdict.status == "failed" for verdict in verdicts(job))
 
 
@@ -41,14 +41,13 @@ def fails_without(job: Job, stubbed: Collection[str]) -> bool:
 
 
 def verdicts(job: Job) -> Iterator[Verdict]:
-    """Run the job's simulated checks one at a time, without output."""
+    """Run the job's checks one at a time, without output."""
     with _silenced():  # loading may print too
         suite = Suite(job)
     for check in suite.checks:
-        if check.runtime == "simulation":
-            with _silenced():
-                verdict = run_trial(Trial(check, job.seed, job.budget, explains=False), suite.program)
-            yield verdict
+        with _silenced():
+            verdict = run_trial(Trial(check, job.seed, job.budget, explains=False), suite.program)
+        yield verdict
 
 
 @contextmanager

@@ -2,9 +2,9 @@
 
     report = run_job(Job(lab, bundle, "9.1"), in_process)
 
-The second argument is the executor: ``in_process``, ``every_check``, ``in_workers`` or ``on_ray``. A check
-gets the same verdict from each, but ``in_workers`` stops at the first failure. The executor ``replaying``
-repeats a saved counterexample instead.
+The second argument is the executor: ``in_process``, ``every_check`` or ``in_workers``. A check gets the same
+verdict from each, but ``in_workers`` stops at the first failure. The executor ``replaying`` repeats a saved
+counterexample instead.
 
 A report explains only its first failure. If that is a *message storm*, in which messages multiply without
 end, it may be just a symptom. The executors then go on looking for a safety violation to explain instead.
@@ -215,7 +215,7 @@ def _with_cause_first(verdicts: Sequence[Verdict]) -> tuple[Verdict, ...]:
 def _should_search_for_blame(failure: Verdict) -> bool:
     """Whether the search, which runs the program again in this process, is both safe and needed."""
     exits_or_hangs = Cause.NEVER_RETURNED in failure.causes
-    return failure.check.runtime == "simulation" and not exits_or_hangs and not main_cause(failure)
+    return not exits_or_hangs and not main_cause(failure)
 
 
 def _unused_return_value(sections: Iterable[Section], exercise: str, messages: Container[str]) -> str:

@@ -60,10 +60,10 @@ class Suite:
 
     def __init__(self, job: Job) -> None:
         self.job = job
-        self._bundle = as_graded(job.lab, job.bundle)
+        self.bundle = as_graded(job.lab, job.bundle)
         # ``located_in`` compiles the folder's files under their real paths.
         with located_in(job.lab.folder), _recursion_limit(RECURSION_LIMIT):
-            self.loaded = self._bundle.load()
+            self.loaded = self.bundle.load()
             self._recursion_limit = sys.getrecursionlimit()  # the program may have set its own
         self.program = LocalProgram(self.loaded.namespace)
         checks = checks_of(job.lab, self.loaded, job.exercise)
@@ -73,12 +73,10 @@ class Suite:
         self, check: Check, seed: str = "", *, replaying: Counterexample | None = None, minimize: bool = True
     ) -> Verdict:
         """Run one check in this process. `seed` overrides the job's seed."""
-        # A check on real processes gets the source code, which each of those processes loads.
-        subject: Any = self._bundle if check.runtime == "cluster" else self.program
         seed = seed or self.job.seed
         with _recursion_limit(self._recursion_limit):
             return run_check(
-                check, subject, seed=seed, budget=self.job.budget, replaying=replaying, minimize=minimize
+                check, self.program, seed=seed, budget=self.job.budget, replaying=replaying, minimize=minimize
             )
 
 

@@ -141,8 +141,7 @@ def check_runner(suite: Suite) -> Iterator[Callable[..., Verdict]]:
 def _submitted(suite: Suite, checks: Sequence[SeededCheck]) -> Iterator[WorkerPool]:
     """Yield the pool that runs `checks`. Outside a ``shared`` block, it has no workers."""
     current = _shared.get()
-    needs_cluster = any(check.runtime != "simulation" for check, _ in checks)  # this process must manage it
-    if current is None or not current.pool.size or needs_cluster:
+    if current is None or not current.pool.size:
         yield WorkerPool(0, stops_at_failure=False)
         return
 
@@ -162,8 +161,7 @@ def _milestone_tasks(suite: Suite, milestones: Selection) -> Iterator[Task]:
     for milestone, names in reversed(list(milestones.items())):
         job = replace(suite.job, exercise=milestone, names=names)
         checks = [check for check in lab_checks if job.selects(check)]
-        if all(check.runtime == "simulation" for check in checks):
-            yield from (Task(job, position, job.seed) for position in range(len(checks)))
+        yield from (Task(job, position, job.seed) for position in range(len(checks)))
 
 
 def _task(suite: Suite, check: Check, seed: str) -> Task:

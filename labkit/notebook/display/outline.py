@@ -222,11 +222,7 @@ class Outline:
         """The calls that open the first failure in the debugger, and replay it."""
         if self.first is None or self.example is None:
             return []
-        functions = []
-        if self.first.check.runtime == "simulation":
-            functions.append("debug")
-        if not self.whole:
-            functions.append("replay")
+        functions = ["debug"] if self.whole else ["debug", "replay"]
         return [ReportField(function, command(function, self.first)) for function in functions]
 
     @property

@@ -115,7 +115,7 @@ def run_search(program: Program, size: int, requests: int, *, has_crashes: bool)
     if not begin_experiment(current, experiment):
         return
 
-    for number in numbers_to_run(current, [0]):  # if the check is split over tasks, only one searches
+    for number in numbers_to_run(current, [0]):
         seed = f"{current.seed}/search-{'crashes' if has_crashes else 'delays'}-{size}/{number}"
         search = Search(program, experiment.system, seed, has_crashes=has_crashes)
         with gc_disabled(), closing(search):  # collecting would take a third of the time, and free nothing

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import inspect
 import random
 import time
 from pathlib import Path
@@ -13,14 +12,10 @@ from typing import Any
 import pytest
 
 from labkit.cluster import Cluster, load_recording
-from labkit.cluster.cluster_check import run_on_cluster
 from labkit.cluster.host.codec import pack
 from labkit.cluster.host.machine import start_time
 from labkit.cluster.members import LiveMember
 from labkit.cluster.merge import Decoder, client_events_in, history_of
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.assertions import checks, expect
-from labkit.judging.verdicts.check_types import Verdict
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.nodes.system import System
@@ -325,43 +320,3 @@ def test_output_that_is_not_printed_is_traced_too() -> None:
         wait(cluster, lambda: len(cluster.trace.of_kind("print")) == 4)
         said = [e.data for e in cluster.trace if e.kind == "print" and e.node == "n1"]
         assert said == ["n1 says", "something"]
-
-
-# -- checks on real processes ---------------------------------------------------------------------
-
-
-def cluster_verdict(play: Any) -> Verdict:
-    """Return the verdict of a check that runs three heartbeat nodes, loaded from source text."""
-
-    def nobody_dies(program: Bundle) -> None:
-        run = run_on_cluster(program, System.of(3, "Beat"), play)
-        expect(not run.trace.of_kind("crash"), "a node died")
-
-    check = checks("1.1", "nobody dies", runtime="cluster")(nobody_dies)
-    return run_check(check, Bundle(sections=(Section("beats", inspect.getsource(p)),)))  # type: ignore[arg-type]
-
-
-@pytest.mark.slow
-def test_a_check_can_run_the_program_on_real_processes() -> None:
-    async def kill(cluster: Cluster) -> None:
-        await cluster.until(heard(cluster, "n2"))
-        cluster.crash("n1")
-
-    async def look(cluster: Cluster) -> None:
-        await cluster.until(heard(cluster, "n2"))
-
-    async def ask_from_a_notebook() -> Verdict:
-        return cluster_verdict(look)
-
-    assert asyncio.run(ask_from_a_notebook()).passed
-    assert cluster_verdict(kill).what == "a node died"
-
-
-@pytest.mark.slow
-def test_a_real_time_timeout_is_undecided_rather_than_failed() -> None:
-    async def wait_for_nothing(cluster: Cluster) -> None:
-        await cluster.until(lambda: False, 0.1)
-
-    found = cluster_verdict(wait_for_nothing)
-    assert found.status == "unknown"
-    assert found.what.startswith("timed out after 0.1 s")

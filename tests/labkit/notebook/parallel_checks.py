@@ -1,7 +1,6 @@
-"""Run an exercise's checks on a bundle in worker processes or on Ray."""
+"""Run an exercise's checks on a bundle in worker processes."""
 
 from labkit.loading.bundle import Bundle
-from labkit.notebook.checking.ray_executor import on_ray
 from labkit.notebook.checking.runner import in_workers, run_job
 from labkit.notebook.checking.suite import Job
 from labkit.notebook.course.lab_contents import Lab
@@ -11,8 +10,3 @@ from labkit.notebook.display.report import Report
 def check_part(lab: Lab, bundle: Bundle, exercise: str, budget: str) -> Report:
     """Run the checks in worker processes, up to the first failure."""
     return run_job(Job(lab, bundle, exercise, budget), in_workers)
-
-
-def check_in_shares(lab: Lab, bundle: Bundle, exercise: str, budget: str) -> Report:
-    """Divide each check's seeds among Ray tasks."""
-    return run_job(Job(lab, bundle, exercise, budget), on_ray())

@@ -6,7 +6,6 @@ import pytest
 
 from labkit import Client, Link, Node, Simulation, System, checks, drive, expect, message
 from labkit.judging.directed.sweeps import Sweep
-from labkit.judging.seeded_runs.experiments import Share, share
 from labkit.judging.verdict import run_trial
 from labkit.judging.verdicts.trials import Trial
 from labkit.nodes.program import LocalProgram
@@ -179,18 +178,6 @@ def test_the_grader_runs_every_case_and_a_small_budget_a_sample():
     every = runs_of(EVERYTHING)
     assert runs_of(EVERYTHING, budget="hidden") == every
     assert 0 < runs_of(EVERYTHING, budget="small") < every
-
-
-def test_shares_divide_the_runs_among_them():
-    sweep, counts = SWEEP.late_messages().held_links(), []
-    for part in range(3):
-        token = share.set(Share(part, 3, {}))
-        try:
-            counts.append(runs_of(sweep))
-        finally:
-            share.reset(token)
-    assert sum(counts) == runs_of(sweep) == 12
-    assert all(counts)
 
 
 def test_a_late_copy_crosses_a_partition_but_does_not_reach_a_stopped_node():

@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 
 from labkit import Node, System, checks, expect, scenarios
-from labkit.judging.parallel import in_shares
 from labkit.judging.verdict import run_check
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.display.report import say
@@ -50,12 +49,6 @@ def test_small_clusters_run_first_with_unchanged_seeds():
 def test_the_report_states_the_smallest_failing_cluster():
     check, _ = check_of([5, 3], failing=["public/1/0", "public/2/1"])
     assert "3 nodes: n1, n2, n3\n" in say(run_check(check, PROGRAM))
-
-
-def test_tasks_report_the_smallest_cluster_even_if_a_larger_one_fails_in_an_earlier_task():
-    check, _ = check_of([5, 3], failing=["public/1/0", "public/2/1"])
-    (verdict,) = in_shares(lambda: [run_check(check, PROGRAM)], (), [check], {}, shares=2, on="here")
-    assert verdict.counterexample.seed == "public/2/1"
 
 
 @pytest.fixture

@@ -8,7 +8,6 @@ import signal
 import subprocess
 import sys
 import time
-from functools import partial
 from pathlib import Path
 
 import nbformat
@@ -16,14 +15,13 @@ import psutil
 import pytest
 from nbclient import NotebookClient
 
-from labkit.judging import parallel
 from labkit.notebook.checking.runner import check_bundle, in_process, in_workers, run_job
 from labkit.notebook.checking.suite import Job
 from labkit.notebook.course.changes import changes_text
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.program.projects.project import program_bundle, project_of
 from tests.labkit.notebook.first_lab import bundle_with
-from tests.labkit.notebook.parallel_checks import check_in_shares, check_part
+from tests.labkit.notebook.parallel_checks import check_part
 
 ROOT = Path(__file__).resolve().parents[4]
 WRONG = "one client at a time", "AtMostOnceServer"
@@ -59,15 +57,13 @@ def test_a_part_ends_with_its_first_failure_and_says_how_much_is_left(monkeypatc
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("run", [check_part, check_in_shares])
-def test_only_a_failure_points_to_changed_requirements(run, tmp_path, monkeypatch):
+def test_only_a_failure_points_to_changed_requirements(tmp_path, monkeypatch):
     monkeypatch.setattr("labkit.notebook.checking.workers.PROCESSES", 0)
-    monkeypatch.setattr(parallel, "in_shares", partial(parallel.in_shares, on="here", shares=1))
     shutil.copytree(load_lab("01").folder, tmp_path / "copy" / "labs" / "01_lab")
     lab = load_lab("01", tmp_path / "copy")
     (lab.folder / "01-changes.md").write_text(changes_text("01.ipynb", {"ex-01-7": "pass"}))
-    assert "requirements of exercise 1.7 changed" in str(run(lab, bundle_with(*WRONG), "1.7", "small"))
-    passing = run(lab, bundle_with(), "1.7", "small")
+    assert "requirements of exercise 1.7 changed" in str(check_part(lab, bundle_with(*WRONG), "1.7", "small"))
+    passing = check_part(lab, bundle_with(), "1.7", "small")
     assert (passing.passed, passing.warnings) == (True, ())
 
 

@@ -6,15 +6,12 @@ import pytest
 
 from grading.authoring.stored import wrong_answers
 from labkit.command.saved_work.seed_sweep import SeedSweep
-from labkit.judging import parallel
 from labkit.judging.verdicts.explanation import look_at
 from labkit.loading.sections import Section
 from labkit.notebook.checking import blame
-from labkit.notebook.checking.ray_executor import _ray_task
 from labkit.notebook.checking.runner import in_process, in_workers
 from labkit.notebook.course.settings import CourseSettings
 from labkit.notebook.display.card import as_html
-from labkit.notebook.display.report import Report
 from labkit.notebook.program import answers, check_history, progress_file
 from labkit.notebook.program.check_history import Standing, awaited_by_pass, standing
 from tests.labkit.notebook.checking.seeded_slips import edited
@@ -57,18 +54,10 @@ def stored(exercise, name):
     return {exercise: next(one for one in wrong_answers(lab) if one.name.startswith(name)).sections}
 
 
-def in_shares(suite, _ticker):
-    arguments = [suite.job.encoded()]
-    verdicts = parallel.in_shares(
-        _ray_task, arguments, suite.checks, suite.program.classes, shares=2, on="here"
-    )
-    return Report(suite.job.exercise, tuple(verdicts))
-
-
 @pytest.mark.parametrize(
     "executor",
-    [in_process, in_workers, in_shares, SeedSweep(["1", "2"])],
-    ids=["here", "workers", "shares", "seeds"],
+    [in_process, in_workers, SeedSweep(["1", "2"])],
+    ids=["here", "workers", "seeds"],
 )
 def test_the_card_says_correct_so_far_and_names_the_exercises_that_cases_need(executor):
     report = student_at("9.2").check("9.2", executor)
