@@ -24,7 +24,9 @@ from tests.grading.untrusted.markers import needs_sandbox
 from tests.testkit.counter_project import COURSE
 
 ALLOWED = {
-    "the null device": case("print(1, file=OUT)", "import os\nOUT = open(os.devnull, 'w')"),
+    # An open file that is collected during a later test would fail that one, so this stays until the exit.
+    "the null device": case("print(1, file=OUT)", "import atexit, os\ndef kept(file):\n"
+        " atexit.register(file.close)\n return file\nOUT = kept(open(os.devnull, 'w'))"),
     "a file that is switched off": case("DEBUG and open('debug.txt', 'w')", "DEBUG = False"),
     "a caught refusal": case("log()", "def log():\n try: open('debug.txt', 'w')\n except OSError: pass"),
     "a file that may be missing": case("limit()",
