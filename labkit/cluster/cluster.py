@@ -76,6 +76,9 @@ class Cluster:
     - After `end_ms`, no handler but ``on_start`` begins, and no operation counts.
     """
 
+    _starts_at_once = True
+    """If false, the members start at the first wait, so that faults can precede everything."""
+
     def __init__(
         self,
         program: Bundle | type[Node] | ClusterProgram,
@@ -125,6 +128,12 @@ class Cluster:
         self.faults = self._watch.faults
         self.used_at = time.monotonic()
         """When the cluster was last given a command, awaited or observed, by ``time.monotonic``."""
+        try:
+            if self._starts_at_once:
+                self._fleet.start()
+        except BaseException:
+            self._fleet.close()
+            raise
 
     # -- inspection -----------------------------------------------------------------------------
 
@@ -311,9 +320,10 @@ class Cluster:
         reached_ms = min(self.now_ms, until_ms)
         while self._schedule and self._schedule[0].time_us <= round(reached_ms * 1000):
             due = heapq.heappop(self._schedule)
-            if self.now_ms > due.time_us / 1000 + LATE_MS:
+            if self.now_ms > due.time_us / 1000 + LATE_MS and not self._is_muted:
                 print(f"! The action for {due.time_us / 1000:,.0f} ms ran late, at {self.now_ms:,.0f} ms.")
             due.action(*due.args)
+        self._fleet.start()
         self._stepped_ms = max(self._stepped_ms, reached_ms)
         self._report_failure()
 
@@ -328,6 +338,7 @@ class Cluster:
     def crash_within(self, id: NodeId, effects: int | None) -> None:
         """Crash the node after `effects` effects (such as sends) of its next handler. Pass None to cancel."""
         if self._use_fleet().members[id].up:
+            self._fleet.start(id)
             self._fleet.call(id, "crash_within", effects)
 
     def restart(self, id: NodeId) -> None:

@@ -72,7 +72,10 @@ SECRET_BYTES = 32
 
 
 class Fleet:
-    """Manages one process for each member of `system`, and tracks each member's last known state."""
+    """Manages one process for each member of `system`, and tracks each member's last known state.
+
+    The members of a new fleet run no handler until ``start``, and the time stays at 0 until then.
+    """
 
     def __init__(
         self,
@@ -107,6 +110,8 @@ class Fleet:
         self._settings = BootSettings(encoded, system.encoded(), link, seed, time_scale, end_us)
 
         self._unreaped_processes: dict[NodeId, Process] = {}
+        self._unstarted: dict[NodeId, LiveMember] = {}  # connected, and waiting for the "start" command
+        self._startup_us: int | None = None  # the time from the fleet's creation to its first start
 
         release_launcher = hold(self._launcher)  # keeps Ray from shutting down as idle
         self._finalizer = weakref.finalize(
@@ -114,7 +119,7 @@ class Fleet:
         )
         try:
             self.members = self._assign_machines(system)
-            self._boot(self.members.values())
+            self._prepare(self.members.values())
         except BaseException:
             self._finalizer()
             raise
@@ -139,6 +144,8 @@ class Fleet:
 
     def now_us(self) -> int:
         """Return the time since the members first started, which stops when the fleet is closed."""
+        if self._startup_us is None:
+            return 0
         return self.clock.now_us() if self._finalizer.alive else round(self.end_us)
 
     def host_of(self, member_id: NodeId) -> str:
@@ -147,8 +154,8 @@ class Fleet:
 
     # -- process lifecycle ----------------------------------------------------------------------
 
-    def _boot(self, members: Iterable[LiveMember]) -> None:
-        """Give each member a process, distribute the addresses, and start the members."""
+    def _prepare(self, members: Iterable[LiveMember]) -> None:
+        """Give each member a process with the program, and distribute the addresses."""
         starting = {member.id: member for member in members}
         machine_names = self._create_processes(starting)
         is_memory_tight = self._shares_our_limits and not (LARGE_PROGRAM * len(starting)).fits()
@@ -158,12 +165,23 @@ class Fleet:
             self._load_program(starting, machine_names)
 
         self._connect(starting)
-        is_restart = any(member.incarnation > 1 for member in starting.values())
-        startup_us = 0 if is_restart else self.clock.now_us()
-        self.clock.epoch_us += startup_us  # time starts with the nodes, as in a simulation
-        self._call_starting(starting, "start", startup_us, timeout_s=ON_START_TIMEOUT_S, advice=SLOW_ON_START)
         for member in starting.values():
             member.up = True
+        self._unstarted |= starting
+
+    def start(self, *ids: NodeId) -> None:
+        """Start those of these members (by default, of all) that are waiting for it."""
+        waiting = [member_id for member_id in ids or self._unstarted if member_id in self._unstarted]
+        if not waiting or not self._finalizer.alive:
+            return
+        starting = {member_id: self._unstarted.pop(member_id) for member_id in waiting}
+        if self._startup_us is None:
+            self._startup_us = self.clock.now_us()
+            self.clock.epoch_us += self._startup_us  # time starts with the nodes, as in a simulation
+
+        is_restart = any(member.incarnation > 1 for member in starting.values())
+        arguments = 0 if is_restart else self._startup_us, self.changes
+        self._call_starting(starting, "start", *arguments, timeout_s=ON_START_TIMEOUT_S, advice=SLOW_ON_START)
 
         first_member = next(iter(self.members.values()))
         self._launcher.warm(first_member.machine_id)  # a spare process makes the next restart fast
@@ -238,6 +256,7 @@ class Fleet:
 
     def kill(self, member_id: NodeId) -> list[Row]:
         """Kill a member with SIGKILL, and return its unread log rows."""
+        self.start(member_id)  # as in a simulation, a fault at time 0 follows on_start
         member = self.members[member_id]
         member.process.send_signal(member.pid, "SIGKILL")
         killed_us = self.clock.now_us()  # on a busy machine, the death is reported much later
@@ -255,11 +274,13 @@ class Fleet:
 
         has_old_process = member_id in self._unreaped_processes
         rows = self.kill(member_id) if has_old_process else []
-        self._boot([self.members[member_id]])
+        self._prepare([self.members[member_id]])
+        self.start(member_id)
         return rows
 
     def pause(self, member_id: NodeId) -> None:
         """Pause a member with SIGSTOP."""
+        self.start(member_id)
         member = self.members[member_id]
         member.hold_request = member.process.ask("hold")
         try:
@@ -289,7 +310,7 @@ class Fleet:
             if is_dead:
                 if member.up:  # killed by the OS or by an error: its log has no crash row
                     crashed_by_reason.setdefault(member.process.exit_reason, []).append(member.id)
-                rows += self._reap(member, self.clock.now_us())
+                rows += self._reap(member, self.now_us())
 
         for reason, ids in crashed_by_reason.items():
             names = ", ".join(ids)
@@ -308,7 +329,7 @@ class Fleet:
 
     def close(self) -> list[Row]:
         """Stop all processes, and return their unread log rows."""
-        self.end_us = min(self.end_us, self.clock.now_us())
+        self.end_us = min(self.end_us, self.now_us())
         for process in self._unreaped_processes.values():
             process.end()
 
@@ -336,17 +357,18 @@ class Fleet:
 
         at_us = self.clock.now_us() + LINK_CHANGE_LEAD_US
         running = [member_id for member_id, member in self.members.items() if member.up]
+        running = [member_id for member_id in running if member_id not in self._unstarted]
         sequence_number = len(self.changes)
         responses = self._call_reachable(running, "change_links", sequence_number, change, at_us)
-        applied_us: list[int] = list(responses.values()) or [self.clock.now_us()]  # if all are paused or down
+        applied_us: list[int] = list(responses.values()) or [self.now_us()]  # if none is running
         return min(applied_us) if method == "heal" else max(applied_us)
 
     def call(self, member_id: NodeId, command: str, *args: Any) -> None:
-        """Send a command to one member, and wait for its response. A paused member runs it on resuming."""
-        member = self.members[member_id]
-        response = member.process.ask(command, *args)
-        if not member.paused:
-            wait_for_responses({member_id: response}, RESPONSE_TIMEOUT_S, command)
+        """Send a command to one member, and wait until it has run it or has died, as ``crash_within`` causes.
+
+        A paused or unreachable member runs it later.
+        """
+        self._call_reachable([member_id], command, *args)
 
     def observe(self, ids: Iterable[NodeId]) -> dict[NodeId, dict[str, Any]]:
         """Return each member's public state.

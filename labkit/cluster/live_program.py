@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Mapping, Sequence
+from copy import copy
 from dataclasses import replace
 from enum import Enum, Flag
 from types import ModuleType
@@ -55,8 +56,13 @@ def from_classes(classes: Sequence[type[Node]], system: System, given: Bundle) -
 
     A recording gets the lab's `given` code, and declarations of the other messages.
     """
+    return from_program(LocalProgram.of(*classes), system, given)
+
+
+def from_program(program: LocalProgram, system: System, given: Bundle) -> ClusterProgram:
+    """Like ``from_classes``, for the classes that `program` has for the system's roles."""
     refuse_while_loading()
-    program = LocalProgram.of(*classes)
+    program = copy(program)
     roles = {name: program.role(name) for _, name in system.members}
     messages = [*program.classes.values(), *classes_of(vars(sys.modules["__main__"])).values()]
     modules = None

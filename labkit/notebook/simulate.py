@@ -10,6 +10,7 @@ from math import inf
 from numbers import Real
 from typing import Any, Self
 
+from labkit.judging.seeded_runs.own_scenarios import require_plain_function
 from labkit.judging.verdicts.inspector import SHARED_STATE_MESSAGE
 from labkit.judging.verdicts.watchdog import watched
 from labkit.mistakes.own_nodes import NodeWatcher, refuse_misspelt_handlers
@@ -229,4 +230,4 @@ def schedule_faults(
             raise ValueError(f"partition_ms={partition_ms} must start before until_ms, which is {until_ms:,}")
         run.at(start_ms, run.isolate, run.system.node_ids[0]).at(end_ms, run.heal)
     if script is not None:
-        script(run)
+        require_plain_function("script", script(run))

@@ -12,7 +12,6 @@ import json
 import math
 import os
 import sys
-import time
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -30,6 +29,7 @@ from labkit.notebook.recorded_cluster import Recorded
 from labkit.notebook.simulate import assemble, link_of, node_and_nodes, schedule_faults
 
 if TYPE_CHECKING:
+    from labkit.cluster import Cluster
     from labkit.cluster.live_program import ClusterProgram
 
 DEFAULT_UNTIL_MS = 2_000
@@ -58,7 +58,8 @@ def start_cluster(
 
     The arguments are those of ``simulate``. With `until_ms`, `partition_ms` or `script`, the call runs the
     cluster for `until_ms` (by default 2,000) or until the first violation, and then closes it. Otherwise the
-    cluster runs until you ``close`` it or start another one.
+    cluster runs until you ``close`` it or start another one. In a `script`, ``run`` and ``run_until`` wait
+    without ``await``, as in ``simulate``.
 
     As in ``simulate``, each message gets an added delay of 1 to 10 ms. To measure the real latency, pass
     ``delay_ms=(0, 0)``.
@@ -77,13 +78,16 @@ def start_cluster(
     recording_path = Path("recorded") / f"{recorded}.json"
     if not has_processes():
         return _load_recorded_cluster(recording_path, classes)
+    from labkit.cluster import Cluster
     from labkit.cluster.live_program import from_classes
+    from labkit.cluster.scripted_cluster import ScriptedCluster
 
     is_scripted = (until_ms, partition_ms, script) != (None, None, None)
     end_ms = DEFAULT_UNTIL_MS if until_ms is None else until_ms
     cluster = replace_cluster(
         from_classes(classes, system, _given_code()),
         system,
+        ScriptedCluster if is_scripted else Cluster,
         seed=seed,
         time_scale=time_scale,
         link=link_of(link),
@@ -96,8 +100,7 @@ def start_cluster(
     if is_scripted:
         with cluster:
             schedule_faults(cluster, end_ms, partition_ms, script)
-            for delay_s in cluster._steps(end_ms):
-                time.sleep(delay_s)
+            cluster.run(end_ms)
     else:
         cluster._report_failure()  # of on_start
     return cluster
@@ -112,12 +115,14 @@ _closers: list[Callable[[], None]] = []
 """The functions to call before the next cluster starts."""
 
 
-def replace_cluster(program: Bundle | ClusterProgram, system: System, **options: Any) -> Any:
+def replace_cluster(
+    program: Bundle | ClusterProgram, system: System, kind: type[Cluster] | None = None, **options: Any
+) -> Any:
     """Close the previous cluster, and start a new one. A notebook runs only one, to save resources."""
     from labkit.cluster import Cluster
 
     close_cluster()
-    cluster = Cluster(program, system, **options)
+    cluster = (kind or Cluster)(program, system, **options)
     on_next_cluster(lambda: cluster.close())  # looked up late, since _save_at_end replaces it
     return cluster
 

@@ -140,8 +140,9 @@ class Host:
         ]
         await asyncio.gather(*filter(None, attempts), return_exceptions=True)
 
-    def _start(self, startup_us: int = 0) -> None:
+    def _start(self, startup_us: int, changes: list[Change]) -> None:
         """Start the member. Its clock leaves out `startup_us`, the time that the cluster took to boot."""
+        self._catch_up(changes)
         self._incarnation.clock.epoch_us += startup_us
         self._incarnation.start()
 

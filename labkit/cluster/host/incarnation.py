@@ -127,7 +127,7 @@ class Incarnation:
         """Append a call to the client's workload."""
         was_idle = self._calls.is_idle
         self._calls.add(call, arrived_us)
-        if was_idle:
+        if was_idle and self.running:  # ``start`` schedules the first call
             self._schedule_next_call(delay_s=0)
 
     def knows(self, peer: Any) -> bool:

@@ -104,6 +104,14 @@ def hold(launcher: Launcher) -> Callable[[], None]:
     return lambda: None
 
 
+def close_unused() -> None:
+    """Stop the processes that only make the next cluster start sooner: the spare one, and an unused Ray."""
+    with _idle_timer.lock:
+        _idle_timer.expire_early()
+        if subprocesses := _running.get(("subprocess", None)):
+            subprocesses.close()
+
+
 def _close_ray() -> None:
     for name, address in list(_running):
         if name == "ray":

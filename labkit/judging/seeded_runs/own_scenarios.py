@@ -84,8 +84,8 @@ class OwnScenario:
             warn(f"{self._lost_releases[0]}; {RELEASE_ADVICE}", stacklevel=1)
 
 
-def require_success(name: str, result: object) -> None:
-    """Raise if the `result` of a test's function shows that its body did not run, or that it found a bug."""
+def require_plain_function(name: str, result: object) -> None:
+    """Raise TypeError if a function's `result` shows that its body did not run."""
     if iscoroutine(result) or isgenerator(result) or isasyncgen(result):
         if iscoroutine(result):
             result.close()  # otherwise Python also warns that it was never awaited
@@ -93,6 +93,11 @@ def require_success(name: str, result: object) -> None:
             f"the {name} did not run, because {result.__name__} is a generator or a coroutine; "
             "write it as a plain function, without async, await or yield"
         )
+
+
+def require_success(name: str, result: object) -> None:
+    """Raise if the `result` of a test's function shows that its body did not run, or that it found a bug."""
+    require_plain_function(name, result)
     expect(
         with_python_bool(result) is not False,
         f"the {name} returned False; use assert to say what must be true",

@@ -203,3 +203,72 @@ def test_a_full_temporary_folder_is_named(monkeypatch, is_first_cluster):
     named = re.escape(f"{session.session().folder.parent} is full: it has 8 KB free")
     with pytest.raises(ClusterError, match=named):
         session.ClusterSession() if is_first_cluster else start(until_ms=0)
+
+
+def test_a_script_really_waits():
+    def script(run):
+        run.at(50, run.crash, "n1").run(200)
+        assert run.now_ms >= 200
+        assert run.is_up("n1"), "n1 is down"
+
+    with pytest.raises(AssertionError, match="n1 is down"):
+        start(script=script)
+
+
+async def awaiting(run):
+    await run.until(bool)
+
+
+@pytest.mark.parametrize(
+    ("script", "text"),
+    [
+        (lambda run: run.run(300), "Pass a larger until_ms"),
+        (lambda run: run.until(bool), "Use run_until"),
+        (awaiting, "the script did not run"),
+    ],
+)
+def test_a_wait_that_a_script_cannot_make_is_refused(script, text):
+    with pytest.raises((TypeError, ValueError), match=text):
+        start(script=script, until_ms=100)
+
+
+def test_a_generous_deadline_is_accepted_if_the_condition_comes_true():
+    assert start(script=lambda run: run.run_until(lambda: run.now_ms > 10, 60_000), until_ms=100).is_closed
+
+
+class Greeter(Node):
+    def on_start(self):
+        self.send("n1", Ping())
+
+    def on_message(self, source, message):
+        pass
+
+
+@pytest.mark.parametrize(
+    "script",
+    [
+        lambda run: run.isolate("n1"),
+        lambda run: run.at(0, run.isolate, "n1"),
+        lambda run: run.set_link(loss=1),
+        lambda run: run.at(0, run.crash, "n1"),
+        lambda run: run.at(0, run.pause, "n1"),
+        lambda run: (run.invoke("c1", "read"), run.slow("n1", (5_000, 5_000))),
+    ],
+)
+def test_a_fault_at_time_0_precedes_every_message(script):
+    options = {"client": Busy, "workload": {"c1": [("read", "x")]}, "delay_ms": (0, 0), "until_ms": 500}
+    run = start_cluster({"n1": Echo, "n2": Greeter}, script=script, launcher="subprocess", **options)
+    assert not run.trace.of_kind("deliver")
+    assert len(run.trace.of_kind("invoke")) <= 1
+    assert {event.node for event in run.trace.of_kind("start")} == {"n1", "n2", "c1"}
+
+
+@pytest.mark.parametrize("command", [("crash_within", None), ("set_clock",)])
+def test_a_command_to_a_node_that_has_just_crashed_within_a_handler_does_nothing(command):
+    name, *arguments = command
+    with start() as cluster:
+        cluster.crash_within("n1", 0)
+        assert cluster._fleet.members["n1"].process.dead.wait(10)  # the cluster has not read its log yet
+        getattr(cluster, name)("n1", *arguments)
+        assert not cluster.is_up("n1")
+        assert cluster.faults["crash"] == 1
