@@ -63,17 +63,33 @@ def _accepting_classes(explore: Callable[..., None]) -> Callable[..., Any]:
             with _coverage_of(explore, tested, system, arguments, options):
                 explore(tested, system, *arguments, **options)
 
-        if is_checking() or not isinstance(program, LocalProgram) or not isinstance(system, System):
-            return test(program)
-        from labkit.notebook.checking.direct import report_on  # imported late: a check does not need it
+        def run() -> Any:
+            __tracebackhide__ = True
+            if is_checking() or not isinstance(program, LocalProgram) or not isinstance(system, System):
+                return test(program)
+            from labkit.notebook.checking.direct import report_on  # imported late: a check does not need it
 
-        return report_on(test, program, system, explore.__name__)
+            return report_on(test, program, system, explore.__name__)
+
+        return _with_display(run) if options.get("on") == "ray" and not trial().replaying else run()
 
     added = [SETUP[name].replace(kind=Parameter.KEYWORD_ONLY) for name in SETUP if name != "node"]
     call.__signature__ = Signature([*signature(explore).parameters.values(), *added])  # type: ignore[attr-defined]
     call.__module__ = __name__  # where pickle looks for it
     call.__doc__ = f"{getdoc(explore)}\n{USAGE.format(name=explore.__name__)}"
     return call
+
+
+def _with_display(run: Callable[[], Any]) -> Any:
+    """Call `run`, which tests real processes. Show its progress, and then its chart."""
+    __tracebackhide__ = True
+    from labkit.notebook.checking.real_tests import RealTestDisplay  # imported late: it loads the cluster
+
+    display = RealTestDisplay("your scenario")
+    with display.running():
+        report = run()
+    display.show_chart()
+    return report
 
 
 def _check_options(explore: Callable[..., None], options: dict[str, Any]) -> None:
@@ -85,6 +101,8 @@ def _check_options(explore: Callable[..., None], options: dict[str, Any]) -> Non
             "scenarios has no at_rest, because play decides when a run ends. Assert the condition at the "
             "end of play, or pass it to model_check or walks"
         )
+    if "on" in options and explore is not simulation_testing.scenarios:
+        raise TypeError(f"{explore.__name__} needs the simulator. Only scenarios takes on=")
     for name in options:
         if name not in signature(explore).parameters:
             example = FAULT_EXAMPLES[explore.__name__]

@@ -87,6 +87,21 @@ def latency(
     return over_time(rows, "latency_ms", "latency (ms)", {"": source}, title)
 
 
+def operations_over_time(source: Any, title: str) -> Any:
+    """Plot each operation's duration as a point at its start, by outcome. Faults are shaded."""
+    end_ms = measured_interval(source).end_ms
+    names = {"ok": "succeeded", "fail": "failed", "info": "unknown outcome"}
+    rows = [
+        {
+            "time_ms": requested_ms(op),
+            "duration_ms": waited_ms(op, end_ms),
+            "side": names[op.outcome] if has_ended(op) else "still waiting",
+        }
+        for op in requests_of(source)
+    ]
+    return over_time(rows, "duration_ms", "duration (ms)", {"": source}, title, interpolate=None)
+
+
 def staleness(records: Any, source: Any = None, *, title: str = "Staleness over time") -> Any:
     """Plot the staleness of each read as a point over time.
 

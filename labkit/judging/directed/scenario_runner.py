@@ -36,7 +36,7 @@ class ScenarioRunner:
         def play(run: Simulation) -> None:
             scenario(self.new_driver(run))
 
-        with _titled_by_invariant():
+        with titled_by_invariant():
             scenarios(self.program, self.system, play, runs=runs, link=self.link, judge=self.judge)
 
     def run_series(self, series: Series) -> None:
@@ -45,7 +45,7 @@ class ScenarioRunner:
         def play(run: Simulation, number: int) -> None:
             series.play(self.new_driver(run), number)
 
-        with _titled_by_invariant():
+        with titled_by_invariant():
             numbered_scenarios(
                 self.program, self.system, play, series.numbers(), link=self.link, judge=self.judge
             )
@@ -61,7 +61,7 @@ class ScenarioRunner:
 
 
 @contextmanager
-def _titled_by_invariant() -> Iterator[None]:
+def titled_by_invariant() -> Iterator[None]:
     """Make a violated invariant the failure's title, since the check's title describes its scenario."""
     try:
         yield

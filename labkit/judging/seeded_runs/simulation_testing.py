@@ -37,6 +37,9 @@ from labkit.runs.network import Link
 from labkit.runs.schedules.experiment import Experiment, Judge
 from labkit.runs.simulator.simulation import Simulation
 
+SIMULATED_RUNS = 50
+REAL_RUNS = 3
+"""The default numbers of runs, in the simulator and on real processes."""
 RUNS_FACTOR_MAX = 4
 """``scenarios`` tries up to this many times its number of runs, until each needed fault has occurred."""
 
@@ -46,15 +49,18 @@ def scenarios(
     system: System,
     play: Play | None = None,
     *,
-    runs: int = 50,
+    runs: int | None = None,
     link: Link | None = None,
     derive: Iterable[Derive] = (),
     judge: Judge | None = None,
     invariant: UserCondition | None = None,
     needs: Sequence[str] = (),
     reducible: bool = False,
+    on: str = "here",
+    seed: object = None,
+    address: str | None = None,
 ) -> None:
-    """Deterministic simulation testing: run `runs` seeded simulations of `system`, each driven by `play`.
+    """Deterministic simulation testing: run `runs` (50) seeded simulations of `system`, driven by `play`.
 
     `play` injects faults and advances the run: ``play=lambda run: run.at(50, run.crash, "n1").run(2_000)``.
     It fails the run if it returns False, a ``Violation`` or a checker's failure. By default, a run lasts as
@@ -70,8 +76,20 @@ def scenarios(
 
     Pass `reducible` if a correct program passes `play` with any subset of its faults. A failure can then
     be minimized further.
+
+    With ``on="ray"``, your own test plays `runs` (3) runs on real processes, on the Ray cluster at `address`
+    if you give one. Each call draws new faults, unless you pass the `seed` that a report names.
     """
+    __tracebackhide__ = True  # hide this frame from pytest's tracebacks
     current = trial()
+    is_real = is_on_ray(on, seed=seed, address=address)
+    if is_real and not current.is_own_test:
+        raise TypeError("a graded check must not depend on real time. Declare a ClusterTest instead")
+    if is_real and (invariant or needs):
+        name = "invariant" if invariant else "needs"
+        raise TypeError(f'{name}= needs the simulator. Remove it or on="ray"; judge= and facts work on both')
+    if runs is None:
+        runs = REAL_RUNS if is_real else SIMULATED_RUNS
     experiment = Experiment(
         program, system, tuple(derive), checked_judge(judge), invariant=checked_invariant(invariant)
     )
@@ -82,14 +100,29 @@ def scenarios(
         _run_seeds(experiment, play or _for_two_seconds, runs, link, needs, reducible=reducible)
         return
 
-    own = OwnScenario(play or Simulation.run_workload)
+    own = OwnScenario(play or (lambda run: run.run_workload()))
     try:
-        _run_seeds(experiment, own.play, runs, link, needs, reducible=reducible)
+        if is_real and not current.replaying:  # a counterexample always replays in the simulator
+            from labkit.judging.seeded_runs.real_runs import RealRuns  # imported late: it loads the cluster
+
+            RealRuns(experiment, own.play, link, seed, address, reducible=reducible).test(runs)
+        else:
+            _run_seeds(experiment, own.play, runs, link, needs, reducible=reducible)
     except CheckViolation as failure:
         failure.what += own.note
         raise
     if not current.replaying:
         own.require_effects()
+
+
+def is_on_ray(on: str, **real_options: object) -> bool:
+    """Return whether `on` selects real processes. Otherwise, none of `real_options` may be set."""
+    if on not in ("here", "ray"):
+        raise ValueError(f'on={on!r} is not valid; use on="here" or on="ray"')
+    for name, value in real_options.items():
+        if on == "here" and value is not None:
+            raise TypeError(f'{name}= is only for a test on real processes. Remove it, or add on="ray"')
+    return on == "ray"
 
 
 def _for_two_seconds(run: Simulation) -> None:

@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from labkit.interpreter import breakpoints
+from labkit.judging.seeded_runs.simulation_testing import is_on_ray
 from labkit.judging.verdicts.watchdog import watched
 from labkit.loading.bundle import Bundle
 from labkit.notebook.checking import failures, workers
@@ -53,13 +54,22 @@ if TYPE_CHECKING:
 
 STUCK_AFTER_ATTEMPTS = 3
 """From this attempt on, a failing report suggests where to get help."""
+REAL_TEST_OFFER = 'Optional: check("{}", on="ray") tests your program on real processes, in about a minute.'
 
 
 class CheckFailed(AssertionError):
     """Raised for a check that does not pass, under nbval or nbgrader, or with ``LABKIT_STRICT=1``."""
 
 
-def check(exercise: str, *, budget: str = "", should: str = "pass") -> Report:
+def check(
+    exercise: str,
+    *,
+    budget: str = "",
+    should: str = "pass",
+    on: str = "here",
+    seed: object = None,
+    address: str | None = None,
+) -> Report:
     """Run the checks of an exercise ("9.1") or a part ("9.E") on your notebook, as the grader will.
 
     That is the saved notebook, with the cells that you have run since you saved it.
@@ -70,7 +80,13 @@ def check(exercise: str, *, budget: str = "", should: str = "pass") -> Report:
     counterexample has no output, the report shows the first output from elsewhere in the check.
 
     ``should="fail"`` is for a provided example that is wrong on purpose: the check is expected to fail.
+
+    For some questions, ``on="ray"`` instead tests your program on real processes, for about a minute. That
+    earns no points. Each call draws new faults, unless you pass the `seed` that a report names. With
+    `address`, the nodes run on that Ray cluster.
     """
+    if is_on_ray(on, seed=seed, address=address):
+        return _check_on_processes(exercise, seed, address)
     report, *settled = check_quietly(exercise, budget=budget, should=should)
     failed = [earlier for earlier in settled if earlier.has_failed]
     if failed and is_strict():  # nbval takes a cell's first line as its error
@@ -84,7 +100,8 @@ def check(exercise: str, *, budget: str = "", should: str = "pass") -> Report:
 @watched()  # on KeyboardInterrupt, the traceback shows the learner's code instead of the kit's
 def check_quietly(exercise: str, *, budget: str = "", should: str = "pass") -> list[Report]:
     """Like ``check``, but show nothing. Return its report, then those of the passes that it settled."""
-    _validate_options(should)
+    if should not in ("pass", "fail"):
+        raise ValueError(f'should={should!r} is not valid; use should="pass" or should="fail"')
 
     # Read these before the learner's code runs, since it could change the directory or the environment.
     lab = lab_of(exercise)
@@ -119,18 +136,36 @@ def check_quietly(exercise: str, *, budget: str = "", should: str = "pass") -> l
     _define_suggested_functions()
     is_stuck = attempt >= STUCK_AFTER_ATTEMPTS and not as_expected and report.verdicts == judged.verdicts
     report = for_learner(report, job, counterexample, is_stuck=is_stuck)
-    return [report, *(_settled_report(lab, earlier) for earlier in settled)]
+    return [report, *(_with_latest_failure(lab, earlier) for earlier in settled)]
 
 
-def _settled_report(lab: Lab, attempt: Attempt) -> Report:
+def _check_on_processes(exercise: str, seed: object, address: str | None) -> Report:
+    """Run the question's test on real processes, and show its report and chart. No progress changes."""
+    from labkit.notebook.checking import real_tests  # imported late: it loads the cluster
+
+    lab = lab_of(exercise)
+    real_tests.require_real_test(lab, exercise)
+    program = current_program(lab, exercise)
+    if program.code and (unusable := program.code.report(exercise)) is not None:
+        return unusable.shown()
+
+    job = Job(lab, program.program_for(exercise), exercise)
+    display = real_tests.RealTestDisplay(exercise)
+    report = real_tests.run_real_test(job, display, seed, address)
+    _define_suggested_functions()
+    report = _with_latest_failure(
+        lab, Attempt(with_unwritten_advice(report, program, job.bundle), job.bundle)
+    )
+    report = report.shown()
+    display.show_chart()
+    return report
+
+
+def _with_latest_failure(lab: Lab, attempt: Attempt) -> Report:
+    """Record the attempt's counterexample, if it has one, as the one that ``debug`` opens."""
     report, bundle = attempt
     path = failures.note_latest(lab, report.exercise, report.verdicts)
     return with_debugger(report, lab, bundle, path) if path else report
-
-
-def _validate_options(should: str) -> None:
-    if should not in ("pass", "fail"):
-        raise ValueError(f'should={should!r} is not valid; use should="pass" or should="fail"')
 
 
 def _reject(lab: Lab, report: Report, *, strict: bool) -> Report:
@@ -229,6 +264,8 @@ def for_learner(report: Report, job: Job, counterexample: Path | None, *, is_stu
 
     A learner `is_stuck` after several attempts at a check that still does not end as expected.
     """
+    if report.passed and job.exercise in job.lab.real_questions():
+        report = replace(report, closing_note=REAL_TEST_OFFER.format(job.exercise))
     if is_stuck:
         report = _with_hint_advice(report, job)
     return with_debugger(report, job.lab, job.bundle, counterexample) if counterexample else report

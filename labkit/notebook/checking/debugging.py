@@ -142,7 +142,9 @@ def _reproduce_saved(
     loaded = as_graded(lab, bundle).load()
     program = LocalProgram(loaded.namespace)
     example = failures.read_counterexample(path, program)
-    check = failures.originating_check(failures.checks_of(lab, loaded, exercise), program, example)
+    check = failures.originating_check(
+        failures.replaying_checks(lab, loaded, exercise, example), program, example
+    )
     try:
         return reproduce_quickly(check, program, example), example
     except NotReproducible as reason:

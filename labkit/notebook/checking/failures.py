@@ -19,6 +19,8 @@ from pathlib import Path
 from typing import Any
 
 from labkit.interpreter.decoding import NotUnicode, read_text
+from labkit.judging import cluster_tests
+from labkit.judging.cluster_tests import ClusterTest
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.judging.verdicts.evidence import EvidenceOutcome
@@ -139,6 +141,20 @@ def checks_of(lab: Lab, loaded: Loaded, exercise: str) -> list[Check]:
     if not checks:
         raise CourseError(f"lab {lab.id} has no check for {exercise!r}; its checks are in {lab.folder}")
     return checks
+
+
+def cluster_tests_of(lab: Lab, loaded: Loaded, exercise: str) -> list[ClusterTest]:
+    """Return the tests on real processes that the lab declares for this id."""
+    modules = lab.load_checks_modules(loaded.given).values()
+    tests = (value for module in modules for value in vars(module).values() if isinstance(value, ClusterTest))
+    return [test for test in tests if test.exercise == exercise]
+
+
+def replaying_checks(lab: Lab, loaded: Loaded, exercise: str, example: Counterexample) -> list[Check]:
+    """Return the checks that may have produced `example`, in the form that replays it."""
+    if example.setup.get("name") == cluster_tests.NAME:
+        return [test.simulated() for test in cluster_tests_of(lab, loaded, exercise)]
+    return checks_of(lab, loaded, exercise)
 
 
 def read_counterexample(path: Path, program: LocalProgram) -> Counterexample:

@@ -24,7 +24,8 @@ def replaying(path: Path) -> Callable[[Suite, Ticker], Report]:
 
     def execute(suite: Suite, ticker: Ticker) -> Report:
         example = failures.read_counterexample(path, suite.program)
-        check = failures.originating_check(suite.checks, suite.program, example)
+        checks = failures.replaying_checks(suite.job.lab, suite.loaded, suite.job.exercise, example)
+        check = failures.originating_check(checks, suite.program, example)
         if check is None:
             return Report(suite.job.exercise, (_replay_hidden(suite.program, example),))
         ticker.running(number=1, total=1, title=check.title)

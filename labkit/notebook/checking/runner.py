@@ -19,6 +19,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from labkit.interpreter import breakpoints
+from labkit.judging import cluster_tests
 from labkit.judging.verdicts.causes import main_cause
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.evidence import Cause
@@ -215,7 +216,8 @@ def _with_cause_first(verdicts: Sequence[Verdict]) -> tuple[Verdict, ...]:
 def _should_search_for_blame(failure: Verdict) -> bool:
     """Whether the search, which runs the program again in this process, is both safe and needed."""
     exits_or_hangs = Cause.NEVER_RETURNED in failure.causes
-    return not exits_or_hangs and not main_cause(failure)
+    is_repeatable = failure.check.name != cluster_tests.NAME
+    return is_repeatable and not exits_or_hangs and not main_cause(failure)
 
 
 def _unused_return_value(sections: Iterable[Section], exercise: str, messages: Container[str]) -> str:

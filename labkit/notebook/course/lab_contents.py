@@ -31,7 +31,7 @@ from labkit.notebook.course.folder import (
     HANDOUT,
     released_files,
 )
-from labkit.notebook.course.lab_files import CHECKS, checked_ids, files_of
+from labkit.notebook.course.lab_files import CHECKS, CLUSTER_TEST, checked_ids, files_of
 from labkit.notebook.course.location import (
     course_around,
     folder_in_home,
@@ -186,6 +186,11 @@ class Lab:
             with _reporting_damaged_checks(path, self.remedy):
                 ids += checked_ids(path.read_bytes())
         return list(dict.fromkeys(ids))
+
+    def real_questions(self) -> list[str]:
+        """Return the ids that have a test on real processes, by searching the check files."""
+        sources = (path.read_bytes() for path in self.files(CHECKS))
+        return sorted(id.decode() for source in sources for id in CLUSTER_TEST.findall(source))
 
     def hints(self) -> Mapping[str, tuple[str, ...]]:
         """Map each exercise id to its hints. Withheld hints are replaced by placeholder text."""

@@ -26,6 +26,8 @@ UNRELATED_TO_CHECKS = re.compile(r"checks[^\W\d_]")
 """Matches a name such as ``checksum``, in which a letter follows "checks"."""
 DECLARATION = re.compile(rb"(?m)^[ \t]*@checks\(")
 """Matches the start of a decorator such as ``@checks("9.1", ...)``."""
+CLUSTER_TEST = re.compile(rb"""(?m)^\w+ = ClusterTest\(\s*["'](\d+\.\w+)["']""")
+"""Matches the start of a declaration such as ``SERVICE = ClusterTest("25.4", ...)``, and captures its id."""
 _DUPLICATE_NAME = re.compile(r"(?P<original>\w+)(?: \(.*\)| \d+| copy(?: \d+)?| - .+|-Copy\d+)")
 """Matches "given (1)", "given 2", "given copy", "given - Copy" and "given-Copy1"."""
 

@@ -94,6 +94,8 @@ class Outline:
     """The findings of the lab's explainer. They precede the first failure, which is then shortened."""
     provisional_note: str = ""
     """The line that names the exercises for which cases were skipped, if the pass is provisional."""
+    closing_note: str = ""
+    """A last line, such as the offer of a test on real processes."""
     retried: str = ""
     """The name of the check that ran ahead of its turn, because it failed last time."""
 
@@ -281,6 +283,8 @@ class Outline:
             yield f"{counted(self.left, 'more check')} {self._why_not_run()}"
         if self.provisional_note:
             yield self.provisional_note
+        if self.closing_note:
+            yield self.closing_note
 
     def _why_not_run(self) -> str:
         if self.never_returned:

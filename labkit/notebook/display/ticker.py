@@ -81,7 +81,11 @@ class Ticker:
 
     def running(self, number: int, total: int, title: str) -> None:
         """Set the check that the progress line describes. `number` starts at 1."""
-        self._current_check = f"check {number} of {total}: {title}"
+        self.describe(f"check {number} of {total}: {title}")
+
+    def describe(self, activity: str) -> None:
+        """Set the text of the progress line."""
+        self._current_check = activity
         self._minimizing_note = ""
 
     def minimizing(self, percent: int) -> None:

@@ -1,0 +1,193 @@
+"""Play a scenario on real processes, and judge it. This is ``scenarios(..., on="ray")``.
+
+A safety violation always fails the test, and ``real_failure`` shrinks it. Any other failure, such as a missed
+deadline, may be due to a busy machine. It therefore counts only if the scenario also fails in the simulator,
+and the test is otherwise inconclusive.
+"""
+
+import secrets
+from collections import Counter
+from collections.abc import Callable
+from contextvars import ContextVar
+from dataclasses import dataclass
+from typing import Any, NoReturn
+
+from labkit.cluster.live_program import ClusterProgram, from_program
+from labkit.cluster.processes.interrupts import interruptible
+from labkit.cluster.processes.launchers import close_unused
+from labkit.cluster.processes.process import ClusterError
+from labkit.cluster.scripted_cluster import NeedsSimulator, ScriptedCluster
+from labkit.judging.seeded_runs.real_failure import fail_with_counterexample
+from labkit.judging.seeded_runs.timed import play_one
+from labkit.judging.seeded_runs.timed_scenario import Play
+from labkit.judging.verdicts.assertions import failure_of
+from labkit.judging.verdicts.check_types import CheckViolation, Undecided
+from labkit.judging.verdicts.failed_assertions import assertion_text, violation_of_assertion
+from labkit.judging.verdicts.goals import GoalMissed
+from labkit.judging.verdicts.trials import trial
+from labkit.loading.bundle import Bundle
+from labkit.nodes.fault_names import fault_counts
+from labkit.nodes.plain_data.plain_text import counted
+from labkit.nodes.program import LocalProgram, ProgramError
+from labkit.nodes.tracebacks import explain
+from labkit.runs.network import Link
+from labkit.runs.schedules.experiment import Experiment
+
+SIMULATED_RUNS = 20
+"""The number of simulations that may confirm a failure which timing could explain."""
+SEEDS = 1_000_000
+
+progress: ContextVar[Callable[[str, ScriptedCluster | None], None]] = ContextVar(
+    "progress", default=lambda _text, _cluster: None
+)
+"""Receives a description of the current stage, and the latest cluster, if one has started."""
+
+
+@dataclass
+class RealRuns:
+    """The runs of `experiment` on real processes, each driven by `play`.
+
+    Without a `seed`, a new one is drawn. `address` names an existing Ray cluster. If `source` is given, the
+    processes load it instead of a pickle of the program's classes.
+    """
+
+    experiment: Experiment
+    play: Play
+    link: Link | None = None
+    seed: object = None
+    address: str | None = None
+    source: Bundle | None = None
+    reducible: bool = False
+
+    def __post_init__(self) -> None:
+        if self.seed is None:
+            self.seed = secrets.randbelow(SEEDS)  # a trial has seeded ``random``
+        self._trial = trial()
+        self._cluster: ScriptedCluster | None = None
+        self._run_name = ""
+
+    @interruptible()
+    def test(self, runs: int) -> None:
+        """Play `runs` runs, and raise at the first that does not pass."""
+        count = self._trial.count(runs)
+        faults = Counter[str]()
+        try:
+            for number in range(count):
+                self._run_name = f"run {number + 1} of {count}"
+                faults += self._play_and_judge(number)
+        except CheckViolation as failure:
+            failure.what += f"\nFound in {self._run_name} {self._where()}."
+            raise
+        except Undecided as undecided:
+            raise Undecided(f"{undecided}\nThis was {self._run_name} {self._where()}.") from None
+        except KeyboardInterrupt:
+            close_unused()
+            raise
+        fault_list = f", and faults ({fault_counts(faults)})" if faults else ""
+        self._trial.evidence.append(f"{counted(count, 'run')} {self._where()}{fault_list}")
+
+    def _play_and_judge(self, number: int) -> Counter[str]:
+        """Return the fault counts of a run that passes."""
+        experiment = self._seeded(number)
+        with self._start(experiment) as cluster:
+            error = self._error_of_play(cluster)
+        run: Any = cluster  # a judge reads only the parts that a cluster shares with a simulation
+        self._show("judging the history")
+
+        try:
+            violation = experiment.verdict(run)
+        except Exception as judges_error:  # a judge may expect a complete run
+            violation, error = None, error or judges_error
+        if violation and (cluster.violation or violation.safety):
+            self._show("failed; shrinking the counterexample")
+            fail_with_counterexample(self._trial, experiment, cluster.trace, violation)
+        if violation and not error:
+            error = failure_of(violation)
+        if error and not isinstance(error, GoalMissed):  # after a missed goal, only safety counts
+            self._fail_if_confirmed(cluster, error, number)
+        self._trial.note_coverage(run)
+        self._trial.goals.update(cluster.goals)
+        return cluster.faults
+
+    def _start(self, experiment: Experiment) -> ScriptedCluster:
+        """Create the processes. Their nodes start when the scenario first waits."""
+        program, system = experiment.program, experiment.system
+        if not isinstance(program, LocalProgram):
+            raise NeedsSimulator(f"a {type(program).__name__}")
+        for _, role in system.members:
+            program.role(role)  # raises if the class is missing
+        self._show(f"starting {counted(len(system.members), 'process')}")
+        try:
+            sent = self.source
+            self._cluster = ScriptedCluster(
+                ClusterProgram(program, sent, sent) if sent else from_program(program, system, Bundle()),
+                system,
+                launcher="either",
+                address=self.address,
+                seed=experiment.seed,
+                link=self.link or Link(),
+                derive=experiment.derive,
+                on_poll=self._show_faults,
+            )
+        except ClusterError as error:
+            raise Undecided(f"the processes did not start: {error}") from None
+        return self._cluster
+
+    def _error_of_play(self, cluster: Any) -> Exception | None:
+        try:
+            self.play(cluster)
+            cluster.run(0)  # starts the nodes if the scenario has never waited
+        except NeedsSimulator, ProgramError:
+            raise
+        except Exception as error:
+            return error
+        return None
+
+    def _fail_if_confirmed(self, cluster: ScriptedCluster, error: Exception, number: int) -> NoReturn:
+        """Raise the scenario's first failure in the simulator. Without one, `error` is usually undecided."""
+        what = _description(error)
+        self._show("failed; trying the scenario in the simulator")
+        try:
+            for other in range(number, number + SIMULATED_RUNS):
+                play_one(self._trial, self._seeded(other), self.play, self.link, reducible=self.reducible)
+        except CheckViolation as failure:
+            first_line = what.partition("\n")[0]
+            on_processes = "" if first_line in failure.what else f" ({first_line})"
+            failure.what += f"\nThe real processes failed{on_processes}, and so did the simulated run shown."
+            raise
+        except Exception as other_error:
+            if type(other_error) is type(error) or isinstance(other_error, ProgramError):
+                raise
+            simulated = f"The simulator gave no verdict on the scenario ({other_error})"
+        else:
+            simulated = f"The scenario passes {SIMULATED_RUNS} simulated runs"
+
+        if isinstance(error, CheckViolation) and error.safety:
+            asserted = violation_of_assertion(error, self._trial.check.title, what)
+            fail_with_counterexample(self._trial, self._seeded(number), cluster.trace, asserted)
+        lag = f" A process ran {cluster.lag_ms:,.0f} ms late." if cluster.lag_ms else ""
+        raise Undecided(f"{what}\n{simulated}, so a busy machine or a tight deadline may be the cause.{lag}")
+
+    def _seeded(self, number: int) -> Experiment:
+        return self.experiment.seeded(f"{self.seed}/{self._trial.experiments}/{number}")
+
+    def _launcher(self) -> str:
+        if self._cluster is None:
+            return "real processes"
+        return "Ray" if self._cluster.is_on_ray else "plain processes"
+
+    def _where(self) -> str:
+        return f"on {self._launcher()}, with seed={self.seed!r}"
+
+    def _show_faults(self, cluster: ScriptedCluster) -> None:
+        faults = fault_counts(cluster.faults) or "no fault yet"
+        self._show(f"{cluster.now_ms / 1000:.0f} s on {self._launcher()}; {faults}")
+
+    def _show(self, stage: str) -> None:
+        progress.get()(f"{self._run_name}: {stage}", self._cluster)
+
+
+def _description(error: Exception) -> str:
+    if isinstance(error, CheckViolation | Undecided | ClusterError):
+        return str(error)
+    return assertion_text(error) if isinstance(error, AssertionError) else explain(error)
