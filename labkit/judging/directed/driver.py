@@ -368,7 +368,7 @@ class Driver:
         return ids
 
     def _await_start(self) -> None:
-        """Let the nodes start. Before that, the simulator would ignore a crash, or start a node twice."""
+        """Let the nodes start, and check their first steps."""
         handler_calls = self.run.events
         if handler_calls == 0:
             self.until(lambda: False, within_ms=0)

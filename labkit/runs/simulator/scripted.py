@@ -213,6 +213,8 @@ class ScriptedSimulation(Simulation):
                 return None
             if name in ("partition", "network.partition"):
                 arguments = tuple(sides_of(arguments))  # a side may be any iterable; a script needs tuples
+            if name in ("crash", "pause", "restart"):
+                self._await_boots()  # they are not part of the fault
             kind = _kind_of_call(name, arguments)
             if kind and self._injections.omits(kind, self.now_us):
                 return None

@@ -20,6 +20,7 @@ from __future__ import annotations
 import weakref
 from collections.abc import Iterable
 from functools import partial
+from heapq import heappop
 from typing import Any
 
 from labkit.nodes import network_change
@@ -75,6 +76,7 @@ class Simulation(TimedRuntime):
         ``kept``: no damage. ``lost``: some of the latest saves since the last ``sync`` are lost. ``torn``: in
         addition, the first lost save is half written. ``wiped``: everything is lost.
         """
+        self._await_boots()
         if self._members[id].up:
             self._crash(self._members[id], within=None, damage=disk)
             self._check(self.invariant)
@@ -85,6 +87,7 @@ class Simulation(TimedRuntime):
 
     def restart(self, id: NodeId) -> None:
         """Restart a crashed node from its storage."""
+        self._await_boots()
         if not self._members[id].up:
             self.faults["restart"] += 1
             self._members[id].crash_after = None
@@ -93,6 +96,7 @@ class Simulation(TimedRuntime):
 
     def pause(self, id: NodeId) -> None:
         """Freeze the node until ``resume`` is called. Its incoming messages and expired timers are queued."""
+        self._await_boots()
         member = self._members[id]
         if member.up and not member.paused:
             member.paused = True
@@ -191,6 +195,11 @@ class Simulation(TimedRuntime):
     def queued(self, client: NodeId) -> int:
         """Count the operations in a client's workload, including those that it has started."""
         return len(self._members[client].calls)
+
+    def _await_boots(self) -> None:
+        """If the run has not begun, start its members, so that a crash or pause at time 0 takes effect."""
+        while self.events < len(self._members) and self.violation is None:
+            self._play(heappop(self._heap))  # the boots come first
 
     def _record_fault(self, kind: str, change: NetworkChange) -> None:
         self.faults[kind] += 1

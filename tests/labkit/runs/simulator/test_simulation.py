@@ -260,3 +260,18 @@ def test_partition_ms_isolates_the_first_node_for_the_given_interval():
     lost = [(event.time_us, {event.node, event.peer}) for event in run.trace.of_kind("drop")]
     assert all("n1" in ends for _, ends in lost)
     assert {300, 790} <= {time_us // 1000 for time_us, _ in lost} <= set(range(300, 800))
+
+
+@pytest.mark.parametrize(
+    ("faults", "events"),
+    [
+        (["crash"], ["start", "crash"]),
+        (["pause"], ["start", "pause"]),
+        (["restart"], ["start"]),
+        (["crash", "restart"], ["start", "crash", "start"]),
+    ],
+)
+def test_a_fault_before_the_run_follows_the_nodes_start(faults, events):
+    run = simulate(Echo, 2, script=lambda run: [getattr(run, name)("n1") for name in faults], until_ms=10)
+    lifecycle = run.trace.of_kind("start", "crash", "pause")
+    assert [event.kind for event in lifecycle if event.node == "n1"] == events
