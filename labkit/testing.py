@@ -177,9 +177,9 @@ if TYPE_CHECKING:
     from labkit.cluster.processes.process import ClusterError as ClusterError
     from labkit.cluster.recording import Recording as Recording
     from labkit.cluster.recording import load_recording as load_recording
-    from labkit.notebook.start_cluster import has_processes as has_processes
-    from labkit.notebook.start_cluster import close_cluster as close_cluster
-    from labkit.notebook.start_cluster import on_next_cluster as on_next_cluster
+    from labkit.notebook.program.running_cluster import has_processes as has_processes
+    from labkit.notebook.program.running_cluster import close_cluster as close_cluster
+    from labkit.notebook.program.running_cluster import on_next_cluster as on_next_cluster
     from labkit.cluster.processes.settings import default_launcher as default_launcher
     from labkit.cluster.processes.launchers import launcher_for as launcher_for
     from labkit.cluster.processes.launchers import launcher_with_room as launcher_with_room

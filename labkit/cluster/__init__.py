@@ -11,8 +11,8 @@ Reading order:
 3. The package ``host`` runs inside each member's process.
 4. ``watch`` follows the logs, ``merge`` combines them, and ``invariants`` checks the result.
 
-``recording`` saves a run, and ``tasks`` runs parameter sweeps. ``service`` runs the servers and clients of
-``labkit serve``.
+``scripted_cluster`` lets a simulation's scenario drive a cluster. ``recording`` saves a run, ``tasks`` runs
+parameter sweeps, and ``service`` runs the servers and clients of ``labkit serve``.
 
 Names are imported lazily, because every member's process imports this package to reach ``host``.
 """

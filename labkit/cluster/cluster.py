@@ -23,7 +23,7 @@ import math
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Self
 
 from labkit.cluster.fleet import Fleet
 from labkit.cluster.host.codec import pack
@@ -425,7 +425,7 @@ class Cluster:
             self._watch.close(unread_rows)
             self._report_failure()
 
-    def __enter__(self) -> Cluster:
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_error: object) -> None:

@@ -39,7 +39,7 @@ class ScriptedCluster(Cluster):
         self.goals: list[tuple[str, bool]] = []
         self.lost_releases: list[str] = []
 
-    def run(self, until_ms: float) -> Self:  # type: ignore[override]
+    def run(self, until_ms: float) -> Self:
         """Wait until scenario time `until_ms` or the first violation, and return self."""
         return self.run_until(lambda: False, until_ms)
 

@@ -16,5 +16,6 @@ Reading order:
 1. Running a check: ``verdict``, ``verdicts/``, ``classification``.
 2. Testing one node: ``node_harness``, ``model_based_testing``.
 3. Testing a system: ``seeded_runs/``, ``rules``, ``model_checking``, ``randomized_testing``, ``directed/``.
-4. Repeating a failure for the debugger: ``reproduce``, ``saved_runs``.
+4. Testing a lab's program on real processes: ``cluster_tests``.
+5. Repeating a failure for the debugger: ``reproduce``, ``saved_runs``.
 """

@@ -18,13 +18,13 @@ from typing import TYPE_CHECKING, Any
 
 from labkit.cluster.processes.interrupts import interruptible
 from labkit.loading.bundle import Bundle
-from labkit.nodes import stops
 from labkit.nodes.node import Client, Node
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import current_lab_id, load_lab
 from labkit.notebook.program import answers
+from labkit.notebook.program.running_cluster import close_cluster, has_processes, on_next_cluster
 from labkit.notebook.recorded_cluster import Recorded
 from labkit.notebook.simulate import assemble, link_of, node_and_nodes, schedule_faults
 
@@ -106,37 +106,16 @@ def start_cluster(
     return cluster
 
 
-def has_processes() -> bool:
-    """Whether a notebook may start real processes here."""
-    return os.environ.get("LABKIT_CLUSTER") != "recorded" and sys.platform != "emscripten"
-
-
-_closers: list[Callable[[], None]] = []
-"""The functions to call before the next cluster starts."""
-
-
 def replace_cluster(
     program: Bundle | ClusterProgram, system: System, kind: type[Cluster] | None = None, **options: Any
 ) -> Any:
-    """Close the previous cluster, and start a new one. A notebook runs only one, to save resources."""
+    """Close the previous cluster, and start a new one."""
     from labkit.cluster import Cluster
 
     close_cluster()
     cluster = (kind or Cluster)(program, system, **options)
     on_next_cluster(lambda: cluster.close())  # looked up late, since _save_at_end replaces it
     return cluster
-
-
-def on_next_cluster(close: Callable[[], None]) -> None:
-    """Call `close` before the notebook starts another cluster."""
-    _closers.append(close)
-
-
-def close_cluster() -> None:
-    """Close the notebook's cluster, if it has one."""
-    with stops.muted():  # the running cell is not to blame for that cluster's failure
-        while _closers:
-            _closers.pop()()
 
 
 def _given_code() -> Bundle:

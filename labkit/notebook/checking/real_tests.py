@@ -20,7 +20,7 @@ from labkit.notebook.course.strict import is_strict
 from labkit.notebook.display.report import Report
 from labkit.notebook.display.shell import notebook_shell
 from labkit.notebook.display.ticker import Ticker
-from labkit.notebook.start_cluster import close_cluster, has_processes
+from labkit.notebook.program.running_cluster import close_cluster, has_processes
 
 NO_POINTS = "This earns no points, and finds fewer bugs than the simulated checks."
 SKIPPED = "skipped, because a test on real processes does not run during grading"

@@ -94,6 +94,23 @@ def kernel(network: RayHosts) -> Iterator[Kernel]:
         yield running
 
 
+def test_a_scenario_runs_on_the_hosts_at_an_address(kernel: Kernel) -> None:
+    kernel("""
+        from labkit import scenarios
+        hosts = set()
+
+        def play(run):
+            hosts.update(map(run.host_of, run.system.node_ids))
+            run.at(100, run.crash, "n2").at(200, run.restart, "n2").run(300)
+            run.run_until(lambda: run.observe("n2").get("got", 0) > 5, run.now_ms + 60_000)
+            assert run.observe("n2")["got"] > 5
+
+        report = scenarios(Beat, 3, play, runs=1, on="ray", address=ADDRESS)
+        """)
+    assert kernel("sorted(hosts)") == list(ADDRESSES)
+    assert kernel("report.verdicts[0].evidence").startswith("1 run on Ray")
+
+
 def test_nodes_are_spread_over_the_hosts_and_die_with_their_kernel(network: RayHosts, kernel: Kernel) -> None:
     kernel("cluster = start_cluster(Beat, nodes=3, address=ADDRESS)")
     assert sorted(kernel("placement()").values()) == list(ADDRESSES)
