@@ -1,7 +1,8 @@
 """The invariants of leader election, checked on the messages in a trace.
 
 A monitor never looks inside a server. It keeps only bounds that hold for every correct design, such as
-"n2's term is at least 4", and reports the first event that contradicts one.
+"n2's term is at least 4", and reports the first event that contradicts one. On real processes, other nodes'
+events may come between those of one handler.
 """
 
 from __future__ import annotations
@@ -52,8 +53,12 @@ class Violated(Exception):
 class ElectionMonitor:
     """Follows a run's trace. Call `scan` to catch up with it."""
 
+    checks_timeouts = True
+    """Whether to check election timeouts, which needs a simulation's times and its record of clock faults."""
+
     def __init__(self, run: Runtime) -> None:
-        self.rows, self._fault_details = run.trace.rows, run.fault_details
+        self.rows = run.trace.rows
+        self._fault_details = run.fault_details if self.checks_timeouts else {}
         self.servers = run.system.node_ids
         self.majority = len(self.servers) // 2 + 1
         self.violation: Violation | None = None
@@ -84,7 +89,8 @@ class ElectionMonitor:
         self._inaccurate: set[NodeId] = set()
         self._first_sent_at: dict[int, int] = {}  # a row for each term
         self._restarted: set[NodeId] = set()
-        self._handler = 0
+        self._handler: dict[NodeId, int] = defaultdict(int)
+        """The row at which each node's latest handler began."""
 
     def scan(self) -> Violation | None:
         """Check the events since the last call, and return the first violation of the run, if any."""
@@ -95,7 +101,7 @@ class ElectionMonitor:
             for self.row in range(self.row + 1, len(rows)):  # noqa: B020 - violations report the row
                 _, kind, node, peer, data, _ = rows[self.row]
                 if kind in HANDLERS:
-                    self._handler = self.row
+                    self._handler[node] = self.row
                 if kind == "send":
                     if type(data) in RAFT_MESSAGES and node in self.term and peer in self.term:
                         self.on_send(node, peer, data)
@@ -190,7 +196,8 @@ class ElectionMonitor:
 
     def on_candidate(self, node: NodeId, request: RequestVote) -> None:
         if (node, request.term) not in self.candidates:
-            self._check_timeout(node, request.term)
+            if self.checks_timeouts:
+                self._check_timeout(node, request.term)
             self.candidates[node, request.term] = advertised_end(request)
             self._vote(node, node, request.term)
 
@@ -269,14 +276,14 @@ class ElectionMonitor:
         if term >= higher:
             del self._told[node]
         elif excused is None:  # one handler may still send messages that it had queued
-            self._told[node] = higher, origin, self._handler
-        elif excused != self._handler:
+            self._told[node] = higher, origin, self._handler[node]
+        elif excused != self._handler[node]:
             what = f"{node} sent {name} in term {term}, although it had seen term {higher} in {origin}"
             seen = self.step(self._told_at[node], f"saw term {higher}")
             self.fail("a server adopts a higher term", what, node, seen)
 
     def _check_timeout(self, node: NodeId, term: int) -> None:
-        now_us, cause = self.rows[self._handler][:2]
+        now_us, cause = self.rows[self._handler[node]][:2]
         if now_us is None or cause != "timer" or node in self._inaccurate or node not in self._timer_reset:
             return
         row, reason = self._timer_reset[node]

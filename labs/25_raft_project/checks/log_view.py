@@ -27,6 +27,8 @@ class KnownEntry:
 class LogTracker(MachineMonitor):
     """Also tracks where each log ended when its server last revealed it, and each server's commit point."""
 
+    checks_timeouts = False
+
     def __init__(self, run: Any) -> None:
         super().__init__(run)
         self.ends = dict.fromkeys(self.servers, EMPTY)
@@ -54,9 +56,6 @@ class LogTracker(MachineMonitor):
         if index and not self.contains(self.ends[node], Position(entry_term, index)):
             self.ends[node] = Position(entry_term, index)
 
-    def _check_timeout(self, node: NodeId, term: int) -> None:
-        """Skip this invariant, which needs to know about clock faults."""
-
     def snapshot(self, node: NodeId) -> Snapshot:
         """Return what is known of a server's log."""
         end = self.ends[node]
@@ -79,7 +78,7 @@ class LogTracker(MachineMonitor):
 
 def known_logs(system: System, rows: Sequence[tuple[Any, ...]], what: str = "") -> list[Table]:
     """Return the servers' logs after these rows of a trace. Each server has its own commit point."""
-    tracker = LogTracker(SimpleNamespace(system=system, trace=SimpleNamespace(rows=rows), fault_details={}))
+    tracker = LogTracker(SimpleNamespace(system=system, trace=SimpleNamespace(rows=rows)))
     violation = tracker.scan()
     states = {id: tracker.snapshot(id) for id in tracker.servers}
     moments = [Moment(0, 0, id, state) for id, state in states.items()]

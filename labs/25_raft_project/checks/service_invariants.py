@@ -75,7 +75,7 @@ class MachineMonitor(LogMonitor):
     def _on_report(self, node: NodeId, report: Applied | MachineState) -> None:
         if isinstance(report, Applied):
             self._reported_at.setdefault(report, self.row)
-        if self._is_lost_in_crash():
+        if self._is_lost_in_crash(node):
             if isinstance(report, Applied):
                 self._interrupted[report.index] = node, report
             return
@@ -110,12 +110,14 @@ class MachineMonitor(LogMonitor):
             )
             self.fail("a snapshot holds the state at its index", what, node)
 
-    def _is_lost_in_crash(self) -> bool:
+    def _is_lost_in_crash(self, node: NodeId) -> bool:
         """Whether this handler crashed before its next send. It may have been about to save the entry."""
         for row in range(self.row + 1, len(self.rows)):
-            kind = self.rows[row][1]
+            _, kind, at, _, data, _ = self.rows[row]
+            if at != node:
+                continue
             if kind == "crash":
-                return bool(self.rows[row][4] == "within")
+                return bool(data == "within")
             if kind == "send" or kind in HANDLERS:
                 break
         return False
