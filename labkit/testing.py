@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from labkit.judging.verdicts.check_types import Verdict as Verdict
     from labkit.judging.verdict import run_check as run_check
     from labkit.judging.cluster_tests import ClusterTest as ClusterTest
+    from labkit.judging.cluster_tests import unserved_clients as unserved_clients
     from labkit.judging.verdicts.trials import trial as trial
     from labkit.judging.verdicts.trials import activated as activated
     from labkit.judging.verdicts.check_types import NotExercised as NotExercised

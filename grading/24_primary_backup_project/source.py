@@ -352,6 +352,8 @@ check("24.3")
 # - **4.1 No split brain.** A **deposed** primary, one that a newer view has replaced, may not know this, and clients may still reach it. It must not complete an operation that was invoked after its successor completed one, not even a read or a write that seems to change nothing. It may still deliver the result of an earlier operation that cannot be lost. Safety must not depend on clocks or timeouts, which rules out **leases** (the right to act alone until a deadline).
 # - **4.2 Old messages are harmless.** All earlier properties hold however late a message arrives, and however often: from an earlier view, from earlier in the same view, or from the view service.
 # - **4.3 Rejoining.** All earlier properties hold when a server that was primary or backup in an earlier view, and never crashed, becomes backup and then primary again.
+#
+# Once this milestone passes, you can run `check("24.4", on="ray")` in a new cell, to test your store on real processes under SIGKILL, pauses and partitions. That takes a few minutes, and earns no points.
 
 # %% check=24.4
 check("24.4")

@@ -385,6 +385,8 @@ check("25.3")
 # A **history** is the record of all client operations, with their start and end times and their results.
 # It is **linearizable** if each operation appears to take effect at one instant between its start and its end, as if there were only one copy of the data.
 # [The notes on the replicated store](../notes/10_replicated_store.md#State-machine-replication-and-client-sessions) discuss both retries and reads.
+#
+# Once this milestone passes, you can run `check("25.4", on="ray")` in a new cell, to test your service on real processes under SIGKILL, pauses and partitions. That takes a few minutes, and earns no points.
 
 # %% check=25.4
 check("25.4")
@@ -410,6 +412,8 @@ check("25.4")
 #   neither moves a state machine backwards nor discards acknowledged entries.
 #
 # [The notes on snapshots](../notes/09_raft.md#Snapshots) describe **log compaction**: a snapshot of the state replaces the entries that produced it. They also give the rules for `InstallSnapshot`. In this project, its reply is an `InstallSnapshotReply`.
+#
+# Once this milestone passes, you can run `check("25.5", on="ray")` in a new cell, to test your snapshots on real processes under SIGKILL, pauses and partitions. That takes a few minutes, and earns no points.
 
 # %% check=25.5
 check("25.5")

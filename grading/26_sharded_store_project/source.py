@@ -424,6 +424,8 @@ check("26.2")
 #    - Without faults, an operation takes at most 100 ms once the client knows the configuration and the leader.
 #    - With all servers running and no operations, the whole system sends at most 150 messages (not counting the log's) and commits at most 30 log entries per second for each shard group. Groups that are not members count too.
 #      No server's own timers fire more than 100 times per second.
+#
+# Once this milestone passes, you can run `check("26.3", on="ray")` in a new cell, to test migration on real processes under SIGKILL, pauses and partitions. That takes a few minutes, and earns no points.
 
 # %% check=26.3
 check("26.3")
@@ -489,6 +491,8 @@ check("26.4")
 #
 # The checks assume no coordinator, so they give each group each role. The last one also has an **adversary**: it watches your messages, withholds some, and delivers old ones around new ones, while shards move and servers restart.
 # The adversary uses the same seeds in the grader as in this notebook. If an operation stalls, the report lists what each group still holds on its keys, and the messages that the groups kept sending. Look there for a leftover lock or a repeated refusal.
+#
+# Once this milestone passes, you can run `check("26.5", on="ray")` in a new cell, to test your transactions on real processes under SIGKILL, pauses and partitions. That takes a few minutes, and earns no points.
 
 # %% check=26.5
 check("26.5")

@@ -247,6 +247,8 @@ check("29.1")
 # `debug("29.1")` opens the whole run, with every server's state at each step. [Lab 00b](../00_start_here/00b_debugging.ipynb) teaches the debugger.
 # If you need an algorithm to start from, read [the notes on single-decree Paxos](../notes/08_paxos.md#Single-decree-Paxos).
 #
+# Once the check passes, you can run `check("29.1", on="ray")` in a new cell, to test your server on real processes under SIGKILL, pauses and partitions. That takes a minute or two, and earns no points.
+#
 # ## 3. What a decision costs
 # The charts show your design on five servers, with one client and with five competing ones.
 # Each point is the median of 15 runs, which end after 3 s at the latest.

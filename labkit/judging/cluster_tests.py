@@ -1,17 +1,19 @@
 """``ClusterTest``: what a lab declares so that ``check(..., on="ray")`` can test a program on processes."""
 
-from collections.abc import Callable, Sequence
-from dataclasses import KW_ONLY, dataclass
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import KW_ONLY, dataclass, field
+from math import ceil
 from typing import Any
 
 from labkit.judging.directed.scenario_runner import titled_by_invariant
 from labkit.judging.seeded_runs.experiments import begin_experiment
 from labkit.judging.seeded_runs.simulation_testing import REAL_RUNS, scenarios
 from labkit.judging.verdicts.assertions import expect
-from labkit.judging.verdicts.check_types import Check
+from labkit.judging.verdicts.check_types import Check, Requirement
 from labkit.judging.verdicts.judges import checked_judge
 from labkit.judging.verdicts.trials import trial
 from labkit.loading.bundle import Bundle
+from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain_text import listed
 from labkit.nodes.program import Program
 from labkit.nodes.system import System
@@ -26,6 +28,8 @@ TITLE = "the system stays safe under kills, pauses and partitions, and then reco
 FAULTS_MS = 7_000
 """The duration of a run's faults. The counterexample of a short run is quick to shrink."""
 LINK = Link(loss=0.02)
+RECOVERY_POLL_MS = 200
+"""The interval between tests of recovery, each of which may read the whole trace."""
 
 
 def unserved_clients(run: Any, since_ms: float) -> str:
@@ -50,8 +54,10 @@ class ClusterTest:
     - ``system()`` returns the system, whose workload should outlast 7 s of faults.
     - `judge` and `derive` are those of ``scenarios``. They may read only a run's ``system``, ``trace`` and
       ``history``, and the events of different nodes' handlers may interleave.
+    - `faults`, `every_ms`, `lasting_ms` and `spare` configure the ``Nemesis``.
     - ``unrecovered(run, since_ms)`` says what has not yet happened since the repair, or returns "". By
       default, each client must complete a new operation. A run may take `within_ms` for that.
+    - `invariants` is that of ``checks``.
     """
 
     exercise: str
@@ -60,8 +66,12 @@ class ClusterTest:
     _: KW_ONLY
     derive: Sequence[Derive] = ()
     faults: Sequence[str] = ("crash", "crash within", "churn", "pause", "partition", "isolate", "one way")
+    every_ms: tuple[int, int] = (300, 900)
+    lasting_ms: tuple[int, int] = (300, 1_000)
+    spare: Sequence[NodeId] = ()
     unrecovered: Callable[[Any, float], str] = unserved_clients
     within_ms: float = 5_000
+    invariants: Mapping[str, Requirement] = field(default_factory=dict)
 
     def simulated(self, runs: int = REAL_RUNS) -> Check:
         """Return this test as a check in the simulator, which replays its counterexamples."""
@@ -90,13 +100,19 @@ class ClusterTest:
                 test(program)
 
         function.__name__ = NAME
-        return Check(self.exercise, TITLE, function, not_shown="rare orders of events")
+        return Check(
+            self.exercise, TITLE, function, not_shown="rare orders of events", invariants=self.invariants
+        )
 
     def _play(self, run: Any) -> None:
-        Nemesis(run, self.faults, until_ms=FAULTS_MS, every_ms=(300, 900), lasting_ms=(300, 1_000), aim=0.7)
+        pace: dict[str, Any] = {"every_ms": self.every_ms, "lasting_ms": self.lasting_ms}
+        Nemesis(run, self.faults, until_ms=FAULTS_MS, aim=0.7, spare=self.spare, **pace)
         run.run(FAULTS_MS)
         calm(run)
         since_ms = run.now_ms
-        run.run_until(lambda: not self.unrecovered(run, since_ms), since_ms + self.within_ms)
-        missing = self.unrecovered(run, since_ms)
-        expect(not missing, f"{missing} within {self.within_ms:,} ms after all faults were repaired")
+        for waited_ms in range(0, ceil(self.within_ms), RECOVERY_POLL_MS):
+            run.run(since_ms + min(waited_ms + RECOVERY_POLL_MS, self.within_ms))
+            missing = self.unrecovered(run, since_ms)
+            if not missing or run.violation:
+                return
+        expect(False, f"{missing} within {self.within_ms:,} ms after all faults were repaired")

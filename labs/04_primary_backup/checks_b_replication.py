@@ -37,7 +37,7 @@ from labkit import (
     scenarios,
     walks,
 )
-from labkit.testing import Stream, Unwritten, counted
+from labkit.testing import ClusterTest, Stream, Unwritten, counted, unserved_clients
 
 SETTLE_MS = 600
 """From a crash or a restart until both seats are filled, and the backup is up to date."""
@@ -1492,3 +1492,35 @@ def service_comes_back(program):
 
     system = shop("Store", 2, clients=2, turns=16, gap_ms=30)
     scenarios(program, system, play, runs=40, link=Link((1, 10)), judge=is_linearizable, needs=("crash",))
+
+
+# -- 4.P on real processes -------------------------------------------------------------------------
+
+
+def has_lost_its_data(run):
+    """Whether the primary has crashed and no backup can replace it, so that the store may stop for good."""
+    saved, lives = {}, {}
+    for event in run.trace.of_kind("save", "crash"):
+        if event.kind == "crash":
+            lives.pop(event.node, None)
+        elif event.node == VIEW_SERVICE:
+            saved |= event.data
+        elif "life" in event.data:
+            lives[event.node] = event.data["life"]
+    view, running = saved.get("view"), lives.items()
+    if view is None or view.primary in running:
+        return False
+    return saved.get("acknowledged") != view.number or view.backup not in running
+
+
+ON_REAL_PROCESSES = ClusterTest(
+    "4.P",
+    lambda: shop("Store", 3, clients=2, turns=300, gap_ms=80),
+    is_linearizable,
+    faults=("crash", "crash within", "pause", "isolate", "one way"),
+    every_ms=(600, 900),  # one fault at a time, so that the data rarely gets lost
+    lasting_ms=(300, 600),
+    spare=[VIEW_SERVICE],
+    unrecovered=lambda run, since_ms: "" if has_lost_its_data(run) else unserved_clients(run, since_ms),
+    invariants=LINEARIZABLE,
+)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from dataclasses import replace
 from itertools import product
 
 from checks import (
@@ -34,7 +35,7 @@ from labkit import (
     scenarios,
     walks,
 )
-from labkit.testing import Stream, Unwritten, monitored, trial
+from labkit.testing import ClusterTest, Stream, Unwritten, monitored, trial
 
 ABD = "Attiya, Bar-Noy & Dolev 1995"
 PATIENCE_MS = TRIES_MAX * RETRY_MS
@@ -1429,3 +1430,13 @@ def apart(program, system, *sides, without):
 def _said(operations):
     """The first of them, in words."""
     return str(operations[0]) if operations else "nothing"
+
+
+ON_REAL_PROCESSES = ClusterTest(
+    "5.A",
+    lambda: replace(board(3, "wr" * 150, "rrw" * 100), gap_ms=60),
+    is_atomic,
+    derive=[tags_name_values],
+    faults=("crash", "crash within", "churn", "pause", "isolate"),  # replicas do not talk to each other
+    invariants=ATOMIC,
+)

@@ -6,6 +6,7 @@ Names in parentheses are those of similar tests in MIT 6.5840 lab 3C. Quotations
 from __future__ import annotations
 
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from random import Random
 
@@ -22,6 +23,7 @@ from checks_b_log import (
     INVARIANTS,
     LOSSY,
     RULES,
+    answers_match,
     book_is,
     cut_off,
     entries_of,
@@ -30,6 +32,7 @@ from checks_b_log import (
     expect_sold,
     follower_with,
     leader_with,
+    leaders_are_complete,
     log_of,
     play_all,
     request_with,
@@ -52,7 +55,7 @@ from given import (
 )
 
 from labkit import Link, Requirement, Walk, checks, expect, expect_equal, node_harness, walks
-from labkit.testing import Stream, Unwritten, counted
+from labkit.testing import ClusterTest, Stream, Unwritten, counted
 
 ROLE = "DurableRaft"
 PROMISED = ("current_term", "voted_for", "log")
@@ -680,3 +683,19 @@ def safe_over_crashes(program):
 )
 def survives_in_every_order(program):
     search_story(program, one_crash(ROLE))
+
+
+def judge_trace(run):
+    """Like `follows_figure_3`, but without looking into the nodes. All of its rules are safety properties."""
+    facts = dict(event.data for event in run.trace.of_kind("fact"))
+    violation = leaders_are_complete(run) or answers_match(run, lambda index: facts.get(("command at index", index)))
+    return violation and replace(violation, safety=True)
+
+
+ON_REAL_PROCESSES = ClusterTest(
+    "9.P",
+    lambda: shop(ROLE, 3, 300, 300, gap_ms=80),
+    judge_trace,
+    derive=RULES["derive"],
+    invariants=INVARIANTS,
+)

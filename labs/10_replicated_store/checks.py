@@ -40,7 +40,7 @@ from labkit import (
     scenarios,
     walks,
 )
-from labkit.testing import Stream, Unwritten, counted, trial
+from labkit.testing import ClusterTest, Stream, Unwritten, counted, trial
 
 ELECTION_MAX_MS = 300
 RECOVERY_MS = 20 * ELECTION_MAX_MS
@@ -1395,3 +1395,13 @@ def once_in_any_order(program, role="Store"):
         (store(role, 3, 3, 2, f=("append",)), Walk(steps_max=120, restarts=3, cuts=2, timers=12), 40),
     ):
         walks(program, system, count=count, limits=limits, **ONCE)
+
+
+ON_REAL_PROCESSES = ClusterTest(
+    "10.S",
+    lambda: store("Store", 3, 2, 300, keys=("x", "y"), f=("append", "get", "append", "get", "put", "get", "get"), gap_ms=60),
+    explained,
+    derive=[one_result],
+    within_ms=RECOVERY_MS,
+    invariants=INVARIANTS,
+)

@@ -465,6 +465,8 @@ check("4.10")
 # This check runs your servers and your view service through crashes, restarts, partitions, and lost and duplicated messages.
 # It tests safety: every history is linearizable, and a deposed primary completes no new request.
 # It also tests liveness: the store recovers from one failure at a time.
+#
+# Once it passes, you can run `check("4.P", on="ray")` in a new cell, to test your store on real processes under SIGKILL, pauses and partitions. That takes a minute or two, and earns no points.
 
 # %% check=4.P
 check("4.P")

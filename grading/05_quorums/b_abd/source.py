@@ -431,6 +431,8 @@ assert [op.outcome for op in run.history] == ["info", "ok", "ok"]
 # ### All together
 # This check runs your replicas and clients with many different message orders, duplicates, crashes in the middle of a handler, partitions and one-way link failures.
 # It tests that every history is linearizable, and that operations complete whenever a majority is reachable.
+#
+# Once it passes, you can run `check("5.A", on="ray")` in a new cell, to test your register on real processes under SIGKILL, pauses and partitions. That takes a minute or two, and earns no points.
 
 # %% check=5.A
 check("5.A")

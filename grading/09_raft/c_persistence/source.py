@@ -260,6 +260,8 @@ assert [log[op.result - 1].command for op in run.history] == [f"tea {n}" for n i
 # Check 9.P crashes your nodes in many ways: all at once, in turn, just after a command is accepted, and in the middle of a handler.
 # Most scenarios are named after tests in MIT's 6.5840 Raft lab.
 # The last two use random schedules and model checking within bounds.
+#
+# Once it passes, you can run `check("9.P", on="ray")` in a new cell, to test your Raft on real processes under SIGKILL, pauses and partitions. That takes a minute or two, and earns no points.
 
 # %% check=9.P
 check("9.P")

@@ -377,6 +377,8 @@ print("session table:", dict(view["sessions"]))
 # The next check runs scenarios modelled on the tests of MIT's 6.5840 key-value lab, whose names appear in parentheses.
 # They combine concurrent clients, partitions, crashes and lossy links.
 # Every history must be linearizable, and no command may be executed twice.
+#
+# Once it passes, you can run `check("10.S", on="ray")` in a new cell, to test your store on real processes under SIGKILL, pauses and partitions. That takes a minute or two, and earns no points.
 
 # %% check=10.S
 check("10.S")

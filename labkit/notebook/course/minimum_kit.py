@@ -27,7 +27,7 @@ from labkit.notebook.course.folder import HANDOUT, has_record, lab_folders
 from labkit.notebook.course.lab_files import CHECKS, files_of
 from labkit.notebook.course.location import installed_course
 
-INTERFACE_VERSION = "2027.01.08.1331"
+INTERFACE_VERSION = "2027.01.09.1711"
 """The version of the interface that this kit offers to labs. docs/releasing.md says when to raise it.
 
 The package's version cannot replace it. That version is stale in a clone after ``git pull``, and too high in

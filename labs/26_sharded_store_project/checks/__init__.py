@@ -2,5 +2,5 @@
 
 The `milestone*` files hold the checks. `driver` and `faults` control a simulated system. `monitor`, `configs`
 and `histories` hold the invariants. `limits` has the limits of the specification, and `guarantees` decides
-from a trace whether they applied.
+from a trace whether they applied. `real_processes` has the tests that run on Ray.
 """

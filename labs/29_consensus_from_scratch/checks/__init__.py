@@ -7,4 +7,5 @@
 - `turns` runs a schedule without a clock, and `plans` chooses those schedules.
 - `search` looks for further schedules. It keeps unfinished runs in an `archive`, and extends them on the
   `state_machines` that it learns from the servers.
+- `real_processes` has the test that runs on Ray.
 """
