@@ -121,7 +121,6 @@ class Cluster:
             seed=str(seed),
             link=self._link,
             time_scale=time_scale,
-            end_us=float(end_ms * 1000 * time_scale),
         )
         self._watch = Watch(self._fleet, system, Decoder(classes), self._derive)
         self.facts = self._watch.invariants.facts
@@ -129,6 +128,8 @@ class Cluster:
         self.used_at = time.monotonic()
         """When the cluster was last given a command, awaited or observed, by ``time.monotonic``."""
         try:
+            if end_ms < math.inf:
+                self._fleet.end_at(end_ms * 1000 * time_scale)
             if self._starts_at_once:
                 self._fleet.start()
         except BaseException:
@@ -320,7 +321,7 @@ class Cluster:
         reached_ms = min(self.now_ms, until_ms)
         while self._schedule and self._schedule[0].time_us <= round(reached_ms * 1000):
             due = heapq.heappop(self._schedule)
-            if self.now_ms > due.time_us / 1000 + LATE_MS and not self._is_muted:
+            if self.now_ms > due.time_us / 1000 + LATE_MS:
                 print(f"! The action for {due.time_us / 1000:,.0f} ms ran late, at {self.now_ms:,.0f} ms.")
             due.action(*due.args)
         self._fleet.start()

@@ -88,7 +88,6 @@ class Fleet:
         link: Link,
         time_scale: float,
         classes: Mapping[str, type],
-        end_us: float = math.inf,
     ) -> None:
         refuse_while_loading()
         self.network = Network(link=link, fifo=system.fifo)
@@ -101,13 +100,14 @@ class Fleet:
         self._folder = str(session().cluster_folder())
 
         self.clock = Clock(monotonic_ns() // 1000)
-        self.end_us = end_us
+        self.end_us = math.inf
         """When the run ends: at the planned time, or earlier if the fleet is closed."""
+        self.unexpected_crashes: list[str] = []
         self.skew_us = 0
         """An upper bound on the difference between ``clock`` and the clock of any member."""
 
         encoded = program.encoded() if isinstance(program, Bundle) else program
-        self._settings = BootSettings(encoded, system.encoded(), link, seed, time_scale, end_us)
+        self._settings = BootSettings(encoded, system.encoded(), link, seed, time_scale)
 
         self._unreaped_processes: dict[NodeId, Process] = {}
         self._unstarted: dict[NodeId, LiveMember] = {}  # connected, and waiting for the "start" command
@@ -180,7 +180,7 @@ class Fleet:
             self.clock.epoch_us += self._startup_us  # time starts with the nodes, as in a simulation
 
         is_restart = any(member.incarnation > 1 for member in starting.values())
-        arguments = 0 if is_restart else self._startup_us, self.changes
+        arguments = 0 if is_restart else self._startup_us, self.changes, self.end_us
         self._call_starting(starting, "start", *arguments, timeout_s=ON_START_TIMEOUT_S, advice=SLOW_ON_START)
 
         first_member = next(iter(self.members.values()))
@@ -314,7 +314,8 @@ class Fleet:
 
         for reason, ids in crashed_by_reason.items():
             names = ", ".join(ids)
-            print(f"{names} crashed unexpectedly: {reason}.")
+            self.unexpected_crashes.append(f"{names} crashed unexpectedly: {reason}.")
+            print(self.unexpected_crashes[-1])
         return rows
 
     @property
@@ -356,12 +357,19 @@ class Fleet:
         self.changes.append(change)
 
         at_us = self.clock.now_us() + LINK_CHANGE_LEAD_US
-        running = [member_id for member_id, member in self.members.items() if member.up]
-        running = [member_id for member_id in running if member_id not in self._unstarted]
         sequence_number = len(self.changes)
-        responses = self._call_reachable(running, "change_links", sequence_number, change, at_us)
+        responses = self._call_reachable(self._running(), "change_links", sequence_number, change, at_us)
         applied_us: list[int] = list(responses.values()) or [self.now_us()]  # if none is running
         return min(applied_us) if method == "heal" else max(applied_us)
+
+    def end_at(self, end_us: float) -> None:
+        """Let no handler but ``on_start`` begin after `end_us`."""
+        self.end_us = end_us
+        self._call_reachable(self._running(), "end_at", end_us)
+
+    def _running(self) -> list[NodeId]:
+        """Return the members that are up and have started. The others learn of a change when they start."""
+        return [id for id, member in self.members.items() if member.up and id not in self._unstarted]
 
     def call(self, member_id: NodeId, command: str, *args: Any) -> None:
         """Send a command to one member, and wait until it has run it or has died, as ``crash_within`` causes.
@@ -447,7 +455,6 @@ class BootSettings:
     link: Link  # the initial latency and faults of every link
     seed: str
     time_scale: float
-    end_us: float
     secret: bytes = field(default_factory=lambda: secrets.token_bytes(SECRET_BYTES), repr=False)
     """The key with which the members authenticate each other."""
 
@@ -466,7 +473,6 @@ class BootSettings:
             clock=member.clock,
             time_scale=self.time_scale,
             sent=sum(row[KIND] == "send" for row in member.rows),  # so that message numbers are not reused
-            end_us=self.end_us,
         )
         return PrepareRequest(
             program=self.program,

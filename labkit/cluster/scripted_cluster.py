@@ -1,20 +1,29 @@
 """``ScriptedCluster``: a cluster that a function written for a ``Simulation`` can drive unchanged::
 
     def play(run):
-        run.at(300, run.crash, "n1")
-        run.run(1_000)  # takes a second
+        run.at(300, run.crash, "n1").at(400, run.restart, "n1")
+        run.run(1_000)
 
 Its waits block. They use no event loop, so they also work inside one, as in a notebook.
+
+As in a simulation, ``now_ms`` advances only during a wait. The nodes above therefore get 600 ms after the
+restart, however long that takes. The trace and ``now_us`` keep real time, so they run ahead of ``now_ms``.
 """
 
+import math
 import time
 from collections.abc import Callable
 from typing import Any, NoReturn, Self
 
-from labkit.cluster.cluster import Cluster
+from labkit.cluster.cluster import POLL_INTERVAL_S, Cluster
+from labkit.cluster.processes.process import ClusterError
 from labkit.nodes.message import NodeId
 from labkit.runs.simulator.event_loop import PATIENCE_MS
 from labkit.runs.simulator.simulation import Simulation
+
+SIMULATORS_NAMES = {
+    name for cls in Simulation.__mro__ for name in (*vars(cls), *getattr(cls, "__static_attributes__", ()))
+}
 
 
 class NeedsSimulator(AttributeError, TypeError):
@@ -25,19 +34,31 @@ class NeedsSimulator(AttributeError, TypeError):
 
 
 class ScriptedCluster(Cluster):
-    """A cluster whose members start at the first wait. `on_poll` is called throughout each wait."""
+    """A cluster whose members start at the first wait. `on_progress` is told what it is doing."""
 
     _starts_at_once = False
 
     def __init__(
-        self, *arguments: Any, on_poll: Callable[[Self], None] | None = None, **options: Any
+        self, *arguments: Any, on_progress: Callable[[str], None] = lambda _activity: None, **options: Any
     ) -> None:
         super().__init__(*arguments, **options)
-        self._on_poll = on_poll
+        self._on_progress = on_progress
+        self._waited_ms = 0.0
+        self._behind_ms: float | None = None  # set by ``finish``, from when ``now_ms`` follows real time
+        self.has_waited = False
+        self.state_reads = 0
+        """How often the nodes' state has been read. Two reads never show the same instant."""
 
         # A test's scenario keeps the same notes on a simulation.
         self.goals: list[tuple[str, bool]] = []
         self.lost_releases: list[str] = []
+
+    @property
+    def now_ms(self) -> float:
+        """The time that the script has waited, in milliseconds."""
+        return self._waited_ms if self._behind_ms is None else super().now_ms - self._behind_ms
+
+    # -- waiting --------------------------------------------------------------------------------
 
     def run(self, until_ms: float) -> Self:
         """Wait until scenario time `until_ms` or the first violation, and return self."""
@@ -45,20 +66,24 @@ class ScriptedCluster(Cluster):
 
     def run_until(self, condition: Callable[[], object], until_ms: float) -> Self:
         """Like ``run``, but stop once `condition()` is true. It is polled, so it may miss a brief state."""
-        end_ms = self._use_fleet().end_us / 1000 / self.time_scale
-        is_too_late = round(until_ms, 3) > round(end_ms, 3)
-        for delay_s in self._steps(end_ms if is_too_late else until_ms):
-            if condition():
-                return self
-            if self._on_poll:
-                self._on_poll(self)
-            time.sleep(delay_s)
-            self._use_fleet()  # raises if an action has closed the cluster
-        if is_too_late and not self.violation and not condition():
-            raise ValueError(
-                f"the script waits until {until_ms:,.0f} ms, but the cluster stops at {end_ms:,.0f} ms. "
-                "Pass a larger until_ms"
-            )
+        if self._behind_ms is not None:
+            raise TypeError("a scheduled action cannot wait after the script has returned. Use run.at")
+        self.has_waited = True
+        self._step()
+        counted_s = time.monotonic()  # the real time up to which ``now_ms`` has advanced
+        while not condition() and self._waited_ms < until_ms and not self._watch.invariants.has_violation:
+            self._use_fleet()  # raises if the cluster is closed
+            self._on_progress("")
+            next_action_ms = self._schedule[0].time_us / 1000 if self._schedule else math.inf
+            target_ms = min(until_ms, next_action_ms)
+            due_s = counted_s + (target_ms - self._waited_ms) / 1000 * self.time_scale
+            time.sleep(max(0, min(POLL_INTERVAL_S, due_s - time.monotonic())))
+
+            now_s = time.monotonic()
+            passed_ms = (now_s - counted_s) * 1000 / self.time_scale
+            self._waited_ms = target_ms if now_s >= due_s else self._waited_ms + passed_ms
+            self._step()
+            counted_s = time.monotonic() if now_s >= due_s else now_s  # an action takes no time
         return self
 
     def run_workload(self) -> Self:
@@ -72,12 +97,20 @@ class ScriptedCluster(Cluster):
                 own = [operation for operation in operations if operation.client == client][:count]
                 has_finished = sum(operation.returned_us is not None for operation in own) == count
                 active_us = (own[-1].returned_us or own[-1].invoked_us or 0) if own else 0
-                idle_ms = self.now_ms - active_us / 1000 / self.time_scale
+                idle_ms = (self.now_us - active_us) / 1000 / self.time_scale
                 if not has_finished and idle_ms < PATIENCE_MS + self.system.gap_ms:
                     return False
             return True
 
-        return self.run_until(is_over, float("inf"))
+        return self.run_until(is_over, math.inf)
+
+    def finish(self, until_ms: float) -> None:
+        """After the script, run until `until_ms` in real time, so that a measurement lasts just that long."""
+        self._behind_ms = super().now_ms - self._waited_ms
+        until_ms = max(until_ms, self._waited_ms)
+        self._use_fleet().end_at((until_ms + self._behind_ms) * 1000 * self.time_scale)
+        for delay_s in self._steps(until_ms):
+            time.sleep(delay_s)
 
     def until(self, *arguments: Any, **options: Any) -> Any:
         """Refuse to wait while the script runs, since that cannot ``await``."""
@@ -85,15 +118,40 @@ class ScriptedCluster(Cluster):
             raise TypeError("a script cannot await until(...). Use run_until(condition, until_ms)")
         return super().until(*arguments, **options)
 
+    # -- inspection -----------------------------------------------------------------------------
+
     def queued(self, client: NodeId) -> int:
         """Count the operations in a client's workload, including those that it has started."""
         return len(self.system.calls(client)) + sum(call.client == client for call in self._watch.arrivals)
 
+    def observations(self, *ids: NodeId) -> dict[NodeId, dict[str, Any]]:
+        self.state_reads += 1
+        return super().observations(*ids)
+
+    def storage(self, id: NodeId) -> dict[str, Any]:
+        self.state_reads += 1
+        return super().storage(id)
+
+    def require_healthy_processes(self) -> None:
+        """Raise ClusterError if a process has died by itself, or if a running one does not respond."""
+        self._watch.poll()
+        if self._fleet.unexpected_crashes:
+            raise ClusterError(self._fleet.unexpected_crashes[0])
+        for member_id, member in self._fleet.members.items():
+            if member.up and not member.paused:
+                self._fleet.call(member_id, "hello")
+
+    # -- faults ---------------------------------------------------------------------------------
+
     def crash(self, id: NodeId, *, disk: str = "kept") -> None:
-        """Kill the node with SIGKILL. It loses its attributes and timers, and keeps its storage."""
         if disk != "kept":
             raise NeedsSimulator(f"crash(..., disk={disk!r})")
         super().crash(id)
+
+    def restart(self, id: NodeId) -> None:
+        if not self.is_up(id):
+            self._on_progress(f"restarting {id}")
+        super().restart(id)
 
     def __setattr__(self, name: str, value: object) -> None:
         if name == "invariant":
@@ -101,6 +159,6 @@ class ScriptedCluster(Cluster):
         super().__setattr__(name, value)
 
     def __getattr__(self, name: str) -> NoReturn:
-        if not name.startswith("_") and hasattr(Simulation, name):
+        if not name.startswith("_") and name in SIMULATORS_NAMES:
             raise NeedsSimulator(f"run.{name}")
         raise AttributeError(f"a cluster has no attribute {name!r}", name=name, obj=self)

@@ -7,7 +7,7 @@ from typing import Any
 
 from labkit.judging.directed.scenario_runner import titled_by_invariant
 from labkit.judging.seeded_runs.experiments import begin_experiment
-from labkit.judging.seeded_runs.simulation_testing import REAL_RUNS, scenarios
+from labkit.judging.seeded_runs.simulation_testing import scenarios
 from labkit.judging.verdicts.assertions import expect
 from labkit.judging.verdicts.check_types import Check, Requirement
 from labkit.judging.verdicts.judges import checked_judge
@@ -25,6 +25,7 @@ from labkit.runs.simulator.nemesis import Nemesis, calm
 NAME = "on_real_processes"
 """The name of every such test's check, by which a saved counterexample refers to it."""
 TITLE = "the system stays safe under kills, pauses and partitions, and then recovers"
+REAL_RUNS = 2
 FAULTS_MS = 7_000
 """The duration of a run's faults. The counterexample of a short run is quick to shrink."""
 LINK = Link(loss=0.02)
@@ -51,7 +52,7 @@ class ClusterTest:
 
     Assign one to a variable in a file of checks, with a literal `exercise`. It earns no points.
 
-    - ``system()`` returns the system, whose workload should outlast 7 s of faults.
+    - ``system()`` returns the system, whose workload should outlast 7 s of faults and their restarts.
     - `judge` and `derive` are those of ``scenarios``. They may read only a run's ``system``, ``trace`` and
       ``history``, and the events of different nodes' handlers may interleave.
     - `faults`, `every_ms`, `lasting_ms` and `spare` configure the ``Nemesis``.
@@ -109,9 +110,10 @@ class ClusterTest:
         Nemesis(run, self.faults, until_ms=FAULTS_MS, aim=0.7, spare=self.spare, **pace)
         run.run(FAULTS_MS)
         calm(run)
-        since_ms = run.now_ms
+        repaired_ms = run.now_ms
+        since_ms = run.now_us / 1000  # by the clock of the trace, which also counts the time for restarts
         for waited_ms in range(0, ceil(self.within_ms), RECOVERY_POLL_MS):
-            run.run(since_ms + min(waited_ms + RECOVERY_POLL_MS, self.within_ms))
+            run.run(repaired_ms + min(waited_ms + RECOVERY_POLL_MS, self.within_ms))
             missing = self.unrecovered(run, since_ms)
             if not missing or run.violation:
                 return

@@ -9,7 +9,6 @@ A lab's author creates that recording by running the cell with LABKIT_RECORD=1.
 from __future__ import annotations
 
 import json
-import math
 import os
 import sys
 from collections.abc import Callable, Mapping, Sequence
@@ -93,14 +92,13 @@ def start_cluster(
         link=link_of(link),
         launcher=launcher or "either",
         address=address,
-        end_ms=end_ms if is_scripted else math.inf,
     )
     if recorded and os.environ.get("LABKIT_RECORD") == "1":
         _save_at_end(cluster, recording_path)
     if is_scripted:
         with cluster:
             schedule_faults(cluster, end_ms, partition_ms, script)
-            cluster.run(end_ms)
+            cluster.finish(end_ms)
     else:
         cluster._report_failure()  # of on_start
     return cluster

@@ -140,11 +140,16 @@ class Host:
         ]
         await asyncio.gather(*filter(None, attempts), return_exceptions=True)
 
-    def _start(self, startup_us: int, changes: list[Change]) -> None:
+    def _start(self, startup_us: int, changes: list[Change], end_us: float) -> None:
         """Start the member. Its clock leaves out `startup_us`, the time that the cluster took to boot."""
         self._catch_up(changes)
+        self._end_at(end_us)
         self._incarnation.clock.epoch_us += startup_us
         self._incarnation.start()
+
+    def _end_at(self, end_us: float) -> None:
+        if isinstance(self._incarnation, Incarnation):  # an untraced server runs until it is stopped
+            self._incarnation.end_us = end_us
 
     def _hold(self) -> None:
         assert isinstance(self._incarnation, Incarnation)
@@ -205,6 +210,7 @@ COMMANDS: dict[str, Callable[..., Any]] = {
     "prepare": Host._prepare,
     "locate": Host._locate,
     "start": Host._start,
+    "end_at": Host._end_at,
     "hold": Host._hold,
     "release": Host._release,
     "change_links": Host._change_links,

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from dataclasses import dataclass
 from typing import Any, NotRequired, TypedDict
 
@@ -49,5 +48,3 @@ class IncarnationConfig:
     """How many real milliseconds each millisecond of the node's time lasts."""
     sent: int
     """How many messages earlier incarnations have sent, so that message numbers are not reused."""
-    end_us: float = math.inf
-    """The time after which no handler but ``on_start`` begins."""

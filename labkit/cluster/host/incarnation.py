@@ -11,6 +11,7 @@ Each process keeps to the run's end time itself, because the controller may stop
 from __future__ import annotations
 
 import asyncio
+import math
 import os
 import sys
 from collections.abc import Callable, Sequence
@@ -80,6 +81,8 @@ class Incarnation:
         self._backlog: list[Callable[[], None]] = []  # what became due meanwhile, except timers
         self.running = False
         self._halted = False
+        self.end_us = math.inf
+        """The time after which no handler but ``on_start`` begins."""
         self.crash_after: int | None = None
         """If set, the process kills itself after this many effects of its next handler."""
 
@@ -157,7 +160,7 @@ class Incarnation:
             self._highest_received[source] = max(number, highest)
 
             time_us = self.clock.tick(sent_us)
-            if time_us > self._settings.end_us:
+            if time_us > self.end_us:
                 break
             if is_cut or is_overtaken:
                 self._log.add((time_us, "drop", self.id, source, body, number))
@@ -177,7 +180,7 @@ class Incarnation:
 
     def _fire_timer(self, name: Any) -> None:
         time_us = self.clock.tick()
-        if time_us > self._settings.end_us:
+        if time_us > self.end_us:
             return
         effects = self.handle.fire(name, self.time.local_us())
         self._events.add_handled(time_us, "timer", effects, data=pack(name))
@@ -187,7 +190,7 @@ class Incarnation:
     def _invoke(self, operation: Operation, machine_ns: int, arrived_us: int | None) -> None:
         """Start a client's operation. `machine_ns` is its start time on the clock that all clients share."""
         time_us = self.clock.tick()
-        if time_us > self._settings.end_us:
+        if time_us > self.end_us:
             return
         effects = self.handle.invoke(operation, self.time.local_us())
         call = pack((operation.f, operation.key, operation.value))

@@ -88,17 +88,14 @@ def latency(
 
 
 def operations_over_time(source: Any, title: str) -> Any:
-    """Plot each operation's duration as a point at its start, by outcome. Faults are shaded."""
-    end_ms = measured_interval(source).end_ms
-    names = {"ok": "succeeded", "fail": "failed", "info": "unknown outcome"}
+    """Plot each successful operation's duration as a point at its start. Faults are shaded."""
+    requests = requests_of(source)
     rows = [
-        {
-            "time_ms": requested_ms(op),
-            "duration_ms": waited_ms(op, end_ms),
-            "side": names[op.outcome] if has_ended(op) else "still waiting",
-        }
-        for op in requests_of(source)
+        {"time_ms": requested_ms(op), "duration_ms": waited_ms(op), "side": op.f}
+        for op in requests
+        if op.outcome == "ok"
     ]
+    title += f" ({len(rows):,} of {len(requests):,} succeeded)"
     return over_time(rows, "duration_ms", "duration (ms)", {"": source}, title, interpolate=None)
 
 

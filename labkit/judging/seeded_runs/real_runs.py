@@ -1,8 +1,9 @@
 """Play a scenario on real processes, and judge it. This is ``scenarios(..., on="ray")``.
 
-A safety violation always fails the test, and ``real_failure`` shrinks it. Any other failure, such as a missed
-deadline, may be due to a busy machine. It therefore counts only if the scenario also fails in the simulator,
-and the test is otherwise inconclusive.
+A violated invariant, or a safety violation that the judge finds in the history, always fails the test, and
+``real_failure`` shrinks it. Any other failure, such as a missed deadline, may be due to a busy machine. It
+therefore counts only if the scenario also fails in the simulator, and the test is otherwise inconclusive.
+The same goes for a failure that rests on ``observe``, since real nodes cannot be read at one instant.
 """
 
 import secrets
@@ -18,14 +19,15 @@ from labkit.cluster.processes.launchers import close_unused
 from labkit.cluster.processes.process import ClusterError
 from labkit.cluster.scripted_cluster import NeedsSimulator, ScriptedCluster
 from labkit.judging.seeded_runs.real_failure import fail_with_counterexample
-from labkit.judging.seeded_runs.timed import play_one
+from labkit.judging.seeded_runs.timed import NO_EVENTS, play_one
 from labkit.judging.seeded_runs.timed_scenario import Play
 from labkit.judging.verdicts.assertions import failure_of
-from labkit.judging.verdicts.check_types import CheckViolation, Undecided
+from labkit.judging.verdicts.check_types import CheckViolation, NotExercised, Undecided
 from labkit.judging.verdicts.failed_assertions import assertion_text, violation_of_assertion
 from labkit.judging.verdicts.goals import GoalMissed
 from labkit.judging.verdicts.trials import trial
 from labkit.loading.bundle import Bundle
+from labkit.nodes.capture import printing
 from labkit.nodes.fault_names import fault_counts
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.nodes.program import LocalProgram, ProgramError
@@ -36,6 +38,12 @@ from labkit.runs.schedules.experiment import Experiment
 SIMULATED_RUNS = 20
 """The number of simulations that may confirm a failure which timing could explain."""
 SEEDS = 1_000_000
+TIMING = "The cause may be a busy machine, a tight deadline, or state that was read at different instants."
+OTHER_CAUSES = (
+    "On real processes, observe gives only public attributes, and objects as text. Events can be late."
+)
+REPAIRS = ("drop", "link", "restart")
+"""The entries of ``Cluster.faults`` that a report omits, because they follow from faults or end them."""
 
 progress: ContextVar[Callable[[str, ScriptedCluster | None], None]] = ContextVar(
     "progress", default=lambda _text, _cluster: None
@@ -83,7 +91,7 @@ class RealRuns:
         except KeyboardInterrupt:
             close_unused()
             raise
-        fault_list = f", and faults ({fault_counts(faults)})" if faults else ""
+        fault_list = f", and faults ({_injected(faults)})" if _injected(faults) else ""
         self._trial.evidence.append(f"{counted(count, 'run')} {self._where()}{fault_list}")
 
     def _play_and_judge(self, number: int) -> Counter[str]:
@@ -94,17 +102,23 @@ class RealRuns:
         run: Any = cluster  # a judge reads only the parts that a cluster shares with a simulation
         self._show("judging the history")
 
+        reads_by_play = cluster.state_reads
         try:
             violation = experiment.verdict(run)
+        except NeedsSimulator:
+            raise
         except Exception as judges_error:  # a judge may expect a complete run
             violation, error = None, error or judges_error
-        if violation and (cluster.violation or violation.safety):
+        is_proof = violation and violation.safety and cluster.state_reads == reads_by_play
+        if violation and (cluster.violation or is_proof):
             self._show("failed; shrinking the counterexample")
             fail_with_counterexample(self._trial, experiment, cluster.trace, violation)
         if violation and not error:
             error = failure_of(violation)
         if error and not isinstance(error, GoalMissed):  # after a missed goal, only safety counts
             self._fail_if_confirmed(cluster, error, number)
+        if not cluster.has_waited:
+            raise NotExercised(NO_EVENTS)
         self._trial.note_coverage(run)
         self._trial.goals.update(cluster.goals)
         return cluster.faults
@@ -116,7 +130,7 @@ class RealRuns:
             raise NeedsSimulator(f"a {type(program).__name__}")
         for _, role in system.members:
             program.role(role)  # raises if the class is missing
-        self._show(f"starting {counted(len(system.members), 'process')}")
+        self._show(f"starting {counted(len(system.members), 'process')}, and Ray if necessary")
         try:
             sent = self.source
             self._cluster = ScriptedCluster(
@@ -127,7 +141,7 @@ class RealRuns:
                 seed=experiment.seed,
                 link=self.link or Link(),
                 derive=experiment.derive,
-                on_poll=self._show_faults,
+                on_progress=self._show_run,
             )
         except ClusterError as error:
             raise Undecided(f"the processes did not start: {error}") from None
@@ -136,7 +150,7 @@ class RealRuns:
     def _error_of_play(self, cluster: Any) -> Exception | None:
         try:
             self.play(cluster)
-            cluster.run(0)  # starts the nodes if the scenario has never waited
+            cluster.require_healthy_processes()
         except NeedsSimulator, ProgramError:
             raise
         except Exception as error:
@@ -147,6 +161,7 @@ class RealRuns:
         """Raise the scenario's first failure in the simulator. Without one, `error` is usually undecided."""
         what = _description(error)
         self._show("failed; trying the scenario in the simulator")
+        token = printing.sample.set(None)  # a report shows only the output of its counterexample
         try:
             for other in range(number, number + SIMULATED_RUNS):
                 play_one(self._trial, self._seeded(other), self.play, self.link, reducible=self.reducible)
@@ -161,12 +176,15 @@ class RealRuns:
             simulated = f"The simulator gave no verdict on the scenario ({other_error})"
         else:
             simulated = f"The scenario passes {SIMULATED_RUNS} simulated runs"
+        finally:
+            printing.sample.reset(token)
 
-        if isinstance(error, CheckViolation) and error.safety:
+        if isinstance(error, CheckViolation) and error.safety and not cluster.state_reads:
             asserted = violation_of_assertion(error, self._trial.check.title, what)
             fail_with_counterexample(self._trial, self._seeded(number), cluster.trace, asserted)
         lag = f" A process ran {cluster.lag_ms:,.0f} ms late." if cluster.lag_ms else ""
-        raise Undecided(f"{what}\n{simulated}, so a busy machine or a tight deadline may be the cause.{lag}")
+        cause = TIMING if isinstance(error, AssertionError | Undecided | ClusterError) else OTHER_CAUSES
+        raise Undecided(f"{what}\n{simulated}. {cause}{lag}")
 
     def _seeded(self, number: int) -> Experiment:
         return self.experiment.seeded(f"{self.seed}/{self._trial.experiments}/{number}")
@@ -179,12 +197,21 @@ class RealRuns:
     def _where(self) -> str:
         return f"on {self._launcher()}, with seed={self.seed!r}"
 
-    def _show_faults(self, cluster: ScriptedCluster) -> None:
-        faults = fault_counts(cluster.faults) or "no fault yet"
-        self._show(f"{cluster.now_ms / 1000:.0f} s on {self._launcher()}; {faults}")
+    def _show_run(self, activity: str) -> None:
+        if cluster := self._cluster:
+            parts = (
+                f"{cluster.now_ms / 1000:.0f} s on {self._launcher()}",
+                _injected(cluster.faults),
+                activity,
+            )
+            self._show("; ".join(filter(None, parts)))
 
     def _show(self, stage: str) -> None:
         progress.get()(f"{self._run_name}: {stage}", self._cluster)
+
+
+def _injected(faults: Counter[str]) -> str:
+    return fault_counts({kind: count for kind, count in faults.items() if kind not in REPAIRS})
 
 
 def _description(error: Exception) -> str:

@@ -26,6 +26,8 @@ from labkit.runs.schedules.experiment import Experiment
 from labkit.runs.simulator.injections import FAULTS, OmittedPeriod, group_of
 from labkit.runs.simulator.simulation import Simulation
 
+NO_EVENTS = "the scenario ran no events: advance time with run.run(until_ms)"
+
 
 class Played(NamedTuple):
     """The size of a run that passed: its number of events, and its fault counts by kind."""
@@ -63,8 +65,8 @@ def play_one(
         raise reduced_failure(scenario, run, violation, signature)  # searches for a small counterexample
     current.note_coverage(run)
     current.goals.update(run.goals)
-    if not run.events:
-        raise NotExercised("the scenario ran no events: advance time with run.run(until_ms)")
+    if not run.events or (run.events == run.early_boots and not run.now_us):
+        raise NotExercised(NO_EVENTS)
     return Played(run.events, run.faults)
 
 

@@ -54,7 +54,7 @@ if TYPE_CHECKING:
 
 STUCK_AFTER_ATTEMPTS = 3
 """From this attempt on, a failing report suggests where to get help."""
-REAL_TEST_OFFER = 'Optional: check("{}", on="ray") tests your program on real processes, in about a minute.'
+REAL_TEST_OFFER = 'Optional: check("{}", on="ray") tests your program on real processes, in a few minutes.'
 
 
 class CheckFailed(AssertionError):
@@ -81,7 +81,7 @@ def check(
 
     ``should="fail"`` is for a provided example that is wrong on purpose: the check is expected to fail.
 
-    For some questions, ``on="ray"`` instead tests your program on real processes, for about a minute. That
+    For some questions, ``on="ray"`` instead tests your program on real processes, for a few minutes. That
     earns no points. Each call draws new faults, unless you pass the `seed` that a report names. With
     `address`, the nodes run on that Ray cluster.
     """

@@ -20,6 +20,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import NamedTuple
 
+from labkit.judging import cluster_tests
 from labkit.judging.verdicts.broken_rule import BrokenRule
 from labkit.judging.verdicts.causes import main_cause
 from labkit.judging.verdicts.check_types import Verdict
@@ -184,6 +185,8 @@ class Outline:
             return PROVISIONAL
         if self.passed and EvidenceOutcome.NO_LONGER_FAILS in self.verdicts[0].outcomes:
             return "the replayed run passed; run the check again for its other runs"
+        if self.passed and self.verdicts[0].check.name == cluster_tests.NAME:
+            return "the optional test on real processes passed"
         if self.passed:
             subject = "the check" if total == 1 else f"all {total} checks"
             return " · ".join([f"{subject} passed", *self._coverage_notes()])

@@ -66,6 +66,8 @@ class Simulation(TimedRuntime):
         """The situations that the scenario tried to set up, as (description, whether it was reached)."""
         self.is_directed = False
         """True if the scenario's assertions rely on the faults that it injects, so minimizing keeps those."""
+        self.early_boots = 0
+        """The number of members that a fault, and not a wait, has started."""
 
         self._send_rows: list[Row] = []  # collected on demand by ``deliver_copy``
         self._rows_scanned = 0  # the length of the trace when ``_send_rows`` was last updated
@@ -200,6 +202,7 @@ class Simulation(TimedRuntime):
         """If the run has not begun, start its members, so that a crash or pause at time 0 takes effect."""
         while self.events < len(self._members) and self.violation is None:
             self._play(heappop(self._heap))  # the boots come first
+            self.early_boots += 1
 
     def _record_fault(self, kind: str, change: NetworkChange) -> None:
         self.faults[kind] += 1

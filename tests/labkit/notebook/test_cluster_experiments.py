@@ -222,7 +222,7 @@ async def awaiting(run):
 @pytest.mark.parametrize(
     ("script", "text"),
     [
-        (lambda run: run.run(300), "Pass a larger until_ms"),
+        (lambda run: run.at(5, run.run, 50), "cannot wait after the script has returned"),
         (lambda run: run.until(bool), "Use run_until"),
         (awaiting, "the script did not run"),
     ],
@@ -232,8 +232,25 @@ def test_a_wait_that_a_script_cannot_make_is_refused(script, text):
         start(script=script, until_ms=100)
 
 
-def test_a_generous_deadline_is_accepted_if_the_condition_comes_true():
-    assert start(script=lambda run: run.run_until(lambda: run.now_ms > 10, 60_000), until_ms=100).is_closed
+def test_a_script_may_wait_beyond_until_ms_as_in_a_simulation():
+    cluster = start(script=lambda run: run.run(500), until_ms=1)
+    assert cluster.now_ms == pytest.approx(500)
+    assert cluster.now_us >= 500_000
+
+
+def test_a_slow_action_shortens_no_later_wait():
+    times = []
+
+    def script(run):
+        run.at(10, time.sleep, 0.5)
+        for time_ms in (20, 220):
+            run.at(time_ms, lambda: times.append((run.now_ms, run.now_us)))
+        run.run(220)
+
+    start(script=script, until_ms=0)
+    (first_ms, first_us), (second_ms, second_us) = times
+    assert (first_ms, second_ms) == (20, 220)
+    assert second_us - first_us >= 199_000
 
 
 class Greeter(Node):

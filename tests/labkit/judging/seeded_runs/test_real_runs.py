@@ -29,7 +29,7 @@ from labkit import (
 from labkit.cluster.scripted_cluster import ScriptedCluster
 from labkit.judging.seeded_runs import real_failure
 from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import CheckViolation, Undecided
+from labkit.judging.verdicts.check_types import CheckViolation, NotExercised, Undecided
 from labkit.nodes.program import LocalProgram
 
 pytestmark = pytest.mark.slow
@@ -149,7 +149,7 @@ def test_a_right_program_passes_on_other_processes_and_each_call_has_a_new_seed(
         return read_after_a_restart(run)
 
     evidence = on_processes(play, judge=JUDGE, runs=2).verdicts[0].evidence
-    seed = int(re.match(r"2 runs on plain processes, with seed=(\d+), and faults \(2 crashes", evidence)[1])
+    seed = int(re.match(r"2 runs on plain processes, with seed=(\d+), and faults \(2 crashes\)", evidence)[1])
     on_processes(play)
     on_processes(play, seed=seed)
     assert len({os.getpid(), *pids}) == 5
@@ -244,6 +244,52 @@ def test_a_safety_assertion_fails_even_if_the_simulator_passes():
         on_processes(play)
 
 
+def test_a_safety_assertion_on_observed_state_needs_the_simulators_confirmation():
+    def play(run):
+        run.run(10).observe("n1")
+        expect(not isinstance(run, ScriptedCluster), "two reads differ", safety=True)
+
+    with pytest.raises(Undecided, match="read at different instants"):
+        on_processes(play)
+
+
+def test_an_exception_that_only_real_processes_cause_is_not_blamed_on_the_machine():
+    with pytest.raises(Undecided, match="only public attributes"):
+        on_processes(lambda run: run.run(10).network.default_link)
+
+
+class Hangs(Server):
+    def on_start(self):
+        self.set_timer("hang", 1)
+
+    def on_timer(self, name):
+        while True:
+            pass
+
+
+def test_a_handler_that_never_returns_fails():
+    with pytest.raises(Exception, match="n1's on_timer does not return"):
+        scenarios(Hangs, 1, lambda run: run.run(1_000), runs=1, on="ray")
+
+
+def test_a_process_that_dies_by_itself_prevents_a_pass():
+    def play(run):
+        run.run(10)
+        if isinstance(run, ScriptedCluster):
+            os.kill(run.pid_of("n1"), signal.SIGKILL)
+            run.run_until(lambda: not run.is_up("n1"), 20_000)
+
+    with pytest.raises(Undecided, match="n1 crashed unexpectedly"):
+        on_processes(play)
+
+
+@pytest.mark.parametrize("on", ["here", "ray"])
+@pytest.mark.parametrize("play", [lambda run: run.at(50, run.crash, "n1"), lambda run: run.crash("n1")])
+def test_a_scenario_that_never_waits_is_not_exercised(play, on):
+    with pytest.raises(NotExercised, match="advance time with run.run"):
+        scenarios(Server, 1, play, runs=1, on=on)
+
+
 def all_succeeded(run):
     return None if [op.outcome for op in run.history] == ["ok"] * 5 else Violation("progress", "too slow")
 
@@ -274,6 +320,7 @@ def test_a_typo_in_the_scenario_is_raised():
     ("play", "name"),
     [
         (lambda run: run.drop(bool), r"run\.drop"),
+        (lambda run: run.events, r"run\.events"),
         (lambda run: run.at(5, lambda: run.hold(bool)).run(10), r"run\.hold"),
         (lambda run: run.crash("n1", disk="lost"), "disk='lost'"),
         (lambda run: setattr(run, "invariant", bool), r"run\.invariant"),

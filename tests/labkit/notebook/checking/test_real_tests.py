@@ -76,6 +76,7 @@ def test_a_pass_names_its_launcher_and_seed_and_changes_no_progress(tiny, declar
     assert kernel.run('bool(check("90.1", on="ray", seed=5))') == "True"
     output = " ".join(capsys.readouterr().out.split())
     assert "1 run on plain processes, with seed=5" in output
+    assert "the optional test on real processes passed" in output
     assert "earns no points" in output
     assert "Operations and faults in the last real run" in output
     assert progress(tiny.lab) == before
