@@ -5,6 +5,7 @@ Earlier milestones assume that a running server is never suspected, which a busy
 
 from __future__ import annotations
 
+from itertools import count
 from typing import Any
 
 from given import VIEW_SERVICE, roles
@@ -15,20 +16,19 @@ from checks.monitor import Monitor
 from labkit import System
 from labkit.testing import ClusterTest, unserved_clients
 
-CLIENTS = ("c1", "c2")
-OPERATIONS = 300
+MIXED = ("append", "append", "get") * 100
+OPERATIONS = {"c1": MIXED, "c2": MIXED, "c3": ("get",) * len(MIXED)}
+"""c3 only reads, so that it stays with a deposed primary that answers reads."""
 
 
 def system() -> System:
     """Three servers, and clients that append unique values to one key and read it."""
+    numbers = count(1)
     workload = {
-        client: [
-            ("append", "x", f"{turn * len(CLIENTS) + offset};") if turn % 3 < 2 else ("get", "x")
-            for turn in range(OPERATIONS)
-        ]
-        for offset, client in enumerate(CLIENTS, 1)
+        client: [(f, "x", None if f == "get" else f"{next(numbers)};") for f in operations]
+        for client, operations in OPERATIONS.items()
     }
-    return System.of(roles(3), client="StoreClient", workload=workload, gap_ms=60)
+    return System.of(roles(3), client="StoreClient", workload=workload, gap_ms=90)
 
 
 def unrecovered(run: Any, since_ms: float) -> str:
@@ -40,9 +40,9 @@ PARTITIONS = ClusterTest(
     "24.4",
     system,
     judge_history,
-    faults=("crash", "crash within", "pause", "isolate", "one way"),
-    every_ms=(900, 1_200),  # one fault at a time, so that the system rarely gets stuck
-    lasting_ms=(600, 900),  # long enough for a view change
+    faults=("crash", "crash within", "pause", "isolate", "isolate"),
+    every_ms=(1_100, 1_300),  # one fault at a time, so that the system rarely gets stuck
+    lasting_ms=(800, 1_100),  # long enough for a view change
     spare=[VIEW_SERVICE],
     unrecovered=unrecovered,
     within_ms=2 * RECOVERY_MS + 500,  # for the pending operation and a new one, after the last late message

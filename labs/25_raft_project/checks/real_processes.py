@@ -8,10 +8,11 @@ from given import THRESHOLD_KEY
 
 from checks.limits import PROGRESS_MS, KeyValueModel
 from checks.service_invariants import SessionMonitor
-from labkit import NodeId, System, Violation, linearizable
+from labkit import System, Violation, linearizable
 from labkit.testing import ClusterTest
 
-OPERATIONS = ("append", "get", "append", "get", "put", "get") * 50
+OPERATIONS = {"c1": ("append", "append", "get", "put") * 75, "c2": ("append", "append", *["get"] * 18) * 15}
+"""c2 mostly reads, so that it stays with a deposed leader that answers reads."""
 RECOVERY_MS = 2 * PROGRESS_MS
 """A client has to complete its pending operation, and then a new one."""
 
@@ -28,11 +29,11 @@ def judge(run: Any) -> Violation | None:
 
 def system(*first: tuple[str, str, str]) -> System:
     """Three servers, and two clients that use the same key. c1 starts with the operations `first`."""
-
-    def operations(client: NodeId) -> list[tuple[str, str, str | None]]:
-        return [(f, "x", None if f == "get" else f"{client}.{n} ") for n, f in enumerate(OPERATIONS, 1)]
-
-    workload = {"c1": [*first, *operations("c1")], "c2": operations("c2")}
+    workload = {
+        client: [(f, "x", None if f == "get" else f"{client}.{n} ") for n, f in enumerate(operations, 1)]
+        for client, operations in OPERATIONS.items()
+    }
+    workload["c1"][:0] = first
     return System.of(3, "Raft", client="KVClient", workload=workload, gap_ms=60)
 
 
