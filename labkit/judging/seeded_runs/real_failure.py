@@ -7,12 +7,14 @@ walk. A real process can be delayed for any time, so the result need not fit the
 from bisect import bisect_left
 from dataclasses import replace
 from functools import partial
+from textwrap import wrap
 from typing import NoReturn
 
 from labkit.judging.seeded_runs.schedule_failure import fail_early, shrunk_counterexample
 from labkit.judging.verdicts.assertions import failure_of
 from labkit.judging.verdicts.check_types import CheckViolation, Requirement
 from labkit.judging.verdicts.trials import Trial
+from labkit.nodes.exception_text import read_exception
 from labkit.nodes.facts import RAISED, STORM, Violation
 from labkit.nodes.history import Operation
 from labkit.nodes.schedule_step import ScheduleStep
@@ -32,7 +34,10 @@ LONG_REPLAYS_MAX = 30
 EXCERPT_EVENTS = 6
 EXCERPT_COLUMNS = 90
 
-READS_CLOCK = "your program reads its clock, and a replay has only the order of the events"
+READS_CLOCK = (
+    "your program reads its clock{}, and a replay has only the order of the events. "
+    'Without on="ray", a failure comes with a counterexample'
+)
 TOO_LONG = "it is too long; shorten the scenario"
 DOES_NOT_RECUR = (
     "the same order of events does not fail without real processes. The program may use unseeded "
@@ -89,7 +94,8 @@ def _reproduce(
 def _why_not_reproduced(experiment: Experiment, schedule: list[ScheduleStep]) -> str:
     _, _, stop = replace(experiment, judge=None).replay(schedule)
     if stop and stop.reads_clock:
-        return READS_CLOCK
+        frames = read_exception(stop.what).frames[-1:]
+        return READS_CLOCK.format("".join(f" in {file}, line {line}" for file, line in frames))
     return TOO_LONG if stop and stop.rule == STORM else DOES_NOT_RECUR
 
 
@@ -101,7 +107,7 @@ def _without_replay(trace: Trace, violation: Violation, reason: str) -> CheckVio
         before = Trace(trace.nodes, trace.rows[: violation.at + 1]) if violation.at else trace
         events = before.of_kind(*HANDLERS, "crash")[-EXCERPT_EVENTS:]
         lines += ["The last events:", *(cut(str(event).strip(), EXCERPT_COLUMNS) for event in events)]
-    lines.append(f"This run cannot be replayed, because {reason}.")
+    lines += wrap(f"This run cannot be replayed, because {reason}.", EXCERPT_COLUMNS)
 
     failure = failure_of(replace(violation, what="\n".join(lines)))
     if failure.rule is None and violation.rule not in (RAISED, STORM):

@@ -221,6 +221,7 @@ def test_a_program_that_reads_its_clock_fails_with_its_history_and_no_replay():
     with pytest.raises(CheckViolation, match="cannot be replayed, because your program reads") as failure:
         on_processes(read_after_a_restart, ForgetfulWithClock, judge=JUDGE)
     assert "read() = None" in failure.value.what
+    assert re.search(r"test_real_runs.py,\sline\s\d+", failure.value.what)
     assert failure.value.counterexample is None
 
 
@@ -230,7 +231,7 @@ class StatesItsPid(Server):
 
 
 def test_a_violation_that_only_real_processes_show_still_fails():
-    with pytest.raises(CheckViolation, match="does not fail without real processes") as failure:
+    with pytest.raises(CheckViolation, match=r"does\snot\sfail\swithout\sreal") as failure:
         on_processes(read_after_a_restart, StatesItsPid)
     assert re.search(r"process is first \d+ and then \d+(.|\n)*The last events:", failure.value.what)
 
