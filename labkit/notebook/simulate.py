@@ -21,7 +21,7 @@ from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.runs.network import Link
 from labkit.runs.simulator.event_loop import PATIENCE_MS
-from labkit.runs.simulator.queueing import QueueingSimulation
+from labkit.runs.simulator.queueing import QueueingSimulation, ServiceTimes
 from labkit.runs.simulator.simulation import Simulation
 
 
@@ -92,7 +92,7 @@ def simulate(
     script: Callable[[Simulation], None] | None = None,
     fifo: bool = False,
     events_max: int | None = None,
-    service_ms: float | Mapping[str, float] | None = None,
+    service_ms: ServiceTimes = None,
     rate_per_s: float | None = None,
     **link: Any,
 ) -> Simulation:
@@ -109,6 +109,9 @@ def simulate(
     - With ``service_ms=0.5``, each server takes that long for each message, while the others queue. A
       dictionary gives the times of the nodes or clients that it names. Timers and sends take no time, and
       timers do not queue. A pause keeps the queue, and a crash loses it.
+    - In place of a time, ``lambda message, effects: 0.1 * len(effects.sends)`` charges every handler.
+      ``effects`` lists its ``sends`` (messages) and ``saves`` (dictionaries), and counts its ``syncs``.
+      ``message`` is None outside ``on_message``. The handler runs first, and its messages leave afterwards.
     - `link` configures every link: ``loss=0.2``, ``delay_ms=(1, 10)``, ``duplication=0.1``.
     - With `fifo`, each link delivers its messages in order and at most once, like TCP.
     - ``partition_ms=(300, 800)`` isolates the first node during that interval, and then heals all links.

@@ -265,8 +265,11 @@ class TimedRuntime(Interception):
 
     # -- sending and invoking: hooks that the base classes call ---------------------------------
 
-    def _send(self, source: NodeId, destination: NodeId, message: Any) -> None:
-        """Record a send, and schedule its deliveries: none if it is lost, and two if it is duplicated."""
+    def _send(self, source: NodeId, destination: NodeId, message: Any, wait_us: int = 0) -> None:
+        """Record a send, and schedule its deliveries: none if it is lost, and two if it is duplicated.
+
+        The message leaves its sender after `wait_us`.
+        """
         self._sent += 1  # the number of messages sent in this run
         message_id = self._sent
         now_us = self.now_us
@@ -280,7 +283,7 @@ class TimedRuntime(Interception):
         if channel.is_plain and not channel.is_cut:
             # Fast path for a link without faults, with ``Stream.between`` and ``_push`` inlined.
             channel.count += 1
-            delay_us = channel.least_us + (channel.bits(DRAW_BITS) * channel.span_us >> DRAW_BITS)
+            delay_us = wait_us + channel.least_us + (channel.bits(DRAW_BITS) * channel.span_us >> DRAW_BITS)
             heappush(self._heap, (now_us + delay_us, DELIVER, source, destination, channel.count, send_row))
             return
 
@@ -291,7 +294,7 @@ class TimedRuntime(Interception):
             channel.count += 1
             send_row = (now_us, "send", source, destination, content, message_id)
             earliest_us = channel.last_us if channel.is_fifo else 0  # no overtaking on a FIFO link
-            channel.last_us = max(now_us + delay_us, earliest_us)
+            channel.last_us = max(now_us + wait_us + delay_us, earliest_us)
             self._push(channel.last_us, DELIVER, source, destination, channel.count, send_row)
 
     def _deliver_now(self, source: NodeId, destination: NodeId, send_row: Row) -> None:

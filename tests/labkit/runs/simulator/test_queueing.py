@@ -29,6 +29,11 @@ class Request:
 
 
 @message
+class Upload:
+    data: str
+
+
+@message
 class Ack:
     client: str
 
@@ -100,6 +105,45 @@ def test_one_server_has_the_mean_wait_of_an_md1_queue(load, each):
     assert mean_wait_ms == pytest.approx(load / (2 * (1 - load)), rel=0.05)  # Pollaczek-Khinchine
 
 
+@pytest.mark.slow
+def test_a_cost_by_size_gives_the_mean_wait_of_an_mg1_queue():
+    """One request in ten is large. A constant time with the same mean would give a fifth of this wait."""
+
+    class Uploader(Caller):
+        def on_invoke(self, operation):
+            self.operation = operation
+            self.send("n1", Upload("x" * operation.value))
+
+    class Receiver(Node):
+        def on_message(self, source, message):
+            self.send(source, Ack(source))
+
+    sizes = numpy.random.default_rng(0).choice([200, 5_000], p=[0.9, 0.1], size=(100, 500))
+    workload = {f"c{c}": [("put", None, int(size)) for size in row] for c, row in enumerate(sizes)}
+
+    def cost(message, effects):
+        return len(message.data) / 1000 if message else 0
+
+    load = {"workload": workload, "rate_per_s": 300, "delay_ms": (0, 0)}
+    run = simulate(Receiver, 1, client=Uploader, service_ms=cost, **load)
+    times_ms = sizes / 1000
+    expected_ms = 0.3 * numpy.mean(times_ms**2) / (2 * (1 - 0.3 * times_ms.mean()))  # Pollaczek-Khinchine
+    assert numpy.mean(latencies_ms(run)) - times_ms.mean() == pytest.approx(expected_ms, rel=0.05)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("nodes", [1, 3, 5])
+def test_a_leaders_fan_out_limits_its_throughput(nodes):
+    """It receives and sends one message per node and operation."""
+
+    def cost(message, effects):
+        return 0.5 + 1.5 * len(effects.sends)
+
+    run = run_of(clients=5, each=600, nodes=nodes, service_ms=cost, gap_ms=0, until_ms=2_100)
+    completed = sum(op.outcome == "ok" and op.returned_us > 100_000 for op in run.history)
+    assert completed / 2 == pytest.approx(1000 / (2 * nodes), rel=0.02)
+
+
 def test_each_wait_follows_from_the_previous_one():
     run = run_of(clients=100, each=10, service_ms=1, rate_per_s=800, delay_ms=(0, 0))
     free_us = 0
@@ -140,6 +184,9 @@ def test_arrivals_are_a_seeded_poisson_process_whatever_the_servers_do():
         (0.001, [2.001, 2.002, 2.003]),
         ({"n1": 10, "c2": 5}, [12, 27, 32]),
         ({"c2": 5}, [2, 7, 2]),
+        (lambda message, effects: 10 * len(effects.sends), [12, 22, 32]),
+        (lambda message, effects: 0.0005 * len(effects.sends), [2, 2.001, 2.001]),
+        ({"n1": lambda message, effects: 10 * (message == Request("c2")), "c1": 5}, [7, 12, 12]),
     ],
 )
 def test_a_node_serves_one_message_at_a_time(service_ms, expected):
@@ -193,6 +240,62 @@ def test_a_timer_fires_on_time_at_a_busy_node():
     assert latencies_ms(run) == [12, 22, 32]
 
 
+class GroupCommit(Node):
+    def on_start(self):
+        self.waiting = []
+
+    def on_message(self, source, message):
+        self.waiting.append(source)
+        self.storage.save(last=source)
+        self.set_timer("flush", 2)
+
+    def on_timer(self, name):
+        self.storage.sync()
+        for client in self.waiting:
+            self.send(client, Ack(client))
+        self.waiting = []
+
+
+def test_a_cost_function_charges_every_handler_for_its_effects():
+    calls = []
+
+    def cost(message, effects):
+        calls.append((message, *effects))
+        return len(effects.saves) + 10 * effects.syncs
+
+    def script(run):
+        run.at(5, run.invoke, "c3", "call")
+
+    workload = {"c1": ["call"], "c2": ["call"], "c3": []}
+    options = {"workload": workload, "delay_ms": (1, 1), "service_ms": cost, "script": script}
+    run = simulate(GroupCommit, 1, client=Caller, **options)
+    assert calls[:4] == [
+        (None, [], [], 0),
+        (Request("c1"), [], [{"last": "c1"}], 0),
+        (Request("c2"), [], [{"last": "c2"}], 0),
+        (None, [Ack("c1"), Ack("c2")], [], 1),
+    ]
+    assert latencies_ms(run) == [15, 15, 22]  # the last request waits for the first flush, until 14 ms
+
+
+@pytest.mark.parametrize("fifo", [False, True])
+def test_a_constant_cost_function_gives_the_latencies_of_its_number(fifo):
+    options = {"each": 10, "nodes": 3, "delay_ms": (1, 10), "fifo": fifo}
+    by_function = run_of(service_ms=lambda message, effects: 3 if message else 0, **options)
+    assert latencies_ms(by_function) == latencies_ms(run_of(service_ms=3, **options))
+
+
+def test_a_crash_ends_the_work_that_a_cost_function_has_charged():
+    def script(run):
+        run.at(5, run.crash, "n1").at(6, run.restart, "n1").at(7, run.invoke, "c2", "call")
+
+    options = {"workload": {"c1": ["call"], "c2": []}, "delay_ms": (1, 1), "fifo": True, "script": script}
+    run = simulate(
+        Leader, 1, client=Caller, service_ms=lambda _, effects: 100 * len(effects.sends), **options
+    )
+    assert latencies_ms(run) == [None, 102]
+
+
 # -- the load -----------------------------------------------------------------------------------
 
 
@@ -239,12 +342,12 @@ def test_a_storm_still_ends_a_measurement():
 
 @pytest.mark.parametrize("fifo", [False, True])
 @pytest.mark.parametrize("each", [2, 60])
-@pytest.mark.parametrize("seed", range(3))
-def test_the_debugger_opens_the_same_run(fifo, each, seed):
+@pytest.mark.parametrize(("seed", "service_ms"), [(0, 3), (1, 3), (2, 3), (0, lambda _, e: 1 + len(e.sends))])
+def test_the_debugger_opens_the_same_run(fifo, each, seed, service_ms):
     def script(run):
         Nemesis(run, list(KINDS), until_ms=300, every_ms=(5, 30), lasting_ms=(5, 20))
 
-    options = {"service_ms": 3, "rate_per_s": 300, "fifo": fifo, "seed": seed, "script": script}
+    options = {"service_ms": service_ms, "rate_per_s": 300, "fifo": fifo, "seed": seed, "script": script}
     run = run_of(each=each, nodes=3, client=ImpatientCaller, **options)
     timeline = record(run)
     assert run.violation is None
@@ -285,6 +388,10 @@ def test_a_bad_number_is_refused(name, value):
         ({"service_ms": {"N1": 1}}, "there is no node 'N1'; the nodes are n1, c1"),
         ({"service_ms": {"n1": -1}}, "service_ms must be"),
         ({"service_ms": 0.0001}, "service_ms must be"),
+        ({"service_ms": lambda message, effects: None}, "must return a number from 0, but returned None"),
+        ({"service_ms": lambda message, effects: -1}, "must return a number from 0, but returned -1"),
+        ({"service_ms": lambda message: 1}, r"called as function\(message, effects\)"),
+        ({"service_ms": lambda message, effects: len(message)}, "message is None for on_start"),
         ({"rate_per_s": 0}, "rate_per_s must be"),
         ({"rate_per_s": 10, "each": 0}, "needs a workload"),
         ({"rate_per_s": 10, "gap_ms": 5}, "Remove one of them"),
