@@ -54,7 +54,8 @@ OTHER_SEEDS = 8
 """If nodes use ``self.random``, a search with a judge or a condition also tries this many other seeds."""
 DEPTH_MAX = 2_000
 """The limit of an own test without ``Bounds.within``. Memory can grow with the square of the depth."""
-WITHIN_EXAMPLE = 'bounds=Bounds(within=lambda id, state: state.get("count", 0) <= 3)'
+SHORT_QUEUE = 2
+"""The ``queue_max`` that an incomplete search recommends."""
 SAMPLING_ADVICE = "Test this protocol with walks or, for a random timeout, call set_timer(name, least, most)"
 
 
@@ -166,7 +167,7 @@ def _search(
     current.completed_calls = set(result.completed_calls)
     current.has_facts = result.has_facts
     current.needs_operations = experiment.judge is not None
-    _note_limits(result, experiment.system)
+    _note_limits(result, bounds, experiment.system)
     _continue_undecided(experiment, result)
     has_reached_limit = not result.is_complete
     has_used_random_module = random.getstate() != random_state
@@ -213,21 +214,32 @@ def _explore(experiment: Experiment, bounds: Bounds, stages: Sequence[Stage]) ->
         judge=experiment.judge,
         unique_ids=current.is_own_test,
         depth_max=DEPTH_MAX if current.is_own_test and not bounds.within else inf,
+        finds_growth=current.is_own_test,
     )
 
 
-def _note_limits(result: Found, system: System) -> None:
+def _note_limits(result: Found, bounds: Bounds, system: System) -> None:
     """Record how the bounds have cut a search short."""
     current = trial()
-    if result.is_too_deep:
-        advice = f"If a value grows forever, bound it, as in\n{WITHIN_EXAMPLE}"
-        current.caveats.append(f"the search stopped at depth {DEPTH_MAX:,}. {advice}")
-    elif not result.is_complete:
-        current.caveats.append("the search reached its limit: shrink the system, or raise Bounds.states_max")
-        if system.fifo:
-            current.caveats.append("If heartbeats or retries fill the links, pass bounds=Bounds(queue_max=2)")
+    if not result.is_complete:
+        current.caveats.append(_advice_at_limit(result, bounds, system))
     if result.bounded and not result.has_moved:
         current.caveats.append("the bounds allow no step: see what Bounds.within returns")
+
+
+def _advice_at_limit(result: Found, bounds: Bounds, system: System) -> str:
+    """Say which limit a search has reached, and how to make it end."""
+    limit = f"depth {DEPTH_MAX:,}" if result.is_too_deep else f"states_max={bounds.states_max:,}"
+    lines = [f"the search reached its limit ({limit})."]
+    if growth := result.growth:
+        lines[0] += f" The attribute {growth.attribute} has the most distinct values. To bound it, pass"
+        earlier = "... and " if bounds.within else ""
+        lines.append(f"bounds=Bounds(within=lambda id, state: {earlier}{growth.condition})")
+    if system.fifo and bounds.queue_max > SHORT_QUEUE:
+        lines.append(f"If heartbeats or retries fill the links, pass Bounds(queue_max={SHORT_QUEUE}).")
+    larger_limit = "pass any within, which lifts this limit" if result.is_too_deep else "raise states_max"
+    lines.append(f"If no value can grow forever, use fewer nodes or operations, or {larger_limit}.")
+    return "\n".join(lines)
 
 
 def _search_other_seeds(experiment: Experiment, bounds: Bounds, stages: Sequence[Stage]) -> None:

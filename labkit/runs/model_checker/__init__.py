@@ -13,4 +13,5 @@ runs the handlers, and ``frozen`` makes a node's state hashable, with ``equal_va
 search to FIFO links, whose messages are in ``inboxes``, and ``dead_ends`` finds the runs on them that never
 come to rest. ``lasso`` replays such a run.
 ``histories`` adds the clients' history to the state, and ``operation_ids`` prepares a schedule for replay.
+``growth`` explains why a search did not end.
 """

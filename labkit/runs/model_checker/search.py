@@ -34,6 +34,7 @@ from labkit.nodes.schedule_step import ScheduleStep
 from labkit.runs.model_checker.breadth_first import Search, StatePredicate
 from labkit.runs.model_checker.dead_ends import dead_ends
 from labkit.runs.model_checker.fifo import FifoSearch, FifoSpace
+from labkit.runs.model_checker.growth import Growth, fastest_growth
 from labkit.runs.model_checker.member_graph import LocalState
 from labkit.runs.model_checker.observed_state import HistoryNeeded
 from labkit.runs.model_checker.operation_ids import with_ids_of_run
@@ -96,6 +97,7 @@ class Found:
     completed_calls: frozenset[tuple[NodeId, int]] = field(default=frozenset(), repr=False)  # see ``Space``
     has_moved: bool = field(default=True, repr=False)  # whether any step was within the bounds
     is_too_deep: bool = field(default=False, repr=False)  # whether it stopped at its limit of depth
+    growth: Growth | None = field(default=None, repr=False)  # the likely reason why it is incomplete
     cycle_start: int | None = field(default=None, repr=False)  # in a livelock, the first index that repeats
     undecided: tuple[tuple[ScheduleStep, ...], ...] = field(default=(), repr=False)
     """Schedules that lead to dead ends in which the search cannot decide ``at_rest``; see ``dead_ends``."""
@@ -150,12 +152,13 @@ def search(
     judge: Judge | None = None,
     unique_ids: bool = False,
     depth_max: float = inf,
+    finds_growth: bool = False,
 ) -> Found:
     """Explore every state within `bounds`, after reaching the goal of each stage in turn.
 
     `judge` checks each distinct history. ``experiment.judge`` is not used, as it may need a whole run.
     With a judge, ``at_rest`` or `unique_ids`, operations have distinct ids, and may end only once.
-    `depth_max` applies to each stage.
+    `depth_max` applies to each stage. With `finds_growth`, an incomplete search sets ``Found.growth``.
     Raise NotComparable if a node's state cannot be compared, and LookupError if a goal is not reached.
     """
     bounds = bounds or Bounds()
@@ -165,6 +168,9 @@ def search(
         space = _space(experiment, bounds, judge=judge, unique_ids=unique_ids, keeps_history=keeps_history)
         with closing(space):
             found = _search_in_stages(space, bounds, stages, depth_max)
+            if finds_growth and not (found.is_complete or found.violation):
+                snapshots = space.snapshots
+                found = replace(found, growth=fastest_growth(snapshots[: len(space.members)], snapshots))
             return _with_ids_of_run(found, space) if unique_ids or judge else found
 
     with suppress(HistoryNeeded):  # histories multiply the states, and most conditions do not read one

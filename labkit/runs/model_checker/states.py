@@ -180,6 +180,11 @@ class Space:
         """Whether a handler has used ``self.random``. The search follows only one outcome of each draw."""
         return any(snapshot.draws for _, snapshot in self._locals)
 
+    @property
+    def snapshots(self) -> list[ActorState]:
+        """The local states within the bounds, in order of discovery."""
+        return [local.key for local in self._locals.values() if local.is_in_bounds]
+
     def enabled_edges(self, member_index: int, local: LocalState, emitted: BitSet) -> EdgesAndLoops:
         """Return the (edges, self-loops) of a member's state `local` that `emitted` enables.
 
