@@ -29,7 +29,7 @@ from labkit.nodes.system import System
 from labkit.runs.derived_facts import Derive
 from labkit.runs.schedules.continuation import continuation, settle
 from labkit.runs.schedules.experiment import Experiment, Judge
-from labkit.runs.schedules.explorer import SHORT, Length, Walk, length_for_workload, random_walk
+from labkit.runs.schedules.explorer import Length, Walk, length_for_workload, random_walk, varied_walk
 from labkit.runs.schedules.world import World
 
 NODE_STATE = ("observe", "handle", "storage")
@@ -50,8 +50,8 @@ def walks(
     """Randomized testing: run `count` random schedules without a clock. A violation fails the check.
 
     Any pending timer may fire next, so a protocol whose safety depends on timing fails.
-    A schedule has no faults but delays, and a length that follows the workload. To change that, pass
-    ``limits=Walk(steps_max=200, restarts=1, duplicates=True)``.
+    A schedule has no faults but delays, unless you pass ``limits=Walk(restarts=2, duplicates=True)``.
+    In your own test, the schedules vary in length, timers and order, and short ones come first.
     The check's budget scales `count`, as in `scenarios`.
 
     `invariant` and `at_rest` are those of ``model_check``, but `at_rest` does not need `fifo`.
@@ -67,14 +67,14 @@ def walks(
         judge = _without_node_state(judge)
     experiment = Experiment(program, system, tuple(derive), judge)
     experiment = replace(experiment, invariant=checked_invariant(invariant), at_rest=checked_at_rest(at_rest))
-    length = length_for_workload(experiment) if current.is_own_test else SHORT
-    run_walks(current, experiment, limits or Walk(), current.count(count), length)
+    needed = length_for_workload(experiment) if current.is_own_test else None
+    run_walks(current, experiment, limits or Walk(), current.count(count), needed)
 
 
 def run_walks(
-    current: Trial, experiment: Experiment, limits: Walk, count: int, length: Length = SHORT
+    current: Trial, experiment: Experiment, limits: Walk, count: int, needed: Length | None = None
 ) -> None:
-    """Run `count` random schedules as one experiment. `length` replaces the `limits` that are None."""
+    """Run `count` random schedules as one experiment. They vary if the length `needed` is given."""
     # A check may have several experiments. A replay, for example, skips all but the one that failed.
     if not begin_experiment(current, experiment):
         return
@@ -82,8 +82,11 @@ def run_walks(
     rested = 0  # the number of schedules that ended at rest, if there is a condition for that
     has_pending_events = False
     unsettled: list[ScheduleStep] = []
-    for seed in seeds_to_run(current, count):
-        world, schedule = random_walk(experiment, seed, limits, default=length)
+    for number, seed in enumerate(seeds_to_run(current, count)):
+        if needed:
+            world, schedule = varied_walk(experiment, seed, limits, needed, number, count)
+        else:
+            world, schedule = random_walk(experiment, seed, limits)
         if experiment.at_rest and not unsettled:
             has_settled = settle(world, schedule, experiment.at_rest, seed)
             unsettled = [] if has_settled else schedule

@@ -12,6 +12,7 @@ from the enabled events, or by priority as in probabilistic concurrency testing 
 With PCT, each channel and timer has a random priority, and the enabled event with the highest priority runs.
 At a few random steps, the chosen channel or timer drops to the lowest priority. PCT's probability bound needs
 event chains of known length. Nodes give no such guarantee, so here PCT is only a heuristic.
+A third order is in ``split_brain``.
 """
 
 from __future__ import annotations
@@ -26,6 +27,7 @@ from labkit.nodes.schedule_step import ScheduleStep
 from labkit.runs.random_stream import DRAW_BITS, DRAW_RANGE, Stream
 from labkit.runs.schedules.continuation import IDLE_STEPS_MAX, continuation
 from labkit.runs.schedules.experiment import Experiment as Experiment
+from labkit.runs.schedules.split_brain import SplitBrain
 from labkit.runs.schedules.world import Option, World
 
 # The probability of each fault at a step of a walk, while the walk's limits allow that fault.
@@ -43,12 +45,13 @@ class Walk:
     """Limits on a random schedule's length, restarts, crashes inside handlers (``cuts``) and duplicates.
 
     At most ``timers`` timers fire in one schedule, and usually fewer, because constant timeouts would
-    prevent any progress. Steps are chosen uniformly at random. If ``demotions`` is set, steps are chosen by
-    random priority instead, as in probabilistic concurrency testing (PCT). ``demotions`` is the number of
-    random points at which a priority is lowered.
+    prevent any progress. If ``demotions`` is set, steps are chosen by random priority, as in probabilistic
+    concurrency testing (PCT), and it is the number of random points at which a priority is lowered.
 
-    By default, a schedule has up to 60 steps and 12 timers. In your own test, ``walks`` raises these defaults
-    to three times what the workload needs without faults.
+    In your own test, ``walks`` varies those of ``steps_max``, ``timers`` and ``demotions`` that you omit.
+    Schedules grow to 240 steps, or to three times what the workload needs. Their order is uniform, or by
+    priority, or delays the messages between two groups of nodes. In a lab's check, the defaults are 60 steps,
+    12 timers and a uniform order.
     """
 
     steps_max: int | None = None
@@ -81,17 +84,46 @@ def length_for_workload(experiment: Experiment) -> Length:
     return Length(max(SHORT.steps, SLACK * len(kinds)), max(SHORT.timers, SLACK * kinds.count("timer")))
 
 
+ORDERS = ("uniform", "split brain", "priority", "split brain", "split brain", "priority", "split brain")
+"""The orders that varied walks use in turn. Only a uniform one readily reorders the messages of a link."""
+LONG_STEPS = 240
+STEPS_PER_DEMOTION = (5, 10, 30)
+
+
+def varied_walk(
+    experiment: Experiment, seed: object, limits: Walk, needed: Length, number: int, count: int
+) -> tuple[World, list[ScheduleStep]]:
+    """Run walk `number` of `count`, with its own values for the `limits` that are None.
+
+    No single choice finds most bugs. Short walks come first, because their failures are cheap to shrink.
+    `needed` is the result of ``length_for_workload``.
+    """
+    shortest = max(SHORT.steps, needed.steps // 2)
+    longest = max(LONG_STEPS, needed.steps)
+    steps = shortest + (longest - shortest) * (number + 1) // count
+    steps = steps if limits.steps_max is None else limits.steps_max
+
+    order = ORDERS[number % len(ORDERS)] if limits.demotions is None else None
+    if order == "priority":
+        limits = replace(limits, demotions=steps // Stream(seed, "demotions").choice(STEPS_PER_DEMOTION))
+    # The other orders prefer messages to timers, so many timers do not keep them from making progress.
+    length = Length(steps, timers=needed.timers if order == "uniform" else max(needed.timers, steps))
+    return random_walk(experiment, seed, limits, default=length, splits=order == "split brain")
+
+
 def random_walk(
     experiment: Experiment,
     seed: object,
     limits: Walk,
     within: Callable[[NodeId, Mapping[str, Any]], bool] | None = None,
     default: Length = SHORT,
+    *,
+    splits: bool = False,
 ) -> tuple[World, list[ScheduleStep]]:
     """Run one random walk, until a violation, the step limit, or a state with no enabled event.
 
     The walk also ends before a step that takes its node to a state outside `within`, as in ``Bounds``.
-    `default` replaces the limits that are None.
+    `default` replaces the limits that are None. With `splits`, ``SplitBrain`` chooses the steps.
 
     Return the world and the steps taken. The caller must call ``experiment.verdict(world)`` to check the run,
     and then ``world.close()``.
@@ -106,6 +138,9 @@ def random_walk(
     nodes = experiment.system.node_ids
     timers_left = rng.between(1, timers_max) if timers_max else 0
     restarts_left = limits.restarts
+    split = SplitBrain(rng, world, steps_max) if splits else None
+    choose_copy = world.choose_copy_by_link if split else world.choose_copy
+    first_random_restart = steps_max // 2 if split else 0  # until then, they are kept for late messages
     handler_crashes_left = limits.cuts
     # Crashes are rarer in a walk that a long workload has stretched. Otherwise, they would all come early.
     crash_scale = SHORT.steps / steps_max if limits.steps_max is None else 1
@@ -116,24 +151,27 @@ def random_walk(
     restart_threshold = int(RESTART_RATE * crash_scale * DRAW_RANGE)
 
     taken: list[ScheduleStep] = []
-    for _ in range(steps_max):
+    for index in range(steps_max):
         options = world.options(timers=timers_left != 0)
         is_duplicate = limits.duplicates and bits(DRAW_BITS) < duplicate_threshold and world.has_copies
         is_stuck = not options and not restarts_left
         if world.violation or is_stuck:
             break
 
-        is_restart = restarts_left and (bits(DRAW_BITS) < restart_threshold or not options)
-        if is_restart:
-            restarts_left -= 1
+        may_restart = restarts_left and (index >= first_random_restart or not options)
+        if may_restart and (bits(DRAW_BITS) < restart_threshold or not options):
             step = ScheduleStep("start", rng.choice(nodes))
         elif is_duplicate:
-            step = ScheduleStep(*world.choose_copy(rng.below))
+            step = ScheduleStep(*choose_copy(rng.below))
+        elif split:
+            step = ScheduleStep(*split.choose(options, may_restart=restarts_left > 0))
         else:
             step = ScheduleStep(*choose(options))
 
         if step.kind == "timer":
             timers_left -= 1
+        elif step.kind == "start":
+            restarts_left -= 1
         if handler_crashes_left and _draw_handler_crash(step, nodes, rng, crash_scale):
             handler_crashes_left -= 1
             step = ScheduleStep(

@@ -134,6 +134,18 @@ class World(Runtime):
             return deliveries + self._all_local_options
         return deliveries + [option for option in self._all_local_options if option[_KIND] != "timer"]
 
+    def choose_copy_by_link(self, below: Callable[[int], int]) -> Option:
+        """Like ``choose_copy``, but every link is as likely, so that heartbeats do not crowd out requests."""
+        links = sorted(self._network.delivered)
+        envelopes = self._network.delivered[links[below(len(links))]]
+        source, destination, _, _, message = envelopes[below(len(envelopes))]
+        return "deliver", destination, source, message
+
+    def recency(self, option: Option) -> int:
+        """Rank an enabled delivery or timer among those of its kind. One sent or set later ranks higher."""
+        kind, node, _, data = option
+        return self._members[node].timers[data] if kind == "timer" else self._network.message_id(option)
+
     @property
     def is_at_rest(self) -> bool:
         """Whether the workload has run as far as it can, and only a fault could happen next."""
@@ -235,8 +247,8 @@ class World(Runtime):
 
     def _set_timer(self, member: Member, name: Any, least_us: int, most_us: int) -> None:
         if name not in member.timers:
-            member.timers[name] = 0  # there is no deadline in an untimed run
             self._stale.add(member.id)
+        member.timers[name] = len(self._rows)  # when it was set; an untimed run has no deadlines
         self._rows.append((None, "set_timer", member.id, None, (name, least_us, most_us), 0))
 
     def _schedule_invocation(self, member: Member, first: bool) -> None:
@@ -331,6 +343,11 @@ class UntimedNetwork:
         self._in_flight.insert(index, envelope)
         self.deliveries.insert(index, ("deliver", destination, source, message))
         self._rows.append((None, "send", source, destination, message, self._sent))
+
+    def message_id(self, delivery: Option) -> int:
+        """Return the id of the oldest message in flight that matches one of ``deliveries``."""
+        _, _, _, message_id, _ = self._in_flight[self.deliveries.index(delivery)]
+        return message_id
 
     def receive(self, source: NodeId, destination: NodeId, wanted: Any) -> Envelope | None:
         """Take the closest match for the message `wanted` from a link, or return None if there is none."""
