@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import re
+import shutil
 import subprocess
 import sys
 from functools import partial
 from pathlib import Path
 
 import pytest
+from bugs import multi_paxos
 
 from labkit import (
     Bounds,
@@ -42,13 +44,13 @@ def run(folder, *arguments, edits=()):
 
 
 def test_the_example_imports_nothing_from_inside_the_package():
-    assert list(FILES) == ["chain.py", "test_chain.py", "run_chain.py"]
+    assert list(FILES) == ["chain.py", "test_chain.py", "run_chain.py", "retrying.py", "test_retrying.py"]
     assert "labkit." not in "".join(FILES.values())
 
 
 @pytest.mark.slow
 def test_the_planted_bug_is_found_with_the_output_on_the_page(tmp_path):
-    output = run(tmp_path, *PYTEST)
+    output = run(tmp_path, *PYTEST, "test_chain.py")
     (shown,) = re.findall(r"(?s)```text\n(.*?)```", PAGE)
     assert "2 failed, 1 passed" in output
     assert "check: inconclusive" in output  # the search, whose client chooses at random
@@ -57,7 +59,7 @@ def test_the_planted_bug_is_found_with_the_output_on_the_page(tmp_path):
 
 @pytest.mark.slow
 def test_the_fix_passes(tmp_path):
-    assert re.search(r"(?m)^3 passed", run(tmp_path, *PYTEST, edits=[(BUG, FIX)]))
+    assert re.search(r"(?m)^3 passed", run(tmp_path, *PYTEST, "test_chain.py", edits=[(BUG, FIX)]))
 
 
 @pytest.mark.slow
@@ -70,7 +72,7 @@ def test_the_fixed_protocol_is_wrong_without_fifo_links(tmp_path):
 @pytest.mark.slow
 @pytest.mark.parametrize(("edits", "result"), [([], "1 failed"), ([(BUG, FIX)], "1 passed")])
 def test_the_directed_schedule_finds_the_bug(tmp_path, edits, result):
-    (test,) = re.findall(r"(?s)```python\n(def test_.*?)```", PAGE)
+    (test,) = re.findall(r"(?s)```python\n(def test_a_read.*?)```", PAGE)
     (tmp_path / "test_directed.py").write_text(f"from chain import *\nfrom labkit import *\n{test}")
     assert result in run(tmp_path, *PYTEST, "test_directed.py", edits=edits)
 
@@ -81,6 +83,68 @@ def test_the_protocol_runs_on_ray(tmp_path):
     assert run(tmp_path, "run_chain.py", edits=[(BUG, FIX)]).endswith("\nlinearizable: 40 operations\n")
     command = "-m", "labkit", "check-history", "history.jsonl", "--model", "register"
     assert run(tmp_path, *command) == "yes: linearizable: 40 operations\n"
+
+
+RECIPE = (*PYTEST, "test_retrying.py")
+ON_MULTI_PAXOS = [
+    ("from retrying import Response, RetryingClient, Server", "from multi_paxos import *"),
+    ('"node": Server', '"node": NoGapFill'),
+    ('"client": RetryingClient', '"client": PaxosClient'),
+    ('survivors = ["n1", "n2", "n3"]', 'survivors = ["n2", "n3"]'),
+]
+
+
+@pytest.mark.slow
+def test_the_retrying_chain_passes_the_recipe(tmp_path):
+    assert re.search(r"(?m)^4 passed", run(tmp_path, *RECIPE))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("test", "right", "wrong", "finding"),
+    [
+        ("every_order", "self.storage.save(log=log)", "pass", "log entry"),
+        ("random_orders", "dict.fromkeys(log)", "log", "not linearizable"),
+        ("recovery", 'self.set_timer("retry", 100, 200)', "pass", "some operation never finished"),
+        ("stale_response", " and response.id == self.operation.id", "", "assert ('ok', 1) is None"),
+    ],
+)
+def test_each_test_of_the_recipe_finds_a_bug(tmp_path, test, right, wrong, finding):
+    output = run(tmp_path, *RECIPE, "-k", test, edits=[(right, wrong)])
+    assert "1 failed" in output
+    assert finding in output
+
+
+@pytest.mark.slow
+def test_a_search_without_the_recipes_bound_suggests_one(tmp_path):
+    edits = [('within=lambda id, state: len(state.get("log", ())) <= 3', "states_max=1_000")]
+    output = run(tmp_path, *RECIPE, "-k", "every_order", edits=edits)
+    assert 'within=lambda id, state: len(state.get("log") or ()) <= 2' in output
+
+
+@pytest.mark.slow
+def test_the_recipe_finds_a_gap_in_the_log_of_multi_paxos(tmp_path):
+    shutil.copy(ROOT / "tests" / "bugs" / "multi_paxos.py", tmp_path)
+    assert "some operation never finished" in run(tmp_path, *RECIPE, "-k", "recovery", edits=ON_MULTI_PAXOS)
+
+
+@pytest.mark.parametrize(("role", "decides"), [(multi_paxos.Paxos, False), (multi_paxos.OldAck, True)])
+def test_a_reply_from_an_earlier_ballot_exposes_a_leader_that_counts_it(role, decides):
+    node = node_harness(role, id="n2", peers=["n1", "n3"], clients=["c1"])
+    prepare, _ = node.fire("suspect")
+    node.deliver("n3", multi_paxos.Promise(prepare.ballot, ()))
+    node.deliver("c1", multi_paxos.Cmd("c1", 1, "write", "x", 1))
+    assert bool(node.deliver("n3", multi_paxos.Accepted((0, "n2"), slot=0))) == decides
+
+
+@pytest.mark.ray
+@pytest.mark.slow
+def test_the_recipe_ends_on_ray(tmp_path, monkeypatch):
+    monkeypatch.setenv("LABKIT_CLUSTER", "ray")
+    (test,) = re.findall(r"(?s)```python\n(def test_recovery_on_ray.*?)```", PAGE)
+    (tmp_path / "test_real.py").write_text(f"from test_retrying import *\n{test}")
+    output = run(tmp_path, *PYTEST, "test_real.py", "-k", "on_ray")
+    assert re.search(r"(?m)^1 passed", output), output
 
 
 def run_notebook(folder, cells):
@@ -129,7 +193,7 @@ def test_the_readmes_example_finds_its_bug_and_runs_the_fix(tmp_path, monkeypatc
 @pytest.mark.slow
 def test_the_notebook_route_and_the_random_faults(tmp_path, monkeypatch):
     monkeypatch.setenv("LABKIT_CLUSTER", "ray")
-    nodes, search, on_ray, conditions, *_, faults = PYTHON.findall(PAGE)
+    nodes, search, on_ray, conditions, *_, faults = PYTHON.findall(PAGE.partition("## 5.")[0])
     simulated = faults.replace("start_cluster", "simulate")
     cells = [nodes, search, nodes.replace(BUG, FIX), search, on_ray, conditions]
     cells += [simulated, faults + "assert run.faults"]
