@@ -407,7 +407,7 @@ class Cluster:
 
     def invoke(self, client: NodeId, f: str, key: Any = None, value: Any = None) -> None:
         """Queue the operation `f`, such as "read", after a client's earlier ones. Latency counts from now."""
-        call, arrived_us = pack((f, key, value)), self.now_us
+        call, arrived_us = pack((f, key, value)), self._fleet.now_us()
         self._use_fleet().call(client, "invoke", call, arrived_us)
         self._watch.arrivals.append(Arrival(client, call, arrived_us))
 

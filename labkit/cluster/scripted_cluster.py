@@ -7,17 +7,21 @@
 Its waits block. They use no event loop, so they also work inside one, as in a notebook.
 
 As in a simulation, ``now_ms`` advances only during a wait. The nodes above therefore get 600 ms after the
-restart, however long that takes. The trace and ``now_us`` keep real time, so they run ahead of ``now_ms``.
+restart, however long that takes. The trace and the history use the same clock, so the events during a restart
+all have the time just before it.
 """
 
 import math
 import time
+from bisect import bisect_right
 from collections.abc import Callable
-from typing import Any, NoReturn, Self
+from operator import itemgetter
+from typing import Any, NamedTuple, NoReturn, Self
 
 from labkit.cluster.cluster import POLL_INTERVAL_S, Cluster
 from labkit.cluster.processes.process import ClusterError
 from labkit.nodes.message import NodeId
+from labkit.nodes.trace import Event
 from labkit.runs.simulator.event_loop import PATIENCE_MS
 from labkit.runs.simulator.simulation import Simulation
 
@@ -33,6 +37,13 @@ class NeedsSimulator(AttributeError, TypeError):
         super().__init__(f"{feature} needs the simulator. Remove it, or run this without real processes")
 
 
+class Period(NamedTuple):
+    """The start of a period in which the script's clock runs, by the processes' clock and by that one."""
+
+    real_us: int
+    scenario_us: int
+
+
 class ScriptedCluster(Cluster):
     """A cluster whose members start at the first wait. `on_progress` is told what it is doing."""
 
@@ -44,7 +55,9 @@ class ScriptedCluster(Cluster):
         super().__init__(*arguments, **options)
         self._on_progress = on_progress
         self._waited_ms = 0.0
-        self._behind_ms: float | None = None  # set by ``finish``, from when ``now_ms`` follows real time
+        self._periods: list[Period] = []
+        self._follows_real_time = False  # from ``finish`` on
+        self._watch.retime = self._scenario_us
         self.has_waited = False
         self.state_reads = 0
         """How often the nodes' state has been read. Two reads never show the same instant."""
@@ -56,7 +69,28 @@ class ScriptedCluster(Cluster):
     @property
     def now_ms(self) -> float:
         """The time that the script has waited, in milliseconds."""
-        return self._waited_ms if self._behind_ms is None else super().now_ms - self._behind_ms
+        return super().now_ms if self._follows_real_time else self._waited_ms
+
+    @property
+    def now_us(self) -> int:
+        """The time on the trace's clock, which also advances only during a wait."""
+        if self._follows_real_time:
+            return self._scenario_us(self._fleet.now_us())
+        return round(self._waited_ms * 1000 * self.time_scale)
+
+    def _resume_clock(self) -> None:
+        self._periods.append(Period(self._fleet.now_us(), self.now_us))
+
+    def _scenario_us(self, real_us: int) -> int:
+        """Convert a time of the processes' clock."""
+        following = bisect_right(self._periods, real_us, key=itemgetter(0))
+        if not following:
+            return 0
+        period = self._periods[following - 1]
+        time_us = period.scenario_us + real_us - period.real_us
+        if following < len(self._periods):
+            return min(time_us, max(0, self._periods[following].scenario_us - 1))
+        return time_us if self._follows_real_time else min(time_us, max(0, self.now_us - 1))
 
     # -- waiting --------------------------------------------------------------------------------
 
@@ -66,25 +100,29 @@ class ScriptedCluster(Cluster):
 
     def run_until(self, condition: Callable[[], object], until_ms: float) -> Self:
         """Like ``run``, but stop once `condition()` is true. It is polled, so it may miss a brief state."""
-        if self._behind_ms is not None:
+        if self._follows_real_time:
             raise TypeError("a scheduled action cannot wait after the script has returned. Use run.at")
         self.has_waited = True
         self._step()
-        counted_s = time.monotonic()  # the real time up to which ``now_ms`` has advanced
+        self._resume_clock()
         while not condition() and self._waited_ms < until_ms and not self._watch.invariants.has_violation:
             self._use_fleet()  # raises if the cluster is closed
             self._on_progress("")
             next_action_ms = self._schedule[0].time_us / 1000 if self._schedule else math.inf
             target_ms = min(until_ms, next_action_ms)
-            due_s = counted_s + (target_ms - self._waited_ms) / 1000 * self.time_scale
-            time.sleep(max(0, min(POLL_INTERVAL_S, due_s - time.monotonic())))
+            target_us = target_ms * 1000 * self.time_scale
+            time.sleep(max(0, min(POLL_INTERVAL_S, (target_us - self._reached_us()) / 1e6)))
 
-            now_s = time.monotonic()
-            passed_ms = (now_s - counted_s) * 1000 / self.time_scale
-            self._waited_ms = target_ms if now_s >= due_s else self._waited_ms + passed_ms
+            reached_us = self._reached_us()
+            self._waited_ms = target_ms if reached_us >= target_us else reached_us / 1000 / self.time_scale
             self._step()
-            counted_s = time.monotonic() if now_s >= due_s else now_s  # an action takes no time
+            if reached_us >= target_us:  # an action takes no time
+                self._resume_clock()
         return self
+
+    def _reached_us(self) -> int:
+        period = self._periods[-1]
+        return period.scenario_us + self._fleet.now_us() - period.real_us
 
     def run_workload(self) -> Self:
         """Run for 2,000 ms, and then until each client has finished or has been stalled for that long."""
@@ -106,9 +144,11 @@ class ScriptedCluster(Cluster):
 
     def finish(self, until_ms: float) -> None:
         """After the script, run until `until_ms` in real time, so that a measurement lasts just that long."""
-        self._behind_ms = super().now_ms - self._waited_ms
+        self._resume_clock()
+        self._follows_real_time = True
         until_ms = max(until_ms, self._waited_ms)
-        self._use_fleet().end_at((until_ms + self._behind_ms) * 1000 * self.time_scale)
+        period = self._periods[-1]
+        self._use_fleet().end_at(period.real_us + until_ms * 1000 * self.time_scale - period.scenario_us)
         for delay_s in self._steps(until_ms):
             time.sleep(delay_s)
 
@@ -123,6 +163,9 @@ class ScriptedCluster(Cluster):
     def queued(self, client: NodeId) -> int:
         """Count the operations in a client's workload, including those that it has started."""
         return len(self.system.calls(client)) + sum(call.client == client for call in self._watch.arrivals)
+
+    def events_since(self, time_ms: float) -> list[Event]:
+        return [event for event in self.trace if (event.time_us or 0) >= time_ms * 1000 * self.time_scale]
 
     def observations(self, *ids: NodeId) -> dict[NodeId, dict[str, Any]]:
         self.state_reads += 1

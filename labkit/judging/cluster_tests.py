@@ -110,10 +110,9 @@ class ClusterTest:
         Nemesis(run, self.faults, until_ms=FAULTS_MS, aim=0.7, spare=self.spare, **pace)
         run.run(FAULTS_MS)
         calm(run)
-        repaired_ms = run.now_ms
-        since_ms = run.now_us / 1000  # by the clock of the trace, which also counts the time for restarts
+        since_ms = run.now_ms
         for waited_ms in range(0, ceil(self.within_ms), RECOVERY_POLL_MS):
-            run.run(repaired_ms + min(waited_ms + RECOVERY_POLL_MS, self.within_ms))
+            run.run(since_ms + min(waited_ms + RECOVERY_POLL_MS, self.within_ms))
             missing = self.unrecovered(run, since_ms)
             if not missing or run.violation:
                 return

@@ -25,7 +25,7 @@ from labkit.figures.plots.measurement import (
     returned_ms,
     waited_ms,
 )
-from labkit.figures.theme import BAND, INK, assign_label_rows
+from labkit.figures.theme import BAND, FAINT, INK, NODE_COLOURS, assign_label_rows
 from labkit.figures.vega import LINES, WIDTH, Record, chart_of, enable, finished, tooltip
 from labkit.nodes.plain_data.plain_text import counted
 
@@ -88,15 +88,37 @@ def latency(
 
 
 def operations_over_time(source: Any, title: str) -> Any:
-    """Plot each successful operation's duration as a point at its start. Faults are shaded."""
-    requests = requests_of(source)
+    """Draw a row with each client's operations, and below them a row for each fault."""
+    alt = enable()
+    end_ms = measured_interval(source).end_ms
+    outcomes = {"ok": "succeeded", "fail": "failed", "info": "outcome unknown"}
     rows = [
-        {"time_ms": requested_ms(op), "duration_ms": waited_ms(op), "side": op.f}
-        for op in requests
-        if op.outcome == "ok"
+        {
+            "row": op.client,
+            "from": requested_ms(op),
+            "to": requested_ms(op) + waited_ms(op, end_ms),
+            "kind": outcomes[op.outcome] if has_ended(op) else "in flight at the end",
+        }
+        for op in sorted(requests_of(source), key=lambda op: op.client)
     ]
-    title += f" ({len(rows):,} of {len(requests):,} succeeded)"
-    return over_time(rows, "duration_ms", "duration (ms)", {"": source}, title, interpolate=None)
+    for span in sorted(_fault_spans({"": source}, ALL_TIME), key=lambda span: "|" in span["fault"]):
+        for fault in span["fault"].split(", "):
+            rows.append({"row": fault, "from": span["from"], "to": span["to"], "kind": "fault"})
+
+    kinds = [*outcomes.values(), "in flight at the end", "fault"]
+    orange, blue, green, *_ = NODE_COLOURS
+    scale = alt.Scale(domain=kinds, range=[green, orange, blue, FAINT, INK])
+    bars = chart_of(rows).mark_bar(minBandSize=1, height=10)
+    bars = bars.encode(
+        x=alt.X("from:Q", title="time (ms)", scale=alt.Scale(nice=False)),
+        x2="to:Q",
+        y=alt.Y("row:N", title=None, sort=list(dict.fromkeys(row["row"] for row in rows))),
+        color=alt.Color("kind:N", title=None, scale=scale),
+        tooltip=tooltip(rows),
+    )
+    subtitle = "a | b is a partition, and a ✗ b a link that is cut in one direction"
+    chart = finished(bars, rows, title)
+    return chart.properties(title=alt.Title(title, subtitle=subtitle), height=alt.Step(16))
 
 
 def staleness(records: Any, source: Any = None, *, title: str = "Staleness over time") -> Any:

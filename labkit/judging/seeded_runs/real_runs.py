@@ -6,6 +6,7 @@ therefore counts only if the scenario also fails in the simulator, and the test 
 The same goes for a failure that rests on ``observe``, since real nodes cannot be read at one instant.
 """
 
+import random
 import secrets
 from collections import Counter
 from collections.abc import Callable
@@ -35,7 +36,7 @@ from labkit.nodes.tracebacks import explain
 from labkit.runs.network import Link
 from labkit.runs.schedules.experiment import Experiment
 
-SIMULATED_RUNS = 20
+CONFIRMING_RUNS = 20
 """The number of simulations that may confirm a failure which timing could explain."""
 SEEDS = 1_000_000
 TIMING = "The cause may be a busy machine, a tight deadline, or state that was read at different instants."
@@ -148,6 +149,8 @@ class RealRuns:
         return self._cluster
 
     def _error_of_play(self, cluster: Any) -> Exception | None:
+        random_state = random.getstate()
+        random.seed(cluster.seed)  # a scenario may draw its faults from it
         try:
             self.play(cluster)
             cluster.require_healthy_processes()
@@ -155,6 +158,8 @@ class RealRuns:
             raise
         except Exception as error:
             return error
+        finally:
+            random.setstate(random_state)
         return None
 
     def _fail_if_confirmed(self, cluster: ScriptedCluster, error: Exception, number: int) -> NoReturn:
@@ -163,7 +168,7 @@ class RealRuns:
         self._show("failed; trying the scenario in the simulator")
         token = printing.sample.set(None)  # a report shows only the output of its counterexample
         try:
-            for other in range(number, number + SIMULATED_RUNS):
+            for other in range(number, number + CONFIRMING_RUNS):
                 play_one(self._trial, self._seeded(other), self.play, self.link, reducible=self.reducible)
         except CheckViolation as failure:
             first_line = what.partition("\n")[0]
@@ -175,7 +180,7 @@ class RealRuns:
                 raise
             simulated = f"The simulator gave no verdict on the scenario ({other_error})"
         else:
-            simulated = f"The scenario passes {SIMULATED_RUNS} simulated runs"
+            simulated = f"The scenario passes {CONFIRMING_RUNS} simulated runs"
         finally:
             printing.sample.reset(token)
 

@@ -86,6 +86,8 @@ def check(
     `address`, the nodes run on that Ray cluster.
     """
     if is_on_ray(on, seed=seed, address=address):
+        if budget or should != "pass":
+            raise TypeError('a test on real processes takes no budget= or should=. Remove it, or on="ray"')
         return _check_on_processes(exercise, seed, address)
     report, *settled = check_quietly(exercise, budget=budget, should=should)
     failed = [earlier for earlier in settled if earlier.has_failed]

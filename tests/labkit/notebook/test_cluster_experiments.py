@@ -235,7 +235,7 @@ def test_a_wait_that_a_script_cannot_make_is_refused(script, text):
 def test_a_script_may_wait_beyond_until_ms_as_in_a_simulation():
     cluster = start(script=lambda run: run.run(500), until_ms=1)
     assert cluster.now_ms == pytest.approx(500)
-    assert cluster.now_us >= 500_000
+    assert max(event.time_us for event in cluster.trace.of_kind("deliver")) <= 500_000
 
 
 def test_a_slow_action_shortens_no_later_wait():
@@ -244,13 +244,32 @@ def test_a_slow_action_shortens_no_later_wait():
     def script(run):
         run.at(10, time.sleep, 0.5)
         for time_ms in (20, 220):
-            run.at(time_ms, lambda: times.append((run.now_ms, run.now_us)))
+            run.at(time_ms, lambda: times.append((run.now_ms, monotonic_ns() // 1000)))
         run.run(220)
 
     start(script=script, until_ms=0)
     (first_ms, first_us), (second_ms, second_us) = times
     assert (first_ms, second_ms) == (20, 220)
     assert second_us - first_us >= 199_000
+
+
+def test_a_scripts_history_and_trace_use_its_clock():
+    def script(run):
+        run.run(100)
+        time.sleep(0.3)
+        run.crash("n1")
+        run.run(300)
+        assert not [op for op in run.history if op.outcome == "ok" and op.invoked_us >= 100_000]
+        assert [event.time_us for event in run.trace.of_kind("crash")] == [99_999]
+        assert "crash" not in {event.kind for event in run.events_since(100)}
+        run.invoke("c1", "read")
+
+    options = {"client": Busy, "workload": {"c1": [("read", "x")] * 5_000}, "launcher": "subprocess"}
+    run = start_cluster(Echo, 1, script=script, until_ms=400, **options)
+    times = [event.time_us for event in run.trace]
+    assert times == sorted(times)
+    assert (run.now_ms, run.now_us) == (400, 400_000)
+    assert [request.arrived_us for request in run.history.waiting] == [299_999]
 
 
 class Greeter(Node):

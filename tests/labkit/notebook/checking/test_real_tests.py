@@ -142,6 +142,12 @@ def test_it_says_so_if_processes_are_disabled(declare, kernel, monkeypatch):
         kernel.run('check("90.1", on="ray")')
 
 
+@pytest.mark.parametrize("option", ['should="fail"', 'budget="small"'])
+def test_options_of_the_simulated_checks_are_refused(declare, kernel, option):
+    with pytest.raises(TypeError, match="takes no budget= or should="):
+        kernel.run(f'check("90.1", on="ray", {option})')
+
+
 def test_an_address_needs_on_ray(declare, kernel):
     with pytest.raises(TypeError, match='add on="ray"'):
         kernel.run('check("90.1", address="head:1")')
