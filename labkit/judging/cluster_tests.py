@@ -25,6 +25,7 @@ from labkit.runs.simulator.nemesis import Nemesis, calm
 NAME = "on_real_processes"
 """The name of every such test's check, by which a saved counterexample refers to it."""
 TITLE = "the system stays safe under kills, pauses and partitions, and then recovers"
+RECOVERY = Requirement("progress: the system recovers once all faults are repaired")
 REAL_RUNS = 2
 FAULTS_MS = 7_000
 """The duration of a run's faults. The counterexample of a short run is quick to shrink."""
@@ -116,4 +117,7 @@ class ClusterTest:
             missing = self.unrecovered(run, since_ms)
             if not missing or run.violation:
                 return
-        expect(False, f"{missing} within {self.within_ms:,} ms after all faults were repaired")
+        latest = {operation.client: operation for operation in run.history}
+        stuck = [operation for operation in latest.values() if operation.outcome != "ok"]
+        what = f"{missing} within {self.within_ms:,} ms after all faults were repaired"
+        expect(False, what, rule=RECOVERY, about=stuck)
