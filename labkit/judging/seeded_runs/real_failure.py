@@ -5,6 +5,7 @@ walk. A real process can be delayed for any time, so the result need not fit the
 """
 
 from bisect import bisect_left
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from textwrap import wrap
@@ -52,6 +53,7 @@ def fail_with_counterexample(
     fail_early(current, violation)
     schedule = schedule_of(trace)
     untimed = _as_played(experiment, trace, schedule)
+    violation = _as_replayed(untimed, violation, schedule)
     reproduce = partial(_reproduce, untimed, violation)
     failing = reproduce(schedule)
     if failing is None:
@@ -77,6 +79,19 @@ def _as_played(experiment: Experiment, trace: Trace, schedule: list[ScheduleStep
     )
     system = replace(experiment.system, workload=workload)
     return replace(experiment, system=system, duplicates=duplicates_of(trace), gaps=True)
+
+
+def _as_replayed(experiment: Experiment, violation: Violation, schedule: list[ScheduleStep]) -> Violation:
+    """Return the safety violation that a replay shows first, if it is not `violation`.
+
+    In a replay, handlers do not overlap, and a node that crashes inside one restarts at once. The same bug
+    may then violate another invariant first.
+    """
+    with suppress(Exception):  # the judge needs times, or a complete run
+        _, _, found = experiment.replay(schedule)
+        if found and found.safety and found.rule != violation.rule:
+            return found
+    return violation
 
 
 def _reproduce(

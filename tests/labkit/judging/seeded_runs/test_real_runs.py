@@ -236,6 +236,16 @@ def test_a_violation_that_only_real_processes_show_still_fails():
     assert re.search(r"process is first \d+ and then \d+(.|\n)*The last events:", failure.value.what)
 
 
+def test_a_replay_that_violates_another_invariant_first_is_the_counterexample():
+    def judge(run):
+        rule = "the first in real time" if isinstance(run, ScriptedCluster) else "the first in a replay"
+        return Violation(rule, f"{rule} is violated", safety=True) if run.history.operations else None
+
+    with pytest.raises(CheckViolation, match="the first in a replay is violated") as failure:
+        on_processes(finish, judge=judge)
+    assert "cannot be replayed" not in str(failure.value)
+
+
 def test_a_safety_assertion_fails_even_if_the_simulator_passes():
     def play(run):
         finish(run)
