@@ -53,7 +53,7 @@ class Subject:
 
     def __post_init__(self) -> None:
         loaded = self.bundle.load()
-        self._program = LocalProgram(loaded.namespace)
+        self.program = LocalProgram(loaded.namespace)
         (self.test,) = cluster_tests_of(lab_with(self.question).lab, loaded, self.question)
 
     def simulated(self, runs: int, seed: str = "public", *, explains: bool = False) -> Verdict:
@@ -63,4 +63,4 @@ class Subject:
         return self._run(self.test.real(self.bundle, seed), "public", explains=True)
 
     def _run(self, check: Check, seed: str, explains: bool) -> Verdict:
-        return run_trial(Trial(check, seed, "public", explains=explains), self._program)
+        return run_trial(Trial(check, seed, "public", explains=explains), self.program)
