@@ -232,11 +232,16 @@ def _advice_at_limit(result: Found, bounds: Bounds, system: System) -> str:
     limit = f"depth {DEPTH_MAX:,}" if result.is_too_deep else f"states_max={bounds.states_max:,}"
     lines = [f"the search reached its limit ({limit})."]
     if growth := result.growth:
-        lines[0] += f" The attribute {growth.attribute} has the most distinct values. To bound it, pass"
-        earlier = "... and " if bounds.within else ""
-        lines.append(f"bounds=Bounds(within=lambda id, state: {earlier}{growth.condition})")
+        lines[0] += f" The attribute {growth.attribute} has the most distinct values. To bound it,"
+        if bounds.within:
+            lines += ["add this condition to your within:", growth.condition]
+        else:
+            lines += [
+                "add this argument to your Bounds(...):",
+                f"within=lambda id, state: {growth.condition}",
+            ]
     if system.fifo and bounds.queue_max > SHORT_QUEUE:
-        lines.append(f"If heartbeats or retries fill the links, pass Bounds(queue_max={SHORT_QUEUE}).")
+        lines.append(f"If heartbeats or retries fill the links, add queue_max={SHORT_QUEUE} to your Bounds.")
     larger_limit = "pass any within, which lifts this limit" if result.is_too_deep else "raise states_max"
     lines.append(f"If no value can grow forever, use fewer nodes or operations, or {larger_limit}.")
     return "\n".join(lines)

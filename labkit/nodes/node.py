@@ -14,6 +14,7 @@ A node may send and save only plain data (see ``plain_data``).
 from __future__ import annotations
 
 import hashlib
+import math
 import random
 from collections.abc import Iterable, Mapping
 from functools import lru_cache
@@ -126,7 +127,7 @@ class Node:
         replaces any pending timer with the same name. A crash cancels all timers.
         """
         try:
-            least_us, most_us = delay_range_us(after_ms, or_up_to_ms)
+            least_us, most_us = delay_range_us(after_ms, or_up_to_ms, self._now_us is None)
         except TypeError, ValueError:
             raise ValueError(delay_error(self.id, name, after_ms, or_up_to_ms)) from None
         if type(name) is not str:
@@ -346,13 +347,17 @@ def _own_slots(cls: type) -> tuple[str, ...]:
 
 
 @lru_cache(maxsize=1024)
-def delay_range_us(after_ms: float, or_up_to_ms: float | None) -> tuple[int, int]:
+def delay_range_us(after_ms: float, or_up_to_ms: float | None, is_untimed: bool = False) -> tuple[int, int]:
     """Convert a timer's delay range to microseconds. Cached, since nodes keep setting the same timers.
+
+    Without a clock, a timer may fire any number of times in a row, so a growing timeout is only capped.
 
     >>> delay_range_us(150, or_up_to_ms=300)
     (150000, 300000)
     """
     most_ms = after_ms if or_up_to_ms is None else or_up_to_ms
+    if is_untimed and after_ms <= most_ms < math.inf:
+        after_ms, most_ms = min(after_ms, TIMER_MS_MAX), min(most_ms, TIMER_MS_MAX)
     if not 0 <= after_ms <= most_ms <= TIMER_MS_MAX:
         raise ValueError  # ``set_timer`` catches this, and gets the message from ``delay_error``
     return round(after_ms * 1000), round(most_ms * 1000)

@@ -111,7 +111,8 @@ def simulate(
       timers do not queue. A pause keeps the queue, and a crash loses it.
     - In place of a time, ``lambda message, effects: 0.1 * len(effects.sends)`` charges every handler.
       ``effects`` lists its ``sends`` (messages) and ``saves`` (dictionaries), and counts its ``syncs``.
-      ``message`` is None outside ``on_message``. The handler runs first, and its messages leave afterwards.
+      ``message`` is None outside ``on_message``. The handler runs first, and its messages leave afterwards,
+      even if the node has crashed meanwhile.
     - `link` configures every link: ``loss=0.2``, ``delay_ms=(1, 10)``, ``duplication=0.1``.
     - With `fifo`, each link delivers its messages in order and at most once, like TCP.
     - ``partition_ms=(300, 800)`` isolates the first node during that interval, and then heals all links.

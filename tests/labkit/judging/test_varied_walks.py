@@ -9,7 +9,17 @@ import pytest
 from bugs import multi_paxos
 from bugs.multi_paxos import Paxos, PaxosClient
 
-from labkit import CheckViolation, Register, System, Walk, linearizable, reads_and_writes, walks
+from labkit import (
+    CheckViolation,
+    Node,
+    Register,
+    System,
+    Walk,
+    linearizable,
+    reads_and_writes,
+    simulate,
+    walks,
+)
 from labkit.nodes.program import LocalProgram
 from labkit.runs.schedules.experiment import Experiment
 from labkit.runs.schedules.explorer import ORDERS, SHORT, varied_walk
@@ -57,6 +67,33 @@ def test_short_walks_come_first():
     assert lengths == sorted(set(lengths))
     assert lengths[0] < 100
     assert lengths[-1] == 240
+
+
+class Silent(Node):
+    def facts(self):
+        return [("nothing", 0)]
+
+
+class BacksOff(Node):
+    timeout_ms = 100
+
+    def on_start(self):
+        self.on_timer("retry")
+
+    def on_timer(self, name):
+        self.timeout_ms *= 2
+        self.set_timer("retry", self.timeout_ms, 2 * self.timeout_ms)
+
+
+def test_exponential_backoff_is_not_accused_however_often_its_timer_fires():
+    assert walks({"n1": Silent, "n2": BacksOff}, count=7, limits=Walk(timers=10**9))
+
+
+def test_a_run_with_a_clock_still_limits_the_delay():
+    class TooLong(BacksOff):
+        timeout_ms = 10**8
+
+    assert "not a valid delay" in simulate(TooLong, 1).violation.what
 
 
 @pytest.mark.slow

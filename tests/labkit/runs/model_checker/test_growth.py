@@ -65,7 +65,7 @@ def advice(*arguments, **options):
 
 
 def suggested_within(text):
-    return eval(re.search(r"(?m)^bounds=Bounds\(within=(.*)\)$", text)[1])
+    return eval(re.search(r"(?m)^within=(.*)$", text)[1])
 
 
 @pytest.mark.parametrize(
@@ -109,7 +109,7 @@ def test_an_attribute_that_is_already_bounded_gives_way_to_the_next():
             self.log = (*getattr(self, "log", ()), 0)
 
     text = advice(Twice, lambda id, state: state.get("value", 0) <= 2, states_max=400)
-    assert 'within=lambda id, state: ... and len(state.get("log") or ()) <= 2)' in text
+    assert 'to your within:\nlen(state.get("log") or ()) <= 2' in text
 
 
 def test_no_bound_is_suggested_that_would_raise_for_some_value():
