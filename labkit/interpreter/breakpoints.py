@@ -74,9 +74,14 @@ def ignored() -> Iterator[None]:
 
 def is_paused(frame: FrameType | None) -> bool:
     """Whether a debugger is in control of the stack that ends in `frame`, so that no time limit applies."""
+    return is_in_debugger(frame) and not settings.is_ignoring
+
+
+def is_in_debugger(frame: FrameType | None) -> bool:
+    """Like ``is_paused``, but even in an ``ignored`` block."""
     while frame is not None and frame.f_code.co_qualname not in _WAITING_FUNCTIONS:
         frame = frame.f_back
-    return frame is not None and not settings.is_ignoring
+    return frame is not None
 
 
 class Breakpoint:

@@ -215,9 +215,10 @@ def _find_entry_frame(frame: FrameType | None) -> FrameType | None:
     """
     if breakpoints.is_paused(frame):
         return None
+    is_in_handler = running.node is not None or breakpoints.is_in_debugger(frame)  # a prompt hides the node
     while frame is not None and frame.f_code not in ENTRY_POINTS:
         frame = frame.f_back
-    is_kits_work = frame is not None and frame.f_code is ENTRY_POINTS[0] and running.node is None
+    is_kits_work = frame is not None and frame.f_code is ENTRY_POINTS[0] and not is_in_handler
     return None if is_kits_work else frame
 
 
