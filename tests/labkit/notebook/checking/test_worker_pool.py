@@ -52,6 +52,9 @@ class Counter(Node):
     def on_start(self):
         self.count = 0
         {start}
+
+    def unused(self):
+        return prepare  # the loader keeps only what a class needs
 """
 
 
