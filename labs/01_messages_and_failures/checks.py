@@ -582,7 +582,7 @@ def request_is_kept(program):
         )
 
 
-@checks("1.4", "each operation gets the next sequence number", points=1, look_at="how you update and use self.number")
+@checks("1.4", "each operation gets the next sequence number", points=1, look_at="how you update and use self.number", also_needs=("1.6",))
 def requests_are_numbered(program):
     node = client_of(program)
     for order in ("tea;", "tea;", None, None, "cake;"):  # two teas are two operations, and so are two looks

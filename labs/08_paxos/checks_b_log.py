@@ -307,7 +307,7 @@ def recovers_after_the_applied(program):
         expect_recovered(node, wanted, free, why)
 
 
-@checks("8.6", "a leader starts at the first free slot, which is slot 1 in an empty log", points=1)
+@checks("8.6", "a leader starts at the first free slot, which is slot 1 in an empty log", points=1, also_needs=("8.10",))
 def recovers_nothing(program):
     for count in (3, 5):
         expect_recovered(leader_of(program, count), [], 1, "no replica has voted in any slot")

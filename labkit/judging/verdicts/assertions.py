@@ -33,6 +33,7 @@ def checks(
     fixed_seed: bool = False,
     invariants: Mapping[str, Requirement] | None = None,
     order: Callable[[int], float] | None = None,
+    also_needs: tuple[str, ...] = (),
 ) -> Callable[[Callable[[Program], Any]], Check]:
     """Decorator that turns a function into a check: ``@checks("9.1", "one vote per term", points=2)``.
 
@@ -43,11 +44,13 @@ def checks(
 
     With `order`, calls such as ``drive`` run in ascending ``order(number of nodes)``, with unchanged seeds.
     The function is then called several times, so none of those calls may depend on another.
+
+    A skipped case stops at its first unwritten exercise. List any later ones that it needs in `also_needs`.
     """
 
     def decorate(function: Callable[[Program], Any]) -> Check:
         check = Check(exercise, title, function, points, source, look_at, not_shown, fixed_seed)
-        return replace(check, invariants=invariants or {}, order=order)
+        return replace(check, invariants=invariants or {}, order=order, also_needs=also_needs)
 
     return decorate
 

@@ -99,6 +99,7 @@ class Check:
     """By an invariant's name, the requirement to report if that invariant is violated."""
     order: Callable[[int], float] | None = field(default=None, compare=False)
     """Ranks each experiment (a batch of runs) by its number of nodes. The lowest rank runs first."""
+    also_needs: tuple[str, ...] = ()  # later exercises that the skipped cases need
 
     @property
     def name(self) -> str:
