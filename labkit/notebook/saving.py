@@ -6,13 +6,15 @@ the widget's kernel has ended (``get_state_sync`` in @jupyter-widgets/base-manag
 therefore removed from its output, which leaves the fallback. If no output uses the saved state, the state is
 removed too. labkit's own widgets do not need it, because they render into plain HTML outputs.
 
-The extension also installs ``home_link``, which points an open notebook at the student's home page.
+The extension also installs ``home_link``, which points an open notebook at the student's home page, and
+serves the course's JupyterLab extension, which saves a notebook before a check.
 """
 
 from __future__ import annotations
 
 import json
 from contextlib import suppress
+from pathlib import Path
 from typing import Any
 
 from labkit.notebook import home_link
@@ -20,6 +22,7 @@ from labkit.notebook.course.cell_kinds import RELEASED_ID
 
 VIEW = "application/vnd.jupyter.widget-view+json"
 STATE = "application/vnd.jupyter.widget-state+json"
+LAB_EXTENSIONS = Path(__file__).with_name("labextensions")
 
 
 def drop_dead_widgets(model: dict[str, Any], **_: Any) -> None:
@@ -80,6 +83,13 @@ def _is_course_notebook(notebook: dict[str, Any]) -> bool:
 
 def _jupyter_server_extension_points() -> list[dict[str, str]]:
     return [{"module": __name__}]
+
+
+def _link_jupyter_server_extension(server: Any) -> None:
+    """Add the JupyterLab extension, before JupyterLab or Jupyter Notebook reads its search path."""
+    for point in server.extension_manager.extension_points.values():
+        if hasattr(point.app, "labextensions_path"):
+            point.app.labextensions_path = [*point.app.labextensions_path, str(LAB_EXTENSIONS)]
 
 
 def _load_jupyter_server_extension(server: Any) -> None:

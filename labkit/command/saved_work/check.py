@@ -31,7 +31,8 @@ examples:
   labkit check 25.2 --replay         replay the latest failure on your current code
   labkit check 25.2 --replay --node n1   and print every step of n1; --all-steps prints all
 
-exit status: 0 if all checks pass, 1 if one does not, 2 if nothing could be checked"""
+exit status: 0 if all checks pass, or only skip cases that need a later notebook;
+1 otherwise; 2 if nothing could be checked"""
 
 
 def main(argv: Sequence[str]) -> int:

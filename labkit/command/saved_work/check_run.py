@@ -59,7 +59,7 @@ def run_targets(targets: Sequence[Target], options: argparse.Namespace) -> int:
             _record(result, _current_exercise(results))
 
         printer.show(result)
-        if result.counts_as_pass:
+        if result.counts_as_pass or result.report.is_deferred:
             continue
         if result.report.has_failed:
             printer.suggest_commands(result)
@@ -74,8 +74,8 @@ def run_targets(targets: Sequence[Target], options: argparse.Namespace) -> int:
     printer.explain_collapsed_failures()
     settled = [] if options.own_raft else _settle(results, options.budget)
     _print_summary(targets, results, options.keyword)
-    passed = sum(result.counts_as_pass for result in results)
-    return 0 if passed == len(targets) and all(settled) else 1
+    finished = sum(result.counts_as_pass or result.report.is_deferred for result in results)
+    return 0 if finished == len(targets) and all(settled) else 1
 
 
 def _settle(results: Sequence[TargetResult], budget: str) -> list[Report]:
@@ -93,7 +93,7 @@ def _settle(results: Sequence[TargetResult], budget: str) -> list[Report]:
 
 def _record(result: TargetResult, current_exercise: str) -> None:
     target, report, _ = result
-    if target.has_all_checks or report.has_failed:
+    if target.has_all_checks or not report.is_correct:
         target.notebook.record_progress(report, should_fail=target.should_fail)
     update_after_check(target.lab, current_exercise)  # updates the course's home page
     if report.has_failed and not result.counts_as_pass:

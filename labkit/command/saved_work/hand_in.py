@@ -39,6 +39,7 @@ from labkit.notebook.course.lab import current_lab_id, lab_at
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.location import is_in_package
 from labkit.notebook.course.strict import is_strict
+from labkit.notebook.display.front_end import NotSaved, save_notebook
 from labkit.notebook.display.outline import PROVISIONAL
 from labkit.notebook.display.shell import notebook_file, notebook_shell
 from labkit.notebook.program.cell_recorder import recorder
@@ -60,9 +61,10 @@ class HandInError(CourseError):
 def hand_in(*what: Argument, to: str | os.PathLike[str] | None = None, budget: str = "public") -> None:
     """Create a lab's submission ZIP, and show which of its exercises pass the public checks.
 
-    The archive contains the last saved versions of the lab's notebooks, so save them first. A project's
-    ``.py`` file and the modules that it imports are embedded in its notebook. The archive also records the
-    versions of Python and labkit and the results, so that your instructor sees if the grader disagrees.
+    The archive contains the saved versions of the lab's notebooks. In JupyterLab, the current one is saved
+    first. A project's ``.py`` file and the modules that it imports are embedded in its notebook. The archive
+    also records the versions of Python and labkit and the results, so that your instructor sees if the grader
+    disagrees.
 
     By default, the current notebook's lab is used. Pass a lab number to select another lab, or notebook file
     names to choose among several copies. `to` is the destination file or folder, and defaults to the lab's
@@ -80,7 +82,7 @@ def hand_in(*what: Argument, to: str | os.PathLike[str] | None = None, budget: s
 
 @breakpoints.ignored()
 def write_and_check(what: Sequence[Argument], to: Path | None, budget: str) -> int:
-    """Write the submission ZIP and run the public checks. Return 0 if they all pass, and 1 otherwise."""
+    """Write the submission ZIP and run the public checks. Return the exit status."""
     if budget not in ("small", "public"):
         raise ValueError(f'budget={budget!r} is not valid; use "public" or "small"')
     shell = notebook_shell()
@@ -89,8 +91,14 @@ def write_and_check(what: Sequence[Argument], to: Path | None, budget: str) -> i
     work = find_work(arguments, calling_notebook)
     notebooks = LabNotebooks(work.lab, work.folder)
 
+    try:
+        is_saved, warnings = save_notebook(), []
+    except NotSaved as problem:
+        is_saved, warnings = False, [f"{problem} Save it with Ctrl+S (Cmd+S on a Mac), and hand in again."]
     submitted = _choose_files(work, notebooks, arguments.notebooks, calling_notebook)
-    warnings = list(notebooks.warnings)
+    if not is_saved:
+        refuse_unsaved_edits(work.lab, submitted, calling_notebook, bool(arguments.notebooks))
+    warnings += notebooks.warnings
     if not arguments.notebooks and not calling_notebook:  # the student may have meant another folder
         warnings += work.other_work()
 
@@ -112,14 +120,13 @@ def write_and_check(what: Sequence[Argument], to: Path | None, budget: str) -> i
 def _choose_files(
     work: WorkFolder, notebooks: LabNotebooks, named: Sequence[Path], calling_notebook: Path | None
 ) -> list[NotebookFile]:
-    """Return the notebooks to hand in. Raise CourseError if the work is missing, unusable or unsaved."""
+    """Return the notebooks to hand in. Raise CourseError if the work is missing or unusable."""
     submitted = notebooks.choose(named, calling_notebook)
     if not submitted:
         raise not_written_error(work, "No hand-in file was written.", *notebooks.warnings)
     for notebook in submitted:
         if notebook.program and not notebook.program.cells:  # the project's files are unusable
             raise not_written_error(work, f"No hand-in file was written: {notebook.program.problem}")
-    refuse_unsaved_edits(work.lab, submitted, calling_notebook, is_chosen_by_name=bool(named))
     return submitted
 
 
@@ -146,7 +153,7 @@ def _conclude(notebooks: LabNotebooks, checker: HandInChecker, advice: str) -> i
     so_far = f" ({checker.provisional} more {PROVISIONAL})" if checker.provisional else ""
     print(f"\n{checker.passed} of {total} pass the public checks{so_far}. The grader may run further checks.")
     print(advice)
-    return 1 if checker.passed < total else 0
+    return 0 if checker.has_finished_notebooks else 1
 
 
 def _is_blank(lab: Lab, submitted: Sequence[NotebookFile]) -> bool:

@@ -80,6 +80,22 @@ class HandInChecker:
         return sum(checked.report.is_provisional for checked in self._checked)
 
     @property
+    def has_finished_notebooks(self) -> bool:
+        """Whether the lab is finished up to the last notebook that the student has started."""
+        names = list(self._notebooks.questions)
+        started = list(filter(self._is_started, names))
+        required = names[: names.index(started[-1]) + 1] if started else names
+        finished = {one.question for one in self._checked if one.counts_as_pass or one.report.is_deferred}
+        return all(finished.issuperset(self._notebooks.graded(name)) for name in required)
+
+    def _is_started(self, name: str) -> bool:
+        file = next((file for file in self._submitted if file.name == name), None)
+        if file is None:
+            return (self._notebooks.folder / name).exists()  # it cannot be read
+        checked = (one for one in self._checked if one.file is file and not one.should_fail)
+        return any(file.answers or one.report.has_failed for one in checked)
+
+    @property
     def results(self) -> Mapping[str, Results]:
         """The results so far, such as ``{"09a.ipynb": {"9.1": {"one_leader": "passed"}}}``."""
         return {file.name: self._results_of(file) for file in self._submitted}
@@ -150,8 +166,8 @@ class HandInChecker:
             for checked in self._checked
             if checked.report.has_failed and not checked.should_fail
         ]
-        if failed or passed:
-            update_after_check(self._lab, failed[0] if failed else passed[-1])
+        if candidates := failed or passed[-1:] or [checked.question for checked in self._checked]:
+            update_after_check(self._lab, candidates[0])
 
 
 def print_warnings(warnings: Iterable[str]) -> None:
@@ -169,7 +185,7 @@ def _question_warnings(checked: _CheckedQuestion, stored_answers: Mapping[str, A
     if checked.counts_as_pass or checked.report.is_correct or is_project or question not in stored_answers:
         return warnings
     if stored_answers[question]["source"].strip() != with_current_imports(file.answers.get(question, "")):
-        warnings.append(f"A different answer to {question} passed earlier. Is {file.path.name} saved?")
+        warnings.append(f"{file.path.name} has another answer to {question} than the one that passed.")
     return warnings
 
 

@@ -48,6 +48,7 @@ class SavedNotebook(NotebookProgram):
     def record_progress(self, report: Report, *, should_fail: bool) -> None:
         """Store a result with the student's progress, which the course's home page shows."""
         bundle = self.program_for(report.exercise)
+        check_history.withdraw_pass(self.lab, report)
         check_history.record_result(self.lab, bundle, report)
         if should_fail and report.has_failed:  # the system is wrong on purpose, so the exercise is complete
             progress_file.remember(self.lab, "passed", report.exercise, bundle.digest)

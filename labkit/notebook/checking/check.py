@@ -11,9 +11,10 @@ from __future__ import annotations
 
 import os
 from collections.abc import Sequence
-from contextlib import nullcontext
+from contextlib import nullcontext, redirect_stdout
 from dataclasses import fields, replace
 from functools import cache
+from io import StringIO
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NoReturn
 
@@ -21,10 +22,12 @@ from labkit.interpreter import breakpoints
 from labkit.judging.seeded_runs.simulation_testing import is_on_ray
 from labkit.judging.verdicts.watchdog import watched
 from labkit.loading.bundle import Bundle
+from labkit.loading.sections import main_file
 from labkit.notebook.checking import failures, workers
 from labkit.notebook.checking.attempts import Attempt, judge, settle
 from labkit.notebook.checking.blame import failing_prerequisites
 from labkit.notebook.checking.explainer import with_broken_rules
+from labkit.notebook.checking.kernel_values import differing_variables
 from labkit.notebook.checking.project_module import latest_program
 from labkit.notebook.checking.replay_executor import replaying
 from labkit.notebook.checking.runner import (
@@ -42,7 +45,7 @@ from labkit.notebook.display.report import Report
 from labkit.notebook.display.shell import notebook_shell
 from labkit.notebook.display.ticker import Ticker
 from labkit.notebook.program import answers, check_history, progress_file
-from labkit.notebook.program.current import current_program
+from labkit.notebook.program.current import program_to_check
 from labkit.notebook.program.not_run import with_unwritten_advice
 from labkit.notebook.program.notebook_program import NotebookProgram
 from labkit.notebook.study.help import advice_when_stuck, hint
@@ -72,7 +75,8 @@ def check(
 ) -> Report:
     """Run the checks of an exercise ("9.1") or a part ("9.E") on your notebook, as the grader will.
 
-    That is the saved notebook, with the cells that you have run since you saved it.
+    In JupyterLab, it saves the notebook first. In other editors, it uses the saved notebook, with the cells
+    that you have run since you saved it.
 
     The report is shown at once. It is also returned, and is true only if the checks passed.
 
@@ -89,6 +93,7 @@ def check(
         if budget or should != "pass":
             raise TypeError('a test on real processes takes no budget= or should=. Remove it, or on="ray"')
         return _check_on_processes(exercise, seed, address)
+    was_provisional = bool(check_history.awaited_by_pass(lab_of(exercise), exercise))
     report, *settled = check_quietly(exercise, budget=budget, should=should)
     failed = [earlier for earlier in settled if earlier.has_failed]
     if failed and is_strict():  # nbval takes a cell's first line as its error
@@ -96,6 +101,9 @@ def check(
     report = report.shown()
     for earlier in settled:
         earlier.shown()
+    if not is_strict():
+        for final in [report, *settled] if was_provisional else settled:
+            final.replace_provisional_card()
     return report
 
 
@@ -110,17 +118,19 @@ def check_quietly(exercise: str, *, budget: str = "", should: str = "pass") -> l
     strict = is_strict()
 
     budget = budget or os.environ.get("LABKIT_BUDGET", "public")
-    program = current_program(lab, exercise)
+    program, save_warnings = program_to_check(lab, exercise)
     executor = _local_executor(program, exercise, strict=strict)
 
     breakpoint_policy = breakpoints.ignored() if strict else nullcontext()  # nobody could answer one
     with breakpoint_policy, Ticker(exercise) as ticker:
         try:
-            judged, bundle = judge(program, exercise, budget, executor, ticker)
+            judged, bundle = judge(program, exercise, budget, executor, ticker).with_warnings(save_warnings)
         except KeyboardInterrupt:  # this counts as an attempt, unlike a check that the machine could not run
             _record_attempt(lab, exercise)
             raise
         attempt = _record_attempt(lab, exercise)
+        if not program.is_execution_order:  # otherwise, the answer may only not have been run yet
+            check_history.withdraw_pass(lab, judged)
         if program.code and (program.code.problem or program.code.unwritten):
             return [_reject(lab, judged, strict=strict)]
 
@@ -134,7 +144,7 @@ def check_quietly(exercise: str, *, budget: str = "", should: str = "pass") -> l
     if strict and not as_expected:
         _fail(report, _failing_exercises_used(program, job, report))
     if not as_expected:
-        report = with_broken_rules(report, lab, bundle)
+        report = _with_kernel_values(with_broken_rules(report, lab, bundle), bundle)
     _define_suggested_functions()
     is_stuck = attempt >= STUCK_AFTER_ATTEMPTS and not as_expected and report.verdicts == judged.verdicts
     report = for_learner(report, job, counterexample, is_stuck=is_stuck)
@@ -147,7 +157,7 @@ def _check_on_processes(exercise: str, seed: object, address: str | None) -> Rep
 
     lab = lab_of(exercise)
     real_tests.require_real_test(lab, exercise)
-    program = current_program(lab, exercise)
+    program, save_warnings = program_to_check(lab, exercise)
     if program.code and (unusable := program.code.report(exercise)) is not None:
         return unusable.shown()
 
@@ -155,10 +165,8 @@ def _check_on_processes(exercise: str, seed: object, address: str | None) -> Rep
     display = real_tests.RealTestDisplay(exercise)
     report = real_tests.run_real_test(job, display, seed, address)
     _define_suggested_functions()
-    report = _with_latest_failure(
-        lab, Attempt(with_unwritten_advice(report, program, job.bundle), job.bundle)
-    )
-    report = report.shown()
+    attempt = Attempt(with_unwritten_advice(report, program, job.bundle), job.bundle)
+    report = _with_latest_failure(lab, attempt.with_warnings(save_warnings)).shown()
     display.show_chart()
     return report
 
@@ -168,6 +176,16 @@ def _with_latest_failure(lab: Lab, attempt: Attempt) -> Report:
     report, bundle = attempt
     path = failures.note_latest(lab, report.exercise, report.verdicts)
     return with_debugger(report, lab, bundle, path) if path else report
+
+
+def _with_kernel_values(report: Report, bundle: Bundle) -> Report:
+    """Add to a failure the variables that have another value in the kernel than in the graded program."""
+    shell = notebook_shell()
+    is_in_cells = main_file(bundle.sections) is None
+    if shell is None or not is_in_cells or not report.has_failed or report.never_returned:
+        return report
+    with redirect_stdout(StringIO()), breakpoints.ignored():  # the program is loaded once more
+        return replace(report, warnings=(*report.warnings, *differing_variables(bundle, shell.user_ns)))
 
 
 def _reject(lab: Lab, report: Report, *, strict: bool) -> Report:

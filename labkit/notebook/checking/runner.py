@@ -16,6 +16,7 @@ import ast
 import sys
 from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from dataclasses import replace
+from itertools import dropwhile
 from pathlib import Path
 
 from labkit.interpreter import breakpoints
@@ -46,7 +47,7 @@ from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.places import places_of
 from labkit.notebook.display.report import Report
 from labkit.notebook.display.ticker import Ticker
-from labkit.notebook.program.check_history import awaited, failed_check
+from labkit.notebook.program.check_history import awaited, failed_check, passed_exercises
 from labkit.notebook.program.projects.project import project_of
 
 Executor = Callable[[Suite, Ticker], Report]
@@ -71,17 +72,29 @@ def run_job(job: Job, executor: Executor, ticker: Ticker | None = None) -> Repor
     verdicts = with_advice(suite, verdicts)
     report = replace(report, verdicts=verdicts, warnings=tuple(all_warnings(suite, report, verdicts)))
     if report.is_correct and (needed := awaited(job.lab, job.exercise, report.skipped_for)):
-        return replace(report, provisional_note=_provisional_note(job, needed))
+        return _as_provisional(report, job.lab, needed)
     return report
 
 
-def _provisional_note(job: Job, needed: Container[str]) -> str:
-    """Name the exercises that the skipped cases need."""
-    if job.exercise in needed or "" in needed:
-        return "Some cases need code that still raises NotImplementedError, and will run once it is written."
-    exercises = [question for question in places_of(job.lab) if question in needed]
+def _as_provisional(report: Report, lab: Lab, needed: set[str]) -> Report:
+    """Add the line that names the exercises that the skipped cases need."""
+    if report.exercise in needed or "" in needed:
+        note = "Some cases need code that still raises NotImplementedError, and will run once it is written."
+        return replace(report, provisional_note=note)
+
+    declared = {exercise for verdict in report.verdicts for exercise in verdict.check.also_needs}
+    named = needed | (awaited(lab, report.exercise, declared) - passed_exercises(lab))
+    places = places_of(lab)
+    exercises = [question for question in places if question in named]
     verb = "passes" if len(exercises) == 1 else "pass"
-    return f"Go on: the remaining cases will run automatically once {listed(exercises)} {verb}."
+    note = f"Go on: the remaining cases will run automatically once {listed(exercises)} {verb}"
+
+    notebook = places[report.exercise].path
+    from_here = list(dropwhile(report.exercise.__ne__, places))
+    in_later_notebooks = {question for question in from_here if places[question].path != notebook}
+    if needed <= in_later_notebooks:
+        return replace(report, provisional_note=f"{note}, in a later notebook.", is_deferred=True)
+    return replace(report, provisional_note=f"{note}.")
 
 
 def check_bundle(

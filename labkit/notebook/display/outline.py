@@ -95,6 +95,8 @@ class Outline:
     """The findings of the lab's explainer. They precede the first failure, which is then shortened."""
     provisional_note: str = ""
     """The line that names the exercises for which cases were skipped, if the pass is provisional."""
+    is_deferred: bool = False
+    """Whether the pass is provisional only because a later notebook is not solved yet."""
     closing_note: str = ""
     """A last line, such as the offer of a test on real processes."""
     retried: str = ""

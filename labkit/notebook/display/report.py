@@ -8,6 +8,7 @@ from typing import Any, Self
 
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.explanation import broken_rule
+from labkit.notebook.display.front_end import replace_card, show_replaceable
 from labkit.notebook.display.layout import as_text
 from labkit.notebook.display.outline import PROVISIONAL, SEARCH_SKIPPED, Outline
 from labkit.notebook.display.shell import notebook_shell
@@ -31,8 +32,16 @@ class Report(Outline):
             return self
         from IPython.display import display
 
-        display(self._repr_mimebundle_(), raw=True)
+        if self.is_provisional:
+            show_replaceable(self.exercise, self._repr_mimebundle_())
+        else:
+            display(self._repr_mimebundle_(), raw=True)
         return replace(self, shown_in=shell.execution_count)
+
+    def replace_provisional_card(self) -> None:
+        """Show this report in place of the exercise's "correct so far" card, in that card's own cell."""
+        if notebook_shell() is not None and not self.is_provisional:
+            replace_card(self.exercise, self._repr_mimebundle_())
 
     @property
     def only_waits(self) -> bool:

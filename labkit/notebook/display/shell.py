@@ -16,6 +16,9 @@ from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import lab_containing
 from labkit.notebook.course.location import course_root, is_in_package
 
+PATH_KEY = "labkit_notebook"
+"""The key of the notebook's path in a request's metadata. Unlike Jupyter's variable, it follows a rename."""
+
 
 def notebook_shell() -> Any:
     """Return the IPython shell, or None outside a notebook or IPython console."""
@@ -26,20 +29,26 @@ def notebook_shell() -> Any:
     return get_ipython()
 
 
+def request_metadata(shell: Any) -> dict[str, Any]:
+    """Return what the front end sent with the executing cell."""
+    return shell.get_parent().get("metadata", {}) if hasattr(shell, "get_parent") else {}
+
+
 def cell_id(shell: Any) -> str:
     """Return the id of the executing cell, or "" if the front end does not send cell ids."""
-    parent = shell.get_parent() if hasattr(shell, "get_parent") else {}
-    return parent.get("metadata", {}).get("cellId") or ""
+    return request_metadata(shell).get("cellId") or ""
 
 
 def notebook_file(shell: Any) -> Path | None:
-    """Return the notebook's path as reported by Jupyter Server or VS Code, or None if unknown or missing."""
+    """Return the notebook's path as reported by Jupyter or VS Code, or None if unknown or missing."""
     name = _reported_path(shell)
     return Path(name) if name.endswith(".ipynb") and Path(name).exists() else None
 
 
 def _reported_path(shell: Any) -> str:
     """Return the notebook's path, or "". With a remote kernel, it is a path on the editor's machine."""
+    if path := request_metadata(shell).get(PATH_KEY):
+        return os.path.expanduser(path)
     return shell.user_ns.get("__vsc_ipynb_file__") or os.environ.get("JPY_SESSION_NAME", "")
 
 

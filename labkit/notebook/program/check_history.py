@@ -53,6 +53,14 @@ def record_result(lab: Lab, bundle: Bundle, report: Report) -> None:
         record_failure(lab, report.exercise, report.first)
 
 
+def withdraw_pass(lab: Lab, report: Report) -> None:
+    """Stop counting an earlier pass if `report` does not repeat it, as after the answer was erased."""
+    record = progress_file.kept(lab)
+    has_passed = report.exercise in record["passed"] or report.exercise in record.get(PASSED_CODE, {})
+    if has_passed and not report.is_correct:
+        record_failure(lab, report.exercise)
+
+
 def record_pass(lab: Lab, bundle: Bundle, exercise: str, skipped_for: Iterable[str] = ()) -> None:
     """Remember that the program in `bundle` has passed all checks of an exercise or a milestone."""
     code = fingerprint(lab, bundle, exercise)
@@ -99,12 +107,18 @@ def provisional_passes(lab: Lab, record: dict[str, Any]) -> dict[str, set[str]]:
     return passes
 
 
-def ready_to_settle(lab: Lab) -> set[str]:
-    """Return the provisional passes whose awaited exercises have all passed."""
+def passed_exercises(lab: Lab) -> set[str]:
+    """Return the exercises whose latest check passed, even if only provisionally."""
     record = progress_file.kept(lab)
     failing = {exercise for exercise, has_failed in record.get(LATEST_FAILED, {}).items() if has_failed}
-    passed = {"", *record.get(PASSED_CODE, {})} - failing  # "" stands for a stub that names no exercise
-    return {exercise for exercise, needed in provisional_passes(lab, record).items() if needed <= passed}
+    return set(record.get(PASSED_CODE, {})) - failing
+
+
+def ready_to_settle(lab: Lab) -> set[str]:
+    """Return the provisional passes whose awaited exercises have all passed."""
+    passed = {"", *passed_exercises(lab)}  # "" stands for a stub that names no exercise
+    provisional = provisional_passes(lab, progress_file.kept(lab))
+    return {exercise for exercise, needed in provisional.items() if needed <= passed}
 
 
 def record_failure(lab: Lab, exercise: str, failure: Verdict | None = None) -> None:

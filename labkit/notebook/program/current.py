@@ -1,8 +1,9 @@
 """Find the learner's current program in a running notebook.
 
-A check judges the notebook that the grader will get: the saved file, with the cells that have run since the
-last save. If the front end reports no file or no cell ids, or a grading tool runs the notebook from top to
-bottom, the program is the executed cells. In a project, it may instead be in a file next to the notebook.
+A check judges the notebook that the grader will get. In JupyterLab, it saves the notebook first. In other
+editors, that is the saved file, with the cells that have run since the last save. If the front end reports no
+file or no cell ids, or a grading tool runs the notebook from top to bottom, the program is the executed
+cells. In a project, it may instead be in a file next to the notebook.
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ from labkit.notebook.course.cell_kinds import OWN, Cell, kind_of
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.strict import is_strict
+from labkit.notebook.display.front_end import NotSaved, save_notebook
 from labkit.notebook.display.shell import notebook_file, notebook_shell
 from labkit.notebook.program import answers
 from labkit.notebook.program.cell_recorder import recorder
@@ -29,9 +31,26 @@ from labkit.notebook.program.projects.embedding import is_embedded
 from labkit.notebook.program.projects.project import project_of
 from labkit.notebook.program.projects.project_file import saved_code
 
+SAVE_AND_CHECK = "Save it with Ctrl+S (Cmd+S on a Mac), and check again."
 
-def current_program(lab: Lab, question: str = "") -> NotebookProgram:
-    """Return the program that this kernel's checks judge.
+
+def program_to_check(lab: Lab, question: str) -> tuple[NotebookProgram, list[str]]:
+    """Save the notebook if possible. Return its program, and a warning if the grader may get another."""
+    _require_notebook()
+    try:
+        is_saved = not is_strict() and save_notebook()
+    except NotSaved as problem:
+        return current_program(lab, question), [f"{problem} This result may not hold. {SAVE_AND_CHECK}"]
+    program = current_program(lab, question, is_saved=is_saved)
+    if program.order.needs_unsaved_cell():
+        return program, [
+            f"This result depends on a new cell, and the notebook is not saved. {SAVE_AND_CHECK}"
+        ]
+    return program, []
+
+
+def current_program(lab: Lab, question: str = "", *, is_saved: bool = False) -> NotebookProgram:
+    """Return the program that this kernel's checks judge. If the notebook `is_saved`, that is its file.
 
     The position of a new cell is unknown until it is saved, so it is placed above the check of `question`.
     """
@@ -45,6 +64,8 @@ def current_program(lab: Lab, question: str = "") -> NotebookProgram:
     is_execution_order = is_strict() or not saved.cells or not any(ran.has_id for ran in executed)
     if is_execution_order:
         cells = [*recorder.cells(), *filter(is_embedded, saved.cells)]
+    elif is_saved:
+        cells = _with_released_ids(lab, saved.cells)
     else:
         edited = saved.with_edits(executed, project.milestones[-1] if project else question)
         cells = _with_released_ids(lab, edited)

@@ -17,15 +17,13 @@ from labkit.notebook.course.cells import is_in_program
 from labkit.notebook.program.fingerprint import assigned_attribute, mentioned
 from labkit.notebook.program.run_order import RunOrder
 
-SAVE_ADVICE = "and save the notebook: a deleted cell counts until you save."
-
 
 def replaced_code(order: RunOrder, question: str) -> Iterator[str]:
     """Yield a warning for each answer or helper that a draft replaces, and for an answer in a text cell."""
     for description in order.replaced_answers(question):
-        yield f"{description} Delete one, {SAVE_ADVICE}"
+        yield f"{description} Keep the right code in the exercise's own cell, delete the copy, and save."
     for description in order.replaced_helpers(question):
-        yield f"{description} Delete or rename one, {SAVE_ADVICE}"
+        yield f"{description} Remove or rename one of the definitions, and save."
 
     written = {exercise for cell in order.cells for exercise in written_in(cell)}
     for cell in order.cells:

@@ -6,6 +6,7 @@ may have been edited or deleted since it ran.
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -18,9 +19,12 @@ from labkit.loading.analysis.statements import names_defined_by, parsed, stateme
 from labkit.notebook.course.cell_answers import answered_in
 from labkit.notebook.course.cell_kinds import Cell, kind_of
 from labkit.notebook.course.cells import is_in_program
-from labkit.notebook.course.notebook_file import read_notebook
+from labkit.notebook.course.notebook_file import NotANotebook, read_notebook
 from labkit.notebook.program.projects.project_source import in_dependency_order
 from labkit.notebook.program.run_order import last_counted_cell
+
+READ_ATTEMPTS = 10
+READ_RETRY_S = 0.05
 
 
 class ExecutedCell(NamedTuple):
@@ -52,10 +56,17 @@ class SavedCells(NamedTuple):
 
     @classmethod
     def read(cls, file: Path | None) -> SavedCells:
-        try:
-            return cls(file_time=file.stat().st_mtime, cells=read_notebook(file)) if file else cls()
-        except OSError, ValueError:  # the file is being saved, or is too large
+        """Read the file. Jupyter writes it in place, so wait briefly if it is incomplete."""
+        if file is None:
             return cls()
+        for _ in range(READ_ATTEMPTS):
+            try:
+                return cls(file_time=file.stat().st_mtime, cells=read_notebook(file))
+            except NotANotebook:
+                time.sleep(READ_RETRY_S)
+            except OSError, ValueError:  # the file is gone, or is too large
+                break
+        return cls()
 
     def with_edits(self, executed: Sequence[ExecutedCell], question: str) -> list[Cell]:
         """Return the cells as they would be saved now, as far as the executions since the save show.

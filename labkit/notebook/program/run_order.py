@@ -119,6 +119,13 @@ class RunOrder:
             "when the notebook is run from top to bottom. Move that code above the answer."
         )
 
+    def needs_unsaved_cell(self) -> bool:
+        """Whether an answer, or a name that one needs, comes from a cell that is not in the saved file."""
+        if not any(cell.is_new for cell in self._program_cells.values()):
+            return False
+        unsaved = (one for one in self._statements if self.cells[one.cell_index].is_new)
+        return any(one.applies_exercise or one.affected & (self._needed - {"*"}) for one in unsaved)
+
     def replaced_answers(self, question: str) -> Iterator[str]:
         """Describe each answer that has a different copy in a lower cell."""
         latest: dict[tuple[str, str], tuple[int, ast.stmt]] = {}

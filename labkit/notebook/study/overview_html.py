@@ -71,10 +71,8 @@ def _guide_links(page: OverviewPage) -> str:
 
 def _timestamp(page: OverviewPage) -> str:
     now = time.strftime("%d %b %Y, %H:%M %Z")
-    action = "run this cell again"
-    if page.is_home_page:
-        action = "choose <b>File &gt; Reload Markdown File from Disk</b>"
-    return div(f"Progress as of {now}. To see newer checks, {action}.", style=MUTED_STYLE)
+    advice = "" if page.is_home_page else " To see newer checks, run this cell again."
+    return div(f"Progress as of {now}.{advice}", style=MUTED_STYLE)
 
 
 def _grading_notes(overview: Overview) -> str:

@@ -149,7 +149,7 @@ def test_an_answer_that_passed_in_another_kernel_but_is_not_saved_is_named(folde
     kernel.run(DOUBLE, "ex-90-2")
     kernel.run('check("90.2")', "check-90-2")
     monkeypatch.setattr("labkit.notebook.program.exercise.recorder._cells", {})
-    assert f"! A different answer to 90.2 passed earlier. Is {NOTEBOOK} saved?" in run()[1]
+    assert f"! {NOTEBOOK} has another answer to 90.2 than the one that passed." in run()[1]
 
 
 def test_a_notebook_that_is_being_graded_writes_nothing(folder, kernel, monkeypatch):
@@ -205,7 +205,11 @@ def test_a_lab_with_several_notebooks_is_one_file_and_a_missing_one_is_named(tmp
     assert [one["source"] for one in manifest["files"]] == [first, "final.ipynb"]
     (folder / "final.ipynb").unlink()
     status, output = run("2")
-    assert (status, f"! {second} is missing" in output) == (1, True)
+    assert (status, f"! {second} is missing" in output) == (0, True)  # the first notebook is finished
+    save(with_answers(lab, lambda cell: cell.solved), folder)
+    (folder / first).unlink()
+    status, output = run("2")
+    assert (status, f"! {first} is missing" in output) == (1, True)
 
 
 @pytest.mark.slow

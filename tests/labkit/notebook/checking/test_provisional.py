@@ -62,7 +62,7 @@ def stored(exercise, name):
 def test_the_card_says_correct_so_far_and_names_the_exercises_that_cases_need(executor):
     report = student_at("9.2").check("9.2", executor)
 
-    line = "Go on: the remaining cases will run automatically once 9.3 and 9.4 pass."
+    line = "Go on: the remaining cases will run automatically once 9.3, 9.4 and 9.5 pass."
     assert str(report) == f"◐ Exercise 9.2: correct so far\n  {line}"
     assert not report
     assert f'<div class="lk-hint">{line}</div>' in as_html(report)

@@ -1,5 +1,7 @@
 """A provisional pass is "correct so far" everywhere, and is settled once the missing exercise passes."""
 
+import json
+
 import pytest
 
 from labkit import CheckFailed, hand_in, progress
@@ -7,7 +9,7 @@ from labkit.__main__ import main
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.program import answers
 from labkit.notebook.study.progress_record import read_progress_record
-from tests.labkit.notebook.first_lab import course  # noqa: F401
+from tests.labkit.notebook.first_lab import ROOT, course  # noqa: F401
 from tests.labkit.notebook.open_notebooks import opened  # noqa: F401
 from tests.labkit.notebook.shells import shell  # noqa: F401
 
@@ -103,3 +105,34 @@ def test_a_later_notebook_settles_a_pass_and_completes_its_cases(opened, results
     assert results("9.5") == ["✓ 9.5", "✓ 9.2"]
     opened("09a_election.ipynb")
     assert results("9.2") == ["✓ 9.2"]
+
+
+def test_an_erased_answer_no_longer_counts_as_passed(first_lab, results):
+    stub = json.loads((ROOT / "labs" / first_lab.path.parent.name / first_lab.path.name).read_bytes())
+    for erase in lambda: results("1.1"), lambda: main(["check", "1.1"]), lambda: hand_in(budget="small"):
+        first_lab.write("1.1")
+        assert results("1.1") == ["✓ 1.1"]
+        assert " 1 of 12" in repr(progress())
+        first_lab.path.write_text(json.dumps(stub))
+        erase()
+        assert " 0 of 12" in repr(progress())
+        assert answers.find(load_lab("01"), "1.1").origin == answers.OWN  # the work is not lost
+
+
+def test_only_a_later_notebook_does_not_fail_a_command(opened, capsys):
+    election = opened("09a_election.ipynb")
+    small = ["--budget", "small"]
+    election.write("9.1", "9.2", "9.3")
+    assert main(["check", "9.2", *small]) == main(["hand-in", *small]) == 1
+    election.write("9.4")
+    capsys.readouterr()
+    assert main(["check", election.path.name, *small]) == 0
+    assert "once 9.5 passes, in a later notebook." in capsys.readouterr().out
+    assert main(["hand-in", *small]) == 0
+    assert "◐ 9.2: correct so far" in capsys.readouterr().out
+
+    log = opened("09b_log.ipynb")
+    log.write("9.5")
+    assert main(["hand-in", *small]) == 1
+    log.path.write_text("damaged")
+    assert main(["hand-in", *small]) == 1

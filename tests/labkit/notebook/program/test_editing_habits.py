@@ -31,6 +31,7 @@ FUNCTION = '@exercise("1.1")\n' + HELPER
 CHECK = 'check("1.1")'
 EXERCISE, COPY = "ex-01-1", "4b1f0a77"
 TWO_COPIES = "exercise 1.1 has two copies"
+UNSAVED = "This result depends on a new cell"
 TOLD_TWICE = "told is defined twice"
 TOLD_LOST = "told is no longer in your saved notebooks"
 RAFT = "class Raft(Node):\n    def on_start(self):\n        self.term = 0\n"
@@ -93,7 +94,7 @@ def test_a_saved_draft_that_never_ran_is_judged_and_named(shell, save):
     assert checked(shell) == ("✗", [TWO_COPIES])
     report = shell.run(CHECK, "check-01-1")
     assert "(a cell below exercise 1.1, line 2: `def on_echo(self, source, request):`)" in report
-    assert "Delete one, and save the notebook: a deleted cell counts until you save." in report
+    assert "Keep the right code in the exercise's own cell, delete the copy, and save." in report
     shell.run(RIGHT, COPY)
     assert checked(shell) == ("✓", [])
 
@@ -102,7 +103,7 @@ def test_a_saved_draft_that_never_ran_is_judged_and_named(shell, save):
 def test_an_unsaved_draft_counts_until_the_notebook_is_saved_without_it(shell, save):
     shell.run(WRONG, COPY)
     shell.run(RIGHT, EXERCISE)
-    assert checked(shell) == ("✗", [TWO_COPIES])
+    assert checked(shell) == ("✗", [TWO_COPIES, UNSAVED])
     save({EXERCISE: RIGHT})
     assert checked(shell) == ("✓", [])
 
@@ -162,7 +163,7 @@ def test_a_deleted_helper_is_named(shell, save, helper, answer):
     shell.run(helper, COPY)
     shell.run("def unused(): ...", "scratch")
     shell.run(answer, EXERCISE)
-    assert checked(shell) == ("✓", [])
+    assert checked(shell) == ("✓", [UNSAVED])
     save({EXERCISE: answer})
     mark, warnings = checked(shell)
     assert (mark, [warning for warning in warnings if "no longer" in warning]) == ("✗", [TOLD_LOST])
@@ -192,7 +193,7 @@ def test_an_answer_that_moved_to_a_new_cell_is_no_copy(shell, save):
     shell.run(WRONG, EXERCISE)
     save({EXERCISE: WRONG})
     shell.run(HELPER + WITH_HELPER, "merged")
-    assert checked(shell) == ("✓", [])
+    assert checked(shell) == ("✓", [UNSAVED])
     save({"merged": HELPER + WITH_HELPER})
     assert checked(shell) == ("✓", [])
 
@@ -211,7 +212,7 @@ def test_new_cells_load_before_the_cells_that_need_them(shell, save):
     shell.run("told = chosen\n" + WITH_HELPER, EXERCISE)
     assert checked(shell)[0] == "✗"
     shell.run("convert = str", "first")
-    assert checked(shell) == ("✓", [])
+    assert checked(shell) == ("✓", [UNSAVED])
 
 
 @pytest.mark.slow
@@ -349,7 +350,7 @@ def test_hand_in_names_a_draft(write, run, draft, cause):
     _, output = run()
     assert "✗ 90.2" in output
     assert f"! {cause}, and only the last one counts (a cell below exercise 90.2, line " in output
-    assert "a deleted cell counts until you save" in output
+    assert ", and save." in output
 
 
 def test_hand_in_names_a_helper_that_was_deleted_after_its_answer_passed(write, run, kernel, monkeypatch):
@@ -370,3 +371,15 @@ def test_no_solved_notebook_has_a_draft(id, tmp_path):
         cells = cells_in(text.encode(), tmp_path / name)
         order = RunOrder(cells, vars(lab.given))
         assert list(replaced_code(order, question="")) == []
+
+
+@pytest.mark.slow
+def test_another_editor_says_that_a_result_depends_on_an_unsaved_cell(shell, save):
+    save({EXERCISE: RIGHT})
+    shell.run("unrelated = 1", "a1")
+    assert checked(shell) == ("✓", [])
+    shell.run(WITH_HELPER, EXERCISE)
+    shell.run(HELPER, COPY)
+    assert checked(shell) == ("✓", [UNSAVED])
+    save({EXERCISE: WITH_HELPER, COPY: HELPER})
+    assert checked(shell) == ("✓", [])
