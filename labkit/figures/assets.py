@@ -30,6 +30,12 @@ def stylesheet(name: str = "figures") -> str:
     return stylesheet("base") + css if name == "figures" else css
 
 
+def all_stylesheets() -> str:
+    """Return the stylesheets of all views, with the shared one first."""
+    others = sorted({path.stem for path in _HERE.glob("*.css")} - {"base", "figures"})
+    return stylesheet() + "".join(map(stylesheet, others))
+
+
 def image(svg: str, alt: str) -> str:
     """Return an ``<img>`` element that embeds `svg` as a data URL."""
     data = base64.b64encode(svg.encode()).decode()

@@ -23,6 +23,7 @@ from labkit.notebook.course.cell_kinds import RELEASED_ID
 VIEW = "application/vnd.jupyter.widget-view+json"
 STATE = "application/vnd.jupyter.widget-state+json"
 LAB_EXTENSIONS = Path(__file__).with_name("labextensions")
+EXPORT_PREPROCESSOR = "labkit.notebook.html_export.ReadableExport"
 
 
 def drop_dead_widgets(model: dict[str, Any], **_: Any) -> None:
@@ -96,3 +97,5 @@ def _load_jupyter_server_extension(server: Any) -> None:
     """Register the hooks. Assigning to ``pre_save_hook`` would replace the user's own hook."""
     server.contents_manager.register_pre_save_hook(drop_dead_widgets)
     home_link.install(server.contents_manager)
+    # A shared hub does not read labkit's other settings. This list is lazy: it extends any inherited one.
+    server.config.HTMLExporter.preprocessors.append(EXPORT_PREPROCESSOR)

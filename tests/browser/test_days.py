@@ -130,3 +130,28 @@ def convert(folder: Path, to: str, *how: str) -> None:
     environment = os.environ | ours | {"PYTHONPATH": str(ROOT)}
     done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
+
+
+def test_the_export_dialogs_defaults_give_a_readable_page(browser: Browser, lab: Lab) -> None:
+    write_notebook(lab.root / "defaults.ipynb", *CELLS[:4], "spacetime(run)")
+    notebook = open_notebook(browser, lab, "defaults.ipynb")
+    notebook.run_all()
+    save(notebook)
+    notebook.page.evaluate("void jupyterapp.commands.execute('notebook:export-to-format', {format: 'html'})")
+    dialog = notebook.page.locator(".jp-Dialog")
+    assert dialog.get_by_role("checkbox").is_checked()
+    with notebook.page.expect_download() as download:
+        dialog.locator(".jp-mod-accept").click()
+    download.value.save_as(lab.root / "defaults.html")
+    notebook.close()
+
+    page = browser.new_page()
+    page.goto((lab.root / "defaults.html").as_uri())
+    shown = page.locator(".jp-OutputArea-output")
+    for number in (0, 2, 3):
+        assert shown.nth(number).locator("img").first.evaluate("image => image.naturalWidth") > 0
+    assert shown.nth(1).locator("b").inner_text() == "Who leads?"
+    assert shown.locator("script, style, svg").count() == 0
+    text = "".join(shown.all_text_contents())
+    assert [word for word in ("<", "{", "anywidget") if word in text] == []
+    page.close()

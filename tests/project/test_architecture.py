@@ -206,6 +206,8 @@ def _allowed(module: str) -> tuple[set[str], set[str]]:
         return {"jupyter_core", "jupyter_server", "jupyterlab_server", "tornado"}, set()
     if module == "command.private_kernels":  # loaded only by a Jupyter server
         return {"jupyter_server", "traitlets"}, set()
+    if module == "notebook.html_export":  # loaded only by nbconvert, which requires the others
+        return {"bleach", "bs4", "nbconvert", "turbohtml"}, set()
     if module == "cluster.pickling":  # it extends cloudpickle's class, and sends a program's keys
         return {"cloudpickle"}, {"cryptography"}
     if module == "command.pytest_entry":

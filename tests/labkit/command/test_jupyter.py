@@ -74,6 +74,10 @@ class TestDefaults:
         needed = {HTMLExporter.require_js_url.default_value, HTMLExporter.mathjax_url.default_value}
         assert needed <= set(scripts(server.request("/nbconvert/slides/export.ipynb")))
 
+    def test_a_sanitized_export_has_labkits_styles_once(self, server: Server) -> None:
+        server.save("export.ipynb", COURSE_CELL)
+        assert server.request("/nbconvert/html/export.ipynb?sanitize_html=true").count(".lk.lk-report {") == 1
+
     def test_the_file_browser_hides_the_labs_data_but_no_code(self, server: Server) -> None:
         for lab in ROOT.glob("labs/[0-9]*"):
             listed = {
