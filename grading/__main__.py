@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import argparse
 import errno
+import os
 import re
 import sys
 from collections.abc import Sequence
@@ -51,6 +52,7 @@ from grading.untrusted.process_pool import DEFAULT_JOBS_HELP, WorkerLost, defaul
 from labkit.interpreter import breakpoints
 from labkit.interpreter.garbage_collection import gc_disabled
 from labkit.judging.verdicts.trials import BUDGETS
+from labkit.notebook.course.built_given import WORKING_COPY
 from labkit.notebook.course.changes import CHANGED, RELAXED, REWORDED, Change
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.display.console import print_anything, until_pipe_closes
@@ -75,6 +77,7 @@ HOST_HELP = "run answers in a sandbox, in separate processes (the default), or l
 def main(argv: Sequence[str]) -> int:
     """Run one command."""
     print_anything()
+    os.environ[WORKING_COPY] = "1"  # an author's edit of the given code applies at once, also in subprocesses
     return until_pipe_closes(lambda: _execute(_parser(argv).parse_args(argv)))
 
 

@@ -32,6 +32,7 @@ hypothesis.settings.register_profile(
 )
 hypothesis.settings.load_profile("labkit")
 os.environ["LABKIT_DATABASES"] = "recorded"  # only tests/labs/test_lab22_databases.py starts real databases
+os.environ["LABKIT_WORKING_COPY"] = "1"  # test an edit of the given code before the lab is built
 process_pool.DEFAULT_JOBS_MAX = 1  # tests patch the grader in this process, and already run in parallel
 # Fill the `packaging` library's platform cache now, before any test mocks another operating system.
 default_environment()

@@ -33,10 +33,12 @@ from labkit.command.update.history import history_text, read_history
 from labkit.command.update.revisions import REVISIONS_FILE
 from labkit.judging.verdicts.check_types import Check
 from labkit.nodes.phrases import NOT_WRITTEN, WAITS_FOR
+from labkit.notebook.course.built_given import GIVEN_RECORD, object_id
 from labkit.notebook.course.cell_digests import HISTORY_FILE, cell_digest
 from labkit.notebook.course.changes import Change
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab_contents import PROJECT_FILE
+from labkit.notebook.course.lab_files import files_of
 from labkit.notebook.course.notebook_file import read_notebook
 
 # -- Executing the notebooks -----------------------------------------------------------------------
@@ -196,6 +198,9 @@ def generated_files(lab: CourseLab, declared: Mapping[str, Change] | None = None
 
     # This file keeps cell ids the same from one build to the next.
     texts[folder / HISTORY_FILE] = history_text(extended_history(lab.cells_by_notebook, lab.ids, folder))
+
+    given = {path.name: object_id(path.read_bytes()) for path in files_of(folder, "given")}
+    texts[folder / GIVEN_RECORD] = json.dumps(given, indent=1) + "\n"
 
     if lab.exercises:
         texts[folder / REVISIONS_FILE] = revisions_text(lab, declared or {})

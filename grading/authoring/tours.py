@@ -21,6 +21,7 @@ from grading.authoring.programs import bundle_of, designs, is_project, read_prog
 from grading.authoring.stored import wrong_answers
 from grading.content.course import CourseLab, open_lab
 from labkit.loading.bundle import Bundle
+from labkit.notebook.course.built_given import WORKING_COPY
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.study.predictions import predict
 from labkit.notebook.tour import Run, Tour
@@ -121,6 +122,7 @@ def main() -> int:
     parser = _parser()
     arguments = parser.parse_args()
     os.environ["LABKIT_CLUSTER"] = "ray" if arguments.ray else "subprocess"
+    os.environ[WORKING_COPY] = "1"
     pages = arguments.pages.resolve() if arguments.pages else None  # before tours_of changes the directory
 
     lab = open_lab(arguments.lab)

@@ -23,7 +23,6 @@ from labkit.loading.renamed import with_current_imports
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.notebook.checking import workers
 from labkit.notebook.checking.runner import every_check
-from labkit.notebook.course.given_edits import clone_warnings
 from labkit.notebook.display.report import Report, skipped_milestones
 from labkit.notebook.program import progress_file
 from labkit.notebook.program.hand_in_file import Results
@@ -63,8 +62,6 @@ class HandInChecker:
         self._notebooks = notebooks
         self._submitted = submitted
         self._budget = budget
-        self._edited_lab_warnings = list(clone_warnings(self._lab))
-        """Warnings about edits to the code that the lab provides, if the student works in a Git clone."""
         self._checked: list[_CheckedQuestion] = []
         self.warnings: list[str] = []
         """The warnings that have been printed so far."""
@@ -114,7 +111,6 @@ class HandInChecker:
             milestones = dict.fromkeys(self._notebooks.graded(file.name), ())
             with workers.shared(milestones, stops_at_failure=False) if file.program else nullcontext():
                 warnings = self._check_notebook(file, notebook)
-            warnings += self._edited_lab_warnings
             print_warnings(warnings)
             self.warnings.extend(dict.fromkeys(warnings))
 

@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import ast
 import hashlib
-import subprocess
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
 from labkit.loading.analysis.statement_kinds import IMPORTS
 from labkit.loading.bundle import Bundle
+from labkit.notebook.course.built_given import built_ids, from_git, object_id
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import delivered_digest, released_files
 from labkit.notebook.course.lab import load_lab
@@ -33,6 +33,7 @@ IGNORED_EDIT_WARNING = (
     "Your edit of {} was ignored: this ran on the original, as the grader does. "
     "Move any code or imports of yours out of the file, then delete it and {}."
 )
+FOR_AUTHORS = "If you meant to change the lab itself, run: python -m grading build {}"
 
 
 def as_graded(lab: Lab, bundle: Bundle) -> Bundle:
@@ -45,28 +46,46 @@ def as_graded(lab: Lab, bundle: Bundle) -> Bundle:
 
 def _with_originals(lab: Lab, bundle: Bundle) -> Bundle:
     bases = tuple((id, _with_originals(load_lab(id, lab.root), base)) for id, base in bundle.bases)
-    paths = lab.files("given")
-    originals = [_original(lab, path) for path in paths]
-    given = bundle.given
-    if originals != paths:
-        given = given.replace(lab.given_source, lab.joined_given(originals), 1)  # more code may follow it
+    texts = {}
+    for path in lab.files("given"):
+        original = _original(lab, path) if _is_edited(lab, path) else None
+        texts[path.name] = path.read_text(encoding="utf-8") if original is None else original
+    given = bundle.given.replace(lab.given_source, lab.joined_given(texts), 1)  # more code may follow it
     return replace(bundle, given=given, bases=bases)
 
 
-def _original(lab: Lab, path: Path) -> Path:
-    """Return the file to load in place of `path`: the installed original if `path` was edited."""
-    if not _is_edited(lab, path):
-        return path
+def _original(lab: Lab, path: Path) -> str | None:
+    """Return the original text of an edited file, or None if it is unknown which version that is."""
+    if built_id := built_ids(lab.folder).get(path.name):
+        return _built_source(lab, path, built_id).decode()
     digest = "" if lab.is_standalone else delivered_digest(path)
-    for installed in installed_course().glob(f"labs/{lab.id}_*/{path.name}"):
+    for installed in _installed_copies(lab, path):
         if digest and _has_digest(installed.read_bytes(), (digest,)):
-            return installed
+            return installed.read_text(encoding="utf-8")
         if not digest and _has_checks_of(lab, installed.parent):
-            return installed
+            return installed.read_text(encoding="utf-8")
     if digest:
         problem = EDITED_FILE_WARNING.format(path.name, lab.remedy)
         raise CourseError(f"Lab {lab.id} cannot be checked, because {problem}")
-    return path  # it may be unedited, and from another release or an instructor's edition
+    return None  # it may be unedited, and from another release or an instructor's edition
+
+
+def _built_source(lab: Lab, path: Path, built_id: str) -> bytes:
+    """Return a file as the last build recorded it. Raise CourseError if that version is not available."""
+    for candidate in (path, *_installed_copies(lab, path)):
+        if object_id(source := candidate.read_bytes()) == built_id:
+            return source.replace(b"\r\n", b"\n")
+    if (stored := from_git(lab.folder, built_id)) is not None:
+        return stored
+    raise CourseError(
+        f"Lab {lab.id} cannot be checked, because {path} has changed since the lab was built, and Git cannot "
+        "supply the original. The grader uses its own copy. Move any code of yours out of the file, then "
+        f"undo your edit or copy the file from a fresh download of the course. {FOR_AUTHORS.format(lab.id)}"
+    )
+
+
+def _installed_copies(lab: Lab, path: Path) -> list[Path]:
+    return list(installed_course().glob(f"labs/{lab.id}_*/{path.name}"))
 
 
 def _has_checks_of(lab: Lab, installed: Path) -> bool:
@@ -77,43 +96,24 @@ def _has_checks_of(lab: Lab, installed: Path) -> bool:
 
 def given_warnings(lab: Lab, bundle: Bundle) -> Iterator[str]:
     """Yield a warning for each edited or stray file of given code, also in the bases of `bundle`."""
+    for_authors = f" {FOR_AUTHORS.format(lab.id)}" if built_ids(lab.folder) else ""
     for path in lab.stray_given_files():
-        yield STRAY_FILE_WARNING.format(path.name)
+        yield STRAY_FILE_WARNING.format(path.name) + for_authors
     for path in lab.files("given"):
         if _is_edited(lab, path):
-            warning = EDITED_FILE_WARNING if _original(lab, path) == path else IGNORED_EDIT_WARNING
-            yield warning.format(path.name, lab.remedy)
+            warning = EDITED_FILE_WARNING if _original(lab, path) is None else IGNORED_EDIT_WARNING
+            yield warning.format(path.name, lab.remedy) + for_authors
     for id, base in bundle.bases:
         yield from (f"Lab {id}: {warning}" for warning in given_warnings(load_lab(id, lab.root), base))
 
 
-def clone_warnings(lab: Lab) -> Iterator[str]:
-    """Yield a warning for each file of given code that was edited in a clone since the last pull or push.
-
-    After ``make lab``, the clone is the installed course, so only Git has the original. Checks do not call
-    this, because a lab's author runs them on edited given code.
-    """
-    if not lab.is_in_clone:
-        return
-    commit = _git(lab.folder, "merge-base", "HEAD", "@{upstream}").decode().strip() or "HEAD"
-    for path in lab.files("given"):
-        original = _git(lab.folder, "cat-file", "blob", f"{commit}:./{path.name}")
-        if original and not is_same_code(original, path.read_bytes()):
-            yield EDITED_FILE_WARNING.format(path.name, lab.remedy)
-
-
-def _git(folder: Path, *arguments: str) -> bytes:
-    """Return the output of a Git command, or nothing if it fails or Git is not installed."""
-    try:
-        return subprocess.run(["git", *arguments], cwd=folder, capture_output=True, check=True).stdout
-    except OSError, subprocess.CalledProcessError:
-        return b""
-
-
 def _is_edited(lab: Lab, path: Path) -> bool:
-    """Compare a file with the installed one, and with the versions that its course folder has received."""
+    """Compare a file with the last build, or else with the installed and the received versions."""
     source = path.read_bytes().replace(b"\r\n", b"\n")
-    originals = [file.read_bytes() for file in installed_course().glob(f"labs/{lab.id}_*/{path.name}")]
+    if built_id := built_ids(lab.folder).get(path.name):
+        return object_id(source) != built_id and not is_same_code(source, _built_source(lab, path, built_id))
+
+    originals = [file.read_bytes() for file in _installed_copies(lab, path)]
     if source in originals or any(is_same_code(source, original) for original in originals):
         return False
     differs_from_installed = bool(originals)
@@ -126,7 +126,7 @@ def _is_edited(lab: Lab, path: Path) -> bool:
     if digests:
         return not (_has_digest(source, digests) or _has_digest(path.read_bytes(), digests))
 
-    # There is no record, as in a Git clone, so a difference may be due to another release.
+    # There is no record, as in an unpacked handout, so a difference may be due to another release.
     # Only one difference points to the learner: a change to nothing but the imports.
     return any(is_same_except_imports(source, original) for original in originals)
 

@@ -18,13 +18,14 @@ from __future__ import annotations
 import json
 import os
 import types
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 from labkit.judging.verdicts.check_types import Check
+from labkit.notebook.course.built_given import built_ids, is_source_tree
 from labkit.notebook.course.check_modules import checks_in, load_modules
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import (
@@ -62,20 +63,22 @@ class Lab:
 
         This is ``given.py``, followed by the files of later notebooks, such as ``given_b_log.py``.
         """
-        return self.joined_given(self.files("given"))
+        return self.joined_given(
+            {path.name: path.read_text(encoding="utf-8") for path in self.files("given")}
+        )
 
-    def joined_given(self, paths: Iterable[Path]) -> str:
-        """Return ``given_source`` for these files of given code."""
+    def joined_given(self, texts: Mapping[str, str]) -> str:
+        """Return ``given_source`` for these texts of given code, by file name."""
         self.require_matching_kit()
-        texts = {path.name: path.read_text(encoding="utf-8") for path in paths}
         for name, text in texts.items():
             conflict_line = first_marker(text)
             if conflict_line:
                 raise CourseError(f"{self.folder / name} has an unresolved git merge conflict. Resolve it.")
 
-        source = texts.pop("given.py", "")
+        source = texts.get("given.py", "")
         for name, text in texts.items():
-            source += f"\f# {name}\n{text}"  # a form feed and the name mark the start of a file
+            if name != "given.py":
+                source += f"\f# {name}\n{text}"  # a form feed and the name mark the start of a file
         return source
 
     @property
@@ -91,7 +94,7 @@ class Lab:
     @property
     def is_in_clone(self) -> bool:
         """Whether the lab is in a Git clone of the whole course, which ``labkit lab`` does not update."""
-        return os.path.exists(self.root / ".git") and os.path.exists(self.root / "grading" / "__main__.py")
+        return os.path.exists(self.root / ".git") and is_source_tree(self.root)
 
     @property
     def root(self) -> Path:
@@ -151,12 +154,14 @@ class Lab:
     def stray_given_files(self) -> list[Path]:
         """Return the files that are named like given code, but did not come with the lab. They are ignored.
 
-        The list of the lab's files may be outdated, as when a newer lab was copied in by hand. So a file that
-        ``given.py`` imports is kept.
+        Outside a clone, the list of files may be outdated, as when a newer lab was copied in by hand.
+        So a file that ``given.py`` imports is kept.
         """
         paths = files_of(self.folder, "given")
         if len(paths) <= 1:
             return []
+        if built := built_ids(self.folder):
+            return [path for path in paths if path.name not in built]
         released = self._released_names()
         has_file_list = "given.py" in released
         if not has_file_list:

@@ -7,9 +7,13 @@ import subprocess
 
 import pytest
 
+from grading.__main__ import main as grading_main
+from grading.authoring.build import build
+from grading.content.course import open_lab
 from labkit.__main__ import main
 from labkit.loading.bundle import Bundle
 from labkit.notebook.course import given_edits
+from labkit.notebook.course.built_given import GIVEN_RECORD, WORKING_COPY
 from labkit.notebook.course.cell_digests import digest_of
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import HANDOUT, RECORD
@@ -114,26 +118,79 @@ def git(folder, *arguments):
     subprocess.run(["git", *identity, *arguments], cwd=folder, capture_output=True, check=True)
 
 
-@pytest.mark.slow
-def test_hand_in_asks_git_if_the_clone_is_the_installed_course(instructor, tmp_path, monkeypatch, capsys):
+@pytest.fixture
+def clone(instructor, tmp_path, monkeypatch):
+    """A student's clone of a built course, with a solved notebook. The clone is also the installed course."""
     origin, clone = instructor.lab.lab.root, tmp_path / "clone"
+    build(instructor.lab)
     write_files(origin, {"grading/__main__.py": "", f"labs/{LAB}/{LAB}.ipynb": instructor.notebook(**SOLVED)})
     for arguments in (["init"], ["add", "."], ["commit", "-m", "Add a lab"], ["clone", ".", clone]):
         git(origin, *arguments)
     monkeypatch.setattr(given_edits, "installed_course", lambda: clone)
-    given = clone / "labs" / LAB / "given.py"
+    monkeypatch.delenv(WORKING_COPY)
+    monkeypatch.chdir(clone / "labs" / LAB)
+    return load_lab("90", clone)
 
-    def warns(command, *arguments):
-        main([command, *arguments])
-        return "delete it and check out the original with git" in capsys.readouterr().out
 
-    monkeypatch.chdir(given.parent)
-    given.write_text(given.read_text() + "# a comment\n", newline="\r\n")
-    assert not warns("hand-in")
-    given.write_text(given.read_text() + "import heapq\n")
-    assert warns("hand-in")
-    assert not warns("check", "90.1")
-    git(clone, "commit", "-am", "Save my work")
-    assert warns("hand-in")
-    monkeypatch.setenv("PATH", "")
-    assert not warns("hand-in")
+def append(lab, text):
+    given = lab.folder / "given.py"
+    given.write_text(given.read_text() + text)
+    return given.read_text()
+
+
+@pytest.mark.slow
+class TestInAClone:
+    @pytest.mark.parametrize("command", [["check", "90.1"], ["hand-in"]])
+    def test_an_answer_cannot_use_an_added_helper(self, clone, instructor, capsys, command):
+        assert main(command) == 0
+        assert "given.py" not in capsys.readouterr().out
+        append(clone, "def helper(): pass\n")
+        answer = "from given import helper\n" + SOLVED["ex1"].replace("):\n", "):\n    helper()\n", 1)
+        write_files(clone.folder, {f"{LAB}.ipynb": instructor.notebook(**SOLVED | {"ex1": answer})})
+        assert main(command) == 1
+        assert "Your edit of given.py was ignored" in " ".join(capsys.readouterr().out.split())
+
+    def test_an_edit_stays_ignored_after_a_commit_and_a_push(self, clone):
+        original = clone.given_source
+        append(clone, "LIMIT = 1\n")
+        git(clone.root, "commit", "-am", "Save my work")
+        git(clone.root, "push", "--set-upstream", "origin", "HEAD:mine")
+        assert checked_code(clone)[0] == original
+
+    def test_comments_and_line_endings_are_no_edit(self, clone):
+        (clone.folder / "given.py").write_text(clone.given_source + "# a comment\n", newline="\r\n")
+        assert checked_code(clone)[1] == ""
+
+    def test_an_added_file_is_ignored_even_if_given_imports_it(self, clone):
+        original = clone.given_source
+        write_files(clone.folder, {"given_mine.py": "LIMIT = 1\n"})
+        append(clone, "from given_mine import LIMIT\n")
+        given, warning = checked_code(clone)
+        assert (given, "given_mine.py did not come with the lab" in warning) == (original, True)
+
+    def test_a_build_releases_an_edit_without_a_commit(self, clone):
+        edited = append(clone, "LIMIT = 1\n")
+        build(open_lab("90", clone.root))
+        assert checked_code(clone) == (edited, "")
+        append(clone, "LIMIT = 2\n")
+        with pytest.raises(CourseError, match="has changed since the lab was built"):
+            checked_code(clone)
+
+    def test_without_git_only_an_edit_stops_the_check(self, clone, monkeypatch):
+        monkeypatch.setenv("PATH", "")
+        assert checked_code(clone) == (clone.given_source, "")
+        append(clone, "LIMIT = 1\n")
+        with pytest.raises(CourseError, match=r"undo your edit or copy the file.*grading build 90"):
+            checked_code(clone)
+
+    @pytest.mark.parametrize("text", ["", "[]"])
+    def test_a_damaged_record_stops_the_check(self, clone, text):
+        (clone.folder / GIVEN_RECORD).write_text(text)
+        with pytest.raises(CourseError, match=r"\.given\.json is missing or damaged"):
+            checked_code(clone)
+
+    def test_an_authors_command_uses_the_working_copy(self, clone):
+        edited = append(clone, "LIMIT = 1\n")
+        with pytest.raises(SystemExit):
+            grading_main(["--help"])
+        assert checked_code(clone) == (edited, "")
