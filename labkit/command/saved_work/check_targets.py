@@ -71,12 +71,11 @@ def _targets_of_lab(work: WorkFolder, notebooks: LabNotebooks, named_folders: Se
             targets += notebook_targets(lab, file.path, file.cells, named_folders)
     elif project and (work.folder / project.file).exists():
         targets += main_file_targets(lab, work.folder / project.file, named_folders)
-    else:
-        raise CourseError("\n".join([*notebooks.warnings, f"No notebook in {work.folder} can be checked."]))
     if not targets:
-        raise CourseError(
-            f"The notebooks in {work.folder} have no check cells. To restore them, {lab.remedy}."
-        )
+        problem = f"No notebook in {work.folder} can be checked."
+        if files and not notebooks.warnings:
+            problem = f"The notebooks in {work.folder} have no check cells. To restore them, {lab.remedy}."
+        raise CourseError("\n".join([*notebooks.warnings, problem]))
 
     warnings = list(notebooks.warnings)
     if not named_folders:  # the student may have meant another folder
