@@ -11,9 +11,12 @@ node, this module remembers each container as it was in the latest snapshot of a
 
 from __future__ import annotations
 
+import dis
 from collections import deque
 from collections.abc import Iterator, Mapping
+from enum import Enum
 from functools import lru_cache
+from types import FunctionType, NoneType
 from typing import Any
 
 from labkit.nodes.capture.given_code import private_names
@@ -30,6 +33,7 @@ RULES = Rules(
 """How ``snapshot`` treats the kit's own classes when it finds them among a node's attributes."""
 
 _MUTABLE = (list, dict, set, deque)
+_IMMUTABLE = (NoneType, int, float, str, bytes, tuple, frozenset, Enum)
 
 
 def snapshot_of(handle: Any, previous: Snapshot | None = None) -> Snapshot:
@@ -49,11 +53,27 @@ def snapshot_of(handle: Any, previous: Snapshot | None = None) -> Snapshot:
 def _local_snapshot(node: Node, previous: Snapshot) -> Snapshot:
     cls = type(node)
     attributes = {str(name): value for name, value in own_attributes(node).items()}
+    attributes = _class_defaults(cls) | attributes
     # Add this node's changes to a list or dict that its class defines, under a name such as "Server.log".
     attributes |= track_class_containers(cls, previous.attributes, RULES)
     live = Instance(attributes, class_name=cls.__name__, private=RULES.private_names(cls))
     copied = snapshot(live, previous.attributes, RULES)
     return Snapshot(copied, display_of(node))
+
+
+@lru_cache(maxsize=64)
+def _class_defaults(cls: type) -> dict[str, Any]:
+    """Return the class attributes, such as ``value = None``, that a method assigns. Others are constants."""
+    members: dict[str, Any] = {}
+    for owner in reversed(cls.__mro__):
+        if owner not in Node.__mro__:
+            members |= vars(owner)
+    defaults = {name: value for name, value in members.items() if isinstance(value, _IMMUTABLE)}
+    defaults = {name: value for name, value in defaults.items() if not name.startswith("__")}
+    codes = [member.__code__ for member in members.values() if isinstance(member, FunctionType)]
+    steps = (step for code in codes if defaults.keys() & code.co_names for step in dis.get_instructions(code))
+    assigned = {step.argval for step in steps if step.opname == "STORE_ATTR"}
+    return {name: value for name, value in defaults.items() if name in assigned}
 
 
 def _remote_snapshot(handle: Any, previous: Snapshot) -> Snapshot:
