@@ -39,7 +39,14 @@ def throughput(source: Any, *, start_ms: float = 0, end_ms: float | None = None,
         rows += [{**row, "side": str(name)} for row in interval.rates(times_ms, bin_ms)]
     window = Interval(float(start_ms), float(end_ms or math.inf))
     return over_time(
-        rows, "per_second", "operations per second", runs, title, window, interpolate="step-after"
+        rows,
+        "per_second",
+        "operations per second",
+        runs,
+        title,
+        window,
+        interpolate="step-after",
+        bin_ms=bin_ms,
     )
 
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 import math
 import statistics
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import pairwise
 from typing import Any
 
 from labkit.figures.diagrams.fault_intervals import faults_of
@@ -56,7 +57,9 @@ def availability(source: Any, *, bin_ms: float = 100, within_ms: float = 1_000, 
     deadline = "no deadline" if within_ms == math.inf else f"a deadline of {within_ms:,.10g} ms"
     title = f"Availability over time, with {deadline}"
     label = "availability (mean of clients)"
-    return over_time(rows, "answered", label, {"": source}, title, y_max=1, interpolate="step-after")
+    return over_time(
+        rows, "answered", label, {"": source}, title, y_max=1, interpolate="step-after", bin_ms=bin_ms
+    )
 
 
 def latency(
@@ -201,8 +204,12 @@ def over_time(
     *,
     y_max: float | None = None,
     interpolate: str | None = "linear",
+    bin_ms: float = 0,
 ) -> Any:
-    """Plot `y` for each side, over the faults of `runs`. Without `interpolate`, draw only points."""
+    """Plot `y` for each side, over the faults of `runs`. Without `interpolate`, draw only points.
+
+    With `bin_ms`, a line continues to the end of its last bin.
+    """
     alt = enable()
     if notice := next(filter(None, map(nothing_yet, runs.values())), ""):  # an unwritten exercise
         return instead(title, notice)
@@ -229,8 +236,26 @@ def over_time(
     )
 
     fault_layers, labels_height = _fault_layers(spans, ms_per_pixel=(domain[1] - domain[0] or 1) / WIDTH)
-    chart = finished(alt.layer(*fault_layers, marks), rows, title)
+    line_ends = []
+    if bin_ms:
+        last_bins = chart_of(_last_bins(rows, y, bin_ms, end_ms=domain[1])).mark_rule(
+            strokeWidth=2, aria=False
+        )
+        encoding = {name: marks.encoding[name] for name in ("x", "y", "color", "strokeDash")}
+        line_ends = [last_bins.encode(**encoding, x2="end_ms:Q")]
+    chart = finished(alt.layer(*fault_layers, *line_ends, marks), rows, title)
     return chart.properties(title=alt.Title(title, offset=16 + labels_height))
+
+
+def _last_bins(rows: Sequence[Record], y: str, bin_ms: float, end_ms: float) -> list[Record]:
+    """Return the rows at which a line ends or is interrupted, each with the end of its bin."""
+    last_bins = []
+    for side in dict.fromkeys(row["side"] for row in rows):
+        line = [row for row in rows if row["side"] == side]
+        for row, following in pairwise([*line, {y: None}]):
+            if row[y] is not None and following[y] is None:
+                last_bins.append({"end_ms": min(row["time_ms"] + bin_ms, end_ms), **row})
+    return last_bins
 
 
 def _fault_spans(runs: Mapping[str, Any], window: Interval) -> list[dict[str, Any]]:

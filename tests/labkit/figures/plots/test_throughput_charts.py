@@ -240,3 +240,10 @@ def test_a_dead_cluster_and_its_recording_are_charted_until_close(tmp_path):
         assert end_ms - 100 < rows(chart)[-1]["end_ms"] <= end_ms == bands(chart)[0][1]
         assert [row["answered"] for row in rows(charts.availability(source))[-13:]] == [0] * 13
         assert point(source) == with_pandas(source, 0, end_ms)
+
+
+@pytest.mark.parametrize("chart", [charts.throughput, charts.availability])
+def test_a_line_continues_to_the_end_of_its_last_bin(chart):
+    ending = chart(steady(until_ms=1_000), bin_ms=250).to_dict()["layer"][-2]
+    assert [(row["time_ms"], row["end_ms"]) for row in ending["data"]["values"]] == [(750, 1_000)]
+    assert ending["encoding"]["x2"]["field"] == "end_ms"
