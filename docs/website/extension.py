@@ -10,6 +10,7 @@ from docutils import nodes
 from latex2mathml.converter import convert
 from sphinx.addnodes import pending_xref
 from sphinx.application import Sphinx
+from sphinx.search.en import SearchEnglish
 from sphinx.transforms import SphinxTransform
 
 from docs.website import OUTPUT_ASSETS, ROOT
@@ -19,6 +20,7 @@ TOUR_ANCHOR = "guided-tour"
 
 
 def setup(app: Sphinx) -> None:
+    app.add_search_language(CourseEnglish)
     app.add_transform(LowercaseLocalAnchors)
     app.connect("config-inited", add_output_assets)
     app.connect("doctree-read", adapt_links)
@@ -28,6 +30,21 @@ def setup(app: Sphinx) -> None:
     app.connect("html-page-context", name_folds_by_their_text)
     app.connect("html-page-context", link_output_assets)
     app.add_html_math_renderer("mathml", (write_math, None), (write_math, None))
+
+
+class CourseEnglish(SearchEnglish):  # type: ignore[misc]  # mypy does not load Sphinx
+    """Index a term such as "at-most-once" as a whole too, and keep the stop words that such terms use."""
+
+    stopwords = SearchEnglish.stopwords - {"after", "before", "most", "once", "own"}
+    js_splitter_code = r"""
+    function splitQuery(query) {
+      const words = query.match(/[\p{L}\p{N}_]+/gu) ?? [];
+      return [...words, ...(query.match(/[A-Za-z]+(?:-[A-Za-z]+)+/g) ?? [])];
+    }
+    """
+
+    def split(self, input: str) -> list[str]:
+        return [*super().split(input), *re.findall(r"[A-Za-z]+(?:-[A-Za-z]+)+", input)]
 
 
 class LowercaseLocalAnchors(SphinxTransform):  # type: ignore[misc]  # mypy does not load Sphinx

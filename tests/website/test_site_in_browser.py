@@ -95,7 +95,15 @@ def test_no_source_file_is_published(built_site):
 
 
 @pytest.mark.parametrize("device", WIDTHS)
-@pytest.mark.parametrize(("term", "target"), [("two generals", LAB_01), ("bubblewrap", "docs/grading.html")])
+@pytest.mark.parametrize(
+    ("term", "target"),
+    [
+        ("two generals", LAB_01),
+        ("bubblewrap", "docs/grading.html"),
+        ("at-most-once", LAB_01),
+        ("happens-before", "labs/02_time_and_order/02a_clocks.html"),
+    ],
+)
 def test_search_leads_to_a_page_with_the_term(browser, built_site, device, term, target):
     with served(built_site) as base, watched_page(browser, base, WIDTHS[device]) as (page, problems):
         page.goto(base + "labs/GLOSSARY.html")
