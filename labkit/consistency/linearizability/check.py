@@ -89,7 +89,7 @@ def check_linearizable(history: Iterable[Operation], model: Model, budget: int =
 
     # The witness is an example of a linearization. It is computed only if the caller looks at it.
     witness = Witness(subhistory.linearization for subhistory in subhistories)
-    return replace(judgement, witness=witness)
+    return replace(judgement, witness=witness, checked=operation_count)
 
 
 def _search_all(subhistories: list[_Subhistory], operation_count: int, budget: int) -> Judgement:

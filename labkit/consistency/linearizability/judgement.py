@@ -143,6 +143,7 @@ class Judgement:
     witness: Sequence[Operation] | None = field(default=None, repr=False, compare=False)
     nodes: int = 0
     remark: str = field(default="", repr=False, compare=False)  # a clause that qualifies a pass
+    checked: int | None = field(default=None, repr=False, compare=False)  # the operations that a pass counts
 
     def __bool__(self) -> bool:
         return self.verdict == "ok"
@@ -197,6 +198,8 @@ def needs_complete_run[Checker: Callable[..., Judgement]](checker: Checker) -> C
             return Judgement("unknown", _NEVER_ENDS.format(stalled.short_form()))
         if unfinished := outcomes.count("info"):
             remark = f"; of {len(outcomes):,} invoked, {unfinished:,} never completed"
+            if judgement.checked is not None and (omitted := len(outcomes) - judgement.checked):
+                remark += f", and the check omits {omitted:,} that had no effect"
             return replace(judgement, remark=remark)
         return judgement
 

@@ -184,7 +184,9 @@ def _read_json(path: Path) -> Any:
         return json.loads(read_text(path))
     except FileNotFoundError:
         raise CourseError(
-            f"counterexample {path.name!r} was not found; run the check again to get a new one"
+            f"counterexample {path.name!r} was not found in {path.absolute().parent}. "
+            "If it came with your feedback, upload it to that folder, or give its path. "
+            "If it is from a check that you ran, run the check again to get a new one."
         ) from None
     except OSError as error:
         raise CourseError(f"{path} cannot be read: {error.strerror}") from None

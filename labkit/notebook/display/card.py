@@ -239,8 +239,13 @@ def _mark(sign: str) -> str:
 
 
 def _note(text: str) -> str:
-    return f'<div class="lk-hint">{escape(text)}</div>'
+    return f'<div class="lk-hint">{_with_code(text)}</div>'
 
 
 def _warning(text: str) -> str:
-    return f'<div class="lk-callout lk-warning">! {escape(text)}</div>'
+    return f'<div class="lk-callout lk-warning">! {_with_code(text)}</div>'
+
+
+def _with_code(text: str) -> str:
+    """Escape a text, and set the parts between backticks as code."""
+    return re.sub(r"`([^`\n]+)`", r"<code>\1</code>", escape(text))

@@ -20,6 +20,7 @@ from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import current_lab_id, lab_of, load_lab
 from labkit.notebook.display.shell import GivenFinder, cell_id, notebook_file, notebook_shell
+from labkit.notebook.program import debug_magic
 from labkit.notebook.program.cell_recorder import recorder
 from labkit.notebook.program.current import current_bundle as current_bundle
 from labkit.notebook.program.edited_experiment import show_if_edited
@@ -46,6 +47,7 @@ def record_cells() -> None:
         recorder.note(history[-1], cell_id(shell))
     pending = Pending(_is_not_run)
     stops.cell = stops.CellFailures()  # for the cell that is running now
+    debug_magic.install(shell)
     shell.events.register("pre_run_cell", lambda info: _before_cell(info, shell, pending))
     shell.events.register("post_run_cell", lambda result: _after_cell(result, shell, pending))
 

@@ -59,6 +59,7 @@ def practice(
         session.reopen(number)
     else:
         session.show_next()
+        session.mention_latest_answer(", schedules=True" if schedules else "")
     return session
 
 

@@ -70,6 +70,15 @@ class QuestionSequence:
             notice = f"You have seen all {len(history)} questions for lab {self.lab.id}. Here is {repeated}."
         self.show(history.index(chosen) + 1, notice)
 
+    def mention_latest_answer(self, options: str = "") -> None:
+        """Add to the notice how to reopen the question that was answered last. `options` ends that call."""
+        history = self._load_history()
+        latest = max(history)
+        number = history.index(latest) + 1
+        if latest.answered and number != self.number:
+            call = f'practice("{self.lab.id}", {number}{options})'
+            self.notice = f"{self.notice} To see your last answered question again, run {call}.".lstrip()
+
     def _load_history(self) -> list[_Seen]:
         """Return each question's history. Strict runs, as under nbval, ignore the saved one."""
         saved = {} if is_strict() else progress_file.kept(self.lab).get("practice", {})

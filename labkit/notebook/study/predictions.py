@@ -55,6 +55,11 @@ def predict(
     return PredictionPrompt(asked)
 
 
+def was_asked(key: str) -> bool:
+    """Whether the cell of the question with this key has run in this kernel."""
+    return key in _asked
+
+
 def reveal(key: str, outcome: Any, detail: str = "") -> Any:
     """Show the outcome of a run next to the saved guess for the question ``predict(..., key=key)``.
 
@@ -67,7 +72,7 @@ def reveal(key: str, outcome: Any, detail: str = "") -> Any:
         if is_strict():  # an automated run executes all cells in order, so the key must be wrong
             known_keys = ", ".join(_asked) or "none"
             raise CourseError(f"no question above has key={key!r}; known keys: {known_keys}")
-        return VerbatimText(f"Run the cell with the question ({key}) first, then run this cell again.")
+        return VerbatimText("Run the cell with the question above, then run this cell again.")
 
     if stops.cell and (stops.cell.error or stops.cell.inherited):
         return VerbatimText("No outcome yet: a run stopped with an error. Fix it, and rerun the experiment.")

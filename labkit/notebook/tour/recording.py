@@ -19,8 +19,9 @@ from labkit.figures.guide import Guide, Narration
 from labkit.figures.tour import Slides
 from labkit.nodes.trace import Trace
 from labkit.notebook.course.errors import CourseError
+from labkit.notebook.course.strict import is_strict
 from labkit.notebook.recorded_cluster import Recorded
-from labkit.notebook.study.predictions import reveal
+from labkit.notebook.study.predictions import reveal, was_asked
 from labkit.notebook.tour.picture import picture_of
 from labkit.notebook.tour.script import Script
 
@@ -106,8 +107,10 @@ def _replay_narration(guide: Guide, steps: Sequence[dict[str, Any]]) -> Iterator
 
 
 def revealed(reveals: Iterable[Sequence[Any]]) -> list[str]:
-    """Return a line for each (prediction key, outcome), with the question and the learner's guess."""
-    outcomes = [reveal(*key_and_outcome) for key_and_outcome in reveals]
-    # If the question's cell has not run, ``reveal`` returns only a reminder, which has no ``paragraph``.
+    """Return a line for each (prediction key, outcome), with the question and the learner's guess.
+
+    A question whose cell has not run is left out, because the step's narration gives the outcome anyway.
+    """
+    outcomes = [reveal(key, *outcome) for key, *outcome in reveals if was_asked(key) or is_strict()]
     texts = [getattr(outcome, "paragraph", outcome.text) for outcome in outcomes]
     return [" ".join(text.split()).removesuffix(".") + "." for text in texts]

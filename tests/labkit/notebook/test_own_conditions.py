@@ -34,6 +34,7 @@ from labkit import (
 )
 from labkit.judging.seeded_runs import search_fallback
 from labkit.judging.verdicts.check_types import Undecided
+from labkit.nodes.history import History
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.runs.schedules.experiment import Experiment
@@ -431,6 +432,16 @@ class TestReports:
 
         assert text(self.Mute) == "linearizable: 3 operations; of 3 invoked, 1 never completed"
         assert text(Store) == "linearizable: 3 operations"
+
+    def test_the_checker_accounts_for_an_omitted_read(self):
+        history = History()
+        history.ok(history.invoke("c1", "write", "x", 1), None)
+        history.invoke("c1", "write", "x", 2)
+        history.invoke("c2", "read", "x", None)
+        assert str(check_linearizable(history, Register())) == (
+            "linearizable: 2 operations; of 3 invoked, 2 never completed, "
+            "and the check omits 1 that had no effect"
+        )
 
     def test_a_duplicate_is_labelled(self, capsys):
         example = failure(model_check, with_lock(Lock), invariant=mutual_exclusion)

@@ -93,7 +93,9 @@ def test_a_step_check_can_be_replayed(notebook):
 
 @pytest.mark.slow
 def test_an_unknown_counterexample_or_exercise_gives_a_clear_error(notebook):
-    with pytest.raises(CourseError, match="counterexample 'beef.json' was not found"):
+    with pytest.raises(
+        CourseError, match=r"counterexample 'beef.json' was not found in .+ upload it to that folder"
+    ):
         replay("1.1", "beef")
     with pytest.raises(CourseError, match="has no check for '1.77'"):
         check("1.77")

@@ -18,6 +18,7 @@ from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.notebook.checking.runner import check_bundle
 from labkit.notebook.course.lab import load_lab
+from labkit.notebook.display.card import _warning
 from labkit.notebook.display.report import Report
 from labkit.reports.counterexample_summary import CONDENSED_MAX, SHOWN
 from tests.labkit.notebook.first_lab import bundle_with, solutions
@@ -140,3 +141,7 @@ def test_a_long_counterexample_shows_its_last_steps_and_can_be_expanded():
     assert f"counterexample: {steps} steps, showing the last 12" in str(report)
     assert f"<summary>{steps} steps</summary>" in report._repr_mimebundle_()["text/html"]
     assert "its last" not in str(replace(report, whole=True))
+
+
+def test_a_warning_shows_code_in_its_font_and_stays_text():
+    assert "! Rename <code>a&lt;b&gt;</code>, not `c." in _warning("Rename `a<b>`, not `c.")

@@ -53,6 +53,14 @@ def test_each_call_asks_a_new_question_and_then_repeats_skipped_ones_first():
     assert "one that you have answered before" in repr(again)
 
 
+def test_a_new_question_says_how_to_reopen_the_last_answered_one():
+    practice("09", 1, answer=RIGHT)
+    for number in (2, 3):
+        asked = practice("09")
+        assert asked.number == number
+        assert asked.notice == 'To see your last answered question again, run practice("09", 1).'
+
+
 def test_seen_questions_stay_seen_when_an_update_reorders_the_file(file):
     practice("09")
     file.write_text(practice_text("09", [QUESTIONS[2], QUESTIONS[0], QUESTIONS[1]]))
@@ -209,7 +217,7 @@ def test_each_core_lab_ends_with_practice_and_accepts_its_own_answers(monkeypatc
     monkeypatch.setenv("LABKIT_ROOT", str(Path(__file__).resolve().parents[4]))
     monkeypatch.setenv("LABKIT_STRICT", "1")
     required = (path for path in load_lab(lab).folder.glob("*.ipynb") if path.name[:3] not in ("01b", "07c"))
-    *_, last, _links = read_notebook(max(required))
+    *_, last, _hand_in_advice, _links = read_notebook(max(required))
     assert last.source.endswith(f'practice("{lab}")')
     session = practice(lab)
     for number, question in enumerate(session.questions[:6], 1):

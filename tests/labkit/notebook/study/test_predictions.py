@@ -20,6 +20,7 @@ from labkit.notebook.course.lab import load_lab
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.notebook_file import read_notebook
 from labkit.notebook.study.guesses import REWORDED_FILE, read_guess, reworded
+from labkit.notebook.tour.recording import revealed
 from tests.testkit.released_data import RELEASED
 from tests.testkit.tiny import copy_course
 
@@ -149,3 +150,7 @@ def test_every_released_question_is_unchanged_or_migrated(release: str, least: i
                     missing[old] = {"key": "", "options": dict.fromkeys(options, "")}
     assert count >= least
     assert not missing, f"add or correct these in {REWORDED_FILE}:\n{json.dumps(missing, indent=1)}"
+
+
+def test_a_tour_leaves_out_a_question_whose_cell_has_not_run():
+    assert revealed([("never_asked", "fast")]) == []

@@ -141,6 +141,7 @@ def test_a_failed_step_reveals_its_outcome_unless_a_handler_raised(value, is_rev
         await run.finish(run.submit("c1", [("put", "n1", value), ("put", "n2", value)]))
         return "It was stored."
 
+    monkeypatch.setattr("labkit.notebook.tour.recording.was_asked", lambda _: True)
     monkeypatch.setattr("labkit.notebook.tour.recording.reveal", lambda _, text: SimpleNamespace(text=text))
     live = played(script(store), click)
     assert live.steps[0].tone == "failed"
