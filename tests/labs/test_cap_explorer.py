@@ -6,6 +6,7 @@ import asyncio
 import json
 import random
 import runpy
+import sys
 from types import SimpleNamespace
 from xml.etree import ElementTree
 
@@ -16,6 +17,7 @@ from labkit import Client, Node, unwritten
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from tests.testkit.cap_explorer import LAB, load
+from tests.testkit.served_stores import eventually
 
 pytestmark = pytest.mark.lab("07")
 
@@ -390,6 +392,12 @@ def test_processes_that_do_not_fit_are_refused_and_can_be_tried_again(monkeypatc
         asyncio.run(click())
         assert f"only {megabytes} MB are free" in cap.html()
         assert "Try again" in cap.html()
+
+
+def test_a_slow_start_counts_its_seconds(cap, monkeypatch):
+    monkeypatch.setattr(sys.modules[type(cap).__module__], "PROGRESS_INTERVAL_S", 0.01)
+    with cap._showing_elapsed_time():
+        eventually(lambda: "Still starting after" in cap.html())
 
 
 def test_the_availability_table_says_why_cut_links_are_no_partition(cap):

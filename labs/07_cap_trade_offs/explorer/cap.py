@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import threading
+import time
 from collections import deque
-from collections.abc import Sequence
-from contextlib import suppress
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
 from copy import copy
 from typing import Any
 
@@ -31,6 +33,7 @@ from .stages import stage
 from .stores import StoreLike
 from .tour import STOPS, Tour, narrate
 
+PROGRESS_INTERVAL_S = 3
 STARTING = "Starting one process for each replica and client. This can take a minute."
 BEFORE_START = (
     "Each replica and each client gets a process of its own, 20 in all. Starting them can take a minute."
@@ -213,10 +216,32 @@ class CapExplorer:
         self._start_caption = ""
         self._tour.guide.abandon(Narration("The CAP explorer on real processes", STARTING))
         yield
-        close_cluster()
-        self.session = Session(*self.session.contenders, self._on)
+        with self._showing_elapsed_time():
+            close_cluster()
+            session = Session(*self.session.contenders, self._on)
+        self.session = session
         self._tour, self._is_free_play = Tour(self.session), False
         self._stop_when_unused()
+
+    @contextmanager
+    def _showing_elapsed_time(self) -> Iterator[None]:
+        """Count the seconds in the guide. This takes a thread, because the start blocks the event loop."""
+        has_ended = threading.Event()
+        title, started_s = self._tour.guide.shown.title, time.monotonic()
+
+        def count() -> None:
+            while not has_ended.wait(PROGRESS_INTERVAL_S):
+                text = f"{STARTING} Still starting after {time.monotonic() - started_s:.0f} s…"
+                self._tour.guide.abandon(Narration(title, text))
+                self._redraw()
+
+        thread = threading.Thread(target=count, daemon=True)
+        thread.start()
+        try:
+            yield
+        finally:
+            has_ended.set()
+            thread.join()
 
     def _stop_when_unused(self) -> None:
         """Stop the processes when they are idle, or when another cell starts a cluster."""
@@ -358,7 +383,7 @@ class CapExplorer:
         try:
             asyncio.get_running_loop()
             from .widgets import ExplorerWidget
-        except (ImportError, RuntimeError):  # no anywidget, or no event loop to serve clicks
+        except ImportError, RuntimeError:  # no anywidget, or no event loop to serve clicks
             return preview._repr_mimebundle_()
         if self._widget is None:
             self._widget = ExplorerWidget(html=self.html())

@@ -43,10 +43,19 @@ async def kill_and_restart(server: type[Node], recorded: str = "") -> Any:
     finally:
         cluster.close()
 
+    decisions = [operation.result for operation in cluster.history if operation.outcome == "ok"]
     if cluster.violation:
         print(f"✗ {cluster.violation.what}")
-    elif len({operation.result for operation in cluster.history if operation.outcome == "ok"}) > 1:
+    elif len(set(decisions)) > 1:
         print("✗ Agreement is violated.")
+    elif decisions and decisions[0] != "Ana":
+        print("✗ Validity is violated: only Ana had been proposed at the first decision.")
+    elif len(decisions) < 2:
+        print(
+            f"? No verdict: a client got no decision within {TIMEOUT_S} s, although a majority was running."
+        )
+    else:
+        print("✓ Agreement holds in this run: both clients got the same decision.")
     title = f"{server.__name__} on real processes"
     classes = {type(send.data) for send in cluster.trace.of_kind("send")}
     labels = {cls.__name__: label_with_values for cls in classes if "__label__" not in vars(cls)}
