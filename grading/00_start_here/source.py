@@ -11,6 +11,7 @@
 # %% setup
 from labkit import check, panel, predict, replay, reveal, show_source
 from labkit import simulate, spacetime, start_cluster
+from labkit import hand_in
 from given import *
 
 # %% [markdown]
@@ -253,7 +254,7 @@ progress()
 # | You will be able to | trace an invariant violation back to its cause; test a hypothesis on a branch; compare two versions of your code on the same schedule |
 
 # %% setup
-from labkit import Node, debug, show_source
+from labkit import Node, debug, hand_in, show_source
 
 # %% [markdown]
 # ## 1. A run that fails

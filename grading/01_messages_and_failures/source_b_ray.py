@@ -18,7 +18,7 @@ import time
 from contextlib import contextmanager
 from pathlib import Path
 
-from labkit import predict, reveal
+from labkit import hand_in, predict, reveal
 
 # %% [markdown]
 # ## 1. Actors and object references

@@ -12,6 +12,7 @@
 from labkit import Link, Node, System, check, check_project, debug, expect
 from labkit import hint, load_project, message, predict, reach, replay, reveal
 from labkit import scenarios, simulate, spacetime, verify, your_code
+from labkit import hand_in
 from labkit.testing import scripted
 from given import *
 

@@ -12,6 +12,7 @@
 from labkit import Node, System, check, check_project, debug, expect, hint
 from labkit import load_project, message, predict, reach, replay, reveal
 from labkit import scenarios, simulate, spacetime, verify
+from labkit import hand_in
 from given import *
 
 # %% [markdown]

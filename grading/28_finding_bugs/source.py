@@ -13,6 +13,7 @@ from random import Random
 
 from labkit import check, debug, exercise, hint, history_figure, predict
 from labkit import reveal, show_source, solution, start_cluster, your_code
+from labkit import hand_in
 from given import *
 from given_observations import *
 from given_schedules import *

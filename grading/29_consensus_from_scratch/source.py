@@ -11,6 +11,7 @@
 # %% setup
 from labkit import Node, check, debug, exercise, hint, message, predict, replay
 from labkit import reveal, show_source, simulate, solution, spacetime
+from labkit import hand_in
 from given import *
 
 # %% [markdown]
@@ -297,7 +298,7 @@ await kill_and_restart(Peer)
 # %% claim solved
 assert "c1 proposed Ana, and got the decision Ana" in output
 assert "c3 proposed Cem, and got the decision Ana" in output
-assert "Agreement is violated" not in output
+assert "Agreement holds in this run" in output
 
 # %% [markdown]
 # ## 5. What you have shown, and what you have not

@@ -1,4 +1,5 @@
 """Add the navigation links to a lab's notebooks: home, the notes, and the previous and next notebooks.
+A notebook with checks also ends by saying how to hand in.
 
 No stored link leads to another lab, so a notebook is the same in every handout; the student's server adds the
 next lab (``labkit.notebook.home_link``). The links have their own cells, and the title remains the first
@@ -20,6 +21,10 @@ TITLE = re.compile(r"^# (?:Lab \w+: )?(.+)", re.MULTILINE)
 """Captures "CAP and PACELC" in the heading "# Lab 07: CAP and PACELC"."""
 BRACKETS = str.maketrans("[]", "()")
 """Replaces square brackets, which delimit the text of a Markdown link."""
+HAND_IN = (
+    "# **Handing in.** If your course asks for a file, finish the lab and run `hand_in()` in a new cell. "
+    "It puts the lab's notebooks into `lab{lab}-hand-in.zip`, for you to upload."
+)
 
 
 def with_links(folder: str, parts: Sequence[Part]) -> Iterator[Part]:
@@ -38,7 +43,16 @@ def with_links(folder: str, parts: Sequence[Part]) -> Iterator[Part]:
         text = "# " + SEPARATOR.join(links)  # in a lab's source, Markdown is written as comments
         top = SourceCell("markdown", f"links_top_{number}", text, title.line, title.file)
         bottom = replace(top, name=f"links_bottom_{number}")
+        if _needs_hand_in_advice(part):
+            body.append(replace(top, name=f"links_hand_in_{number}", text=HAND_IN.format(lab=lab_id)))
         yield replace(part, cells=(title, top, *body, bottom))
+
+
+def _needs_hand_in_advice(part: Part) -> bool:
+    """Whether a required notebook with checks imports ``hand_in``, and its own text does not explain it."""
+    is_imported = any(cell.kind == "setup" and "hand_in" in cell.text for cell in part.cells)
+    is_explained = any("hand_in()" in cell.text for cell in part.cells)
+    return is_imported and not is_explained and bool(part.of_kind("check")) and not part.is_optional
 
 
 def _notes(lab: str, parts: Sequence[Part]) -> Iterator[str]:

@@ -13,6 +13,7 @@
 # %% setup
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
 from labkit import simulate, spacetime, start_cluster
+from labkit import hand_in
 from given import *
 
 # %% [markdown]

@@ -13,6 +13,7 @@
 # %% setup
 from labkit import check, check_linearizable, exercise, hint, predict, replay
 from labkit import reveal, show_source, simulate, spacetime
+from labkit import hand_in
 from given import *
 
 # %% [markdown]

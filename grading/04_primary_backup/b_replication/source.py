@@ -14,6 +14,7 @@
 from labkit import KeyValue, check, check_linearizable, exercise, hint
 from labkit import history_figure, predict, replay, reveal, show_source
 from labkit import simulate, spacetime, start_cluster, use_answers
+from labkit import hand_in
 from given import *
 
 use_answers("4.1", "4.2", "4.3", "4.4")

@@ -14,6 +14,7 @@
 from labkit import Register, check, check_linearizable, exercise, hint
 from labkit import history_figure, predict, replay, reveal, show_source
 from labkit import simulate, spacetime
+from labkit import hand_in
 from given import *
 
 # %% [markdown]

@@ -14,6 +14,7 @@
 from labkit import (check, check_linearizable, exercise, hint, predict, replay,
                     reveal)
 from labkit import show_source, simulate, spacetime, start_cluster
+from labkit import hand_in
 from given import *
 
 # %% [markdown]

@@ -13,6 +13,7 @@
 # %% setup
 from labkit import Register, check, check_linearizable, exercise, hint
 from labkit import history_figure, predict, reveal, show_source
+from labkit import hand_in
 from labkit.consistency import (check_causal, check_convergence,
                                 check_sequential)
 from labkit.consistency import check_sessions

@@ -13,6 +13,7 @@
 # %% setup
 from labkit import Register, check, check_linearizable, exercise, hint
 from labkit import history_figure, predict, reveal, show_source, simulate
+from labkit import hand_in
 from labkit.consistency import check_bounded_staleness, check_sessions
 from labkit.figures import charts
 from given import *

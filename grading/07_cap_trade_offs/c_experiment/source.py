@@ -13,6 +13,7 @@
 # %% setup
 from labkit import Client, Node, Register, linearizable, message, predict, reveal
 from labkit import model_check, simulate, start_cluster
+from labkit import hand_in
 from labkit.consistency import staleness
 
 # %% [markdown]

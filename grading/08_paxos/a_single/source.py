@@ -14,6 +14,7 @@
 from labkit import (check, check_linearizable, exercise, history_figure, hint,
                     predict)
 from labkit import replay, reveal, show_source, simulate, spacetime
+from labkit import hand_in
 from given import *
 
 # %% [markdown]

@@ -14,6 +14,7 @@
 # %% setup
 from labkit import check, exercise, hint, panel, predict, replay, reveal
 from labkit import show_source, simulate, spacetime, start_cluster
+from labkit import hand_in
 from given import *
 
 # %% [markdown]

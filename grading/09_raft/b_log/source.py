@@ -15,6 +15,7 @@
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
 from labkit import compare_replicas, simulate, spacetime, start_cluster
 from labkit import use_answers
+from labkit import hand_in
 from labkit.figures import log_table, sweep
 from given import *
 

@@ -15,6 +15,7 @@
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
 from labkit import compare_replicas, panel, simulate, spacetime
 from labkit import start_cluster, use_answers
+from labkit import hand_in
 from labkit.figures import availability, log_table, sweep
 from given import *
 

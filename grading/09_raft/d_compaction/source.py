@@ -14,6 +14,7 @@
 # %% setup
 from labkit import check, exercise, hint, panel, predict, replay, reveal
 from labkit import show_source, simulate, spacetime, start_cluster, use_answers
+from labkit import hand_in
 from labkit.figures import log_table, sweep
 from given import *
 

@@ -14,6 +14,7 @@
 # %% setup
 from labkit import History, check, exercise, hint, predict, replay, reveal
 from labkit import show_source, simulate, spacetime, start_cluster, use_answers
+from labkit import hand_in
 from labkit.figures import availability, sweep
 from given import *
 

@@ -15,6 +15,7 @@
 from labkit import KeyValue, check, check_linearizable, exercise, hint
 from labkit import history_figure, predict, replay, reveal, show_source
 from labkit import simulate, spacetime, start_cluster, use_answers
+from labkit import hand_in
 from labkit.figures import sweep
 from given import *
 

@@ -15,6 +15,7 @@
 from labkit import KeyValue, check, check_linearizable, exercise, hint, predict
 from labkit import replay, reveal, show_source, simulate, start_cluster
 from labkit import use_answers
+from labkit import hand_in
 from labkit.figures import sweep
 from given import *
 

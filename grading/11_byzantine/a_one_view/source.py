@@ -14,6 +14,7 @@
 # %% setup
 from labkit import check, exercise, hint, predict, reveal
 from labkit import replay, show_source, simulate, solution, spacetime
+from labkit import hand_in
 from given import *
 from given_liars import *
 

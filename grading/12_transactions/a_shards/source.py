@@ -15,6 +15,7 @@
 from labkit import check, check_linearizable, exercise, hint, history_figure
 from labkit import predict, replay, reveal, show_source, simulate, solution
 from labkit import spacetime
+from labkit import hand_in
 from labkit.testing import trial
 from given import *
 

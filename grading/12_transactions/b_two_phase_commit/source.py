@@ -15,6 +15,7 @@
 from labkit import check, exercise, hint, history_figure, predict, reveal
 from labkit import replay, show_source, simulate, solution, spacetime
 from labkit import start_cluster
+from labkit import hand_in
 from given import *
 from given_b_two_phase_commit import *
 

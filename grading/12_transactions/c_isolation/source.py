@@ -15,6 +15,7 @@
 from labkit import check, check_isolation, exercise, hint, predict, reveal
 from labkit import replay, show_source, simulate, solution, spacetime
 from labkit import use_answers
+from labkit import hand_in
 from given import *
 from given_b_two_phase_commit import *
 from given_c_isolation import *

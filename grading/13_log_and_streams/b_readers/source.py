@@ -13,6 +13,7 @@
 # %% setup
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
 from labkit import simulate, solution, spacetime, start_cluster, use_answers
+from labkit import hand_in
 from labkit.figures import sweep
 from given import *
 from given_b_readers import *

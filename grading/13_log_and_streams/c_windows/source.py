@@ -13,6 +13,7 @@
 # %% setup
 from labkit import check, dataset, exercise, hint, predict, replay, reveal
 from labkit import show_source, solution, start_cluster
+from labkit import hand_in
 from given_c_windows import *
 
 # %% [markdown]

@@ -14,6 +14,7 @@
 # %% setup
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
 from labkit import solution, spacetime
+from labkit import hand_in
 from labkit.figures import sweep
 from given import *
 

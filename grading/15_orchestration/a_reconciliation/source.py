@@ -14,6 +14,7 @@
 # %% setup
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
 from labkit import simulate, solution, spacetime
+from labkit import hand_in
 from given import *
 from given_a_kubelet import *
 from given_a_stand_ins import *

@@ -14,6 +14,7 @@
 # %% setup
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
 from labkit import solution, start_cluster
+from labkit import hand_in
 from given import *
 from given_a_kubelet import *
 from given_b_rolling_updates import *

@@ -14,6 +14,7 @@
 # %% setup
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
 from labkit import simulate, solution, spacetime, start_cluster
+from labkit import hand_in
 from given_d_job import *
 from given_d_mapreduce import *
 

@@ -14,6 +14,7 @@
 # %% setup
 from labkit import check, exercise, hint, predict, reveal, show_source
 from labkit import solution, your_code
+from labkit import hand_in
 from given import *
 
 # %% [markdown]

@@ -16,6 +16,7 @@ import math
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
 from labkit import simulate, solution, spacetime, start_cluster, use_answers
 from labkit import your_code
+from labkit import hand_in
 from given import *
 from given_b_chain import *
 from given_b_miner import *

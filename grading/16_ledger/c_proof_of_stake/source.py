@@ -15,6 +15,7 @@
 from collections.abc import Sequence
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
 from labkit import solution, your_code
+from labkit import hand_in
 from given_c_casper import *
 
 # %% [markdown]

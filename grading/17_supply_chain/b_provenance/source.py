@@ -16,6 +16,7 @@ from dataclasses import replace
 
 from labkit import check, dataset, exercise, hint, predict, replay, reveal
 from labkit import show_source, simulate, solution, start_cluster, use_answers
+from labkit import hand_in
 from given import *
 from given_a_client import *
 from given_a_orderer import *

@@ -16,6 +16,7 @@ import secrets
 
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
 from labkit import solution
+from labkit import hand_in
 from given import *
 from given_c_private import *
 

@@ -17,6 +17,7 @@ from statistics import mean
 
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
 from labkit import solution, spacetime, your_code
+from labkit import hand_in
 from given import *
 
 # %% [markdown]

@@ -14,6 +14,7 @@
 # %% setup
 from labkit import check, exercise, hint, predict, replay, reveal
 from labkit import show_source, solution, spacetime, start_cluster
+from labkit import hand_in
 from given_b_gateway import *
 from given_b_scenarios import *
 

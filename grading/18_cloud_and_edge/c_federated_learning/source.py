@@ -16,6 +16,7 @@ from collections.abc import Sequence
 
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
 from labkit import simulate, solution, spacetime, your_code
+from labkit import hand_in
 from given_c_model import *
 from given_c_rounds import *
 

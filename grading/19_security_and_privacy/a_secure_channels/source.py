@@ -14,6 +14,7 @@
 # %% setup
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
 from labkit import simulate, solution, start_cluster
+from labkit import hand_in
 from given import *
 from given_a_secure_channels import *
 from given_a_system import *

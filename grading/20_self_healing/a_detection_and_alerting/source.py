@@ -17,6 +17,7 @@ from statistics import fmean, median, pstdev
 
 from labkit import check, dataset, exercise, hint, predict, replay, reveal
 from labkit import show_source, solution, your_code
+from labkit import hand_in
 from given import *
 
 # %% [markdown]

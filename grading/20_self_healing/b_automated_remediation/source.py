@@ -16,6 +16,7 @@ from statistics import fmean, median
 
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
 from labkit import simulate, solution, start_cluster, your_code
+from labkit import hand_in
 from given_b_chunks import *
 from given_b_elections import *
 from given_b_retries import *

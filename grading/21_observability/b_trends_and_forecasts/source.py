@@ -17,6 +17,7 @@ import pandas as pd
 
 from labkit import check, dataset, exercise, hint, predict, reveal, solution
 from labkit import your_code
+from labkit import hand_in
 from given import *
 
 Analyses.DataFrame = pd.DataFrame       # the checks build their tables with it

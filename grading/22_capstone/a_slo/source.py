@@ -19,6 +19,7 @@
 # %% setup
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
 from labkit import solution, your_code
+from labkit import hand_in
 from given import *
 from given_a_store import *
 from given_a_world import *

@@ -14,6 +14,7 @@
 # %% setup
 from labkit import check, check_isolation, exercise, hint, predict, replay
 from labkit import reveal, show_source, solution, your_code
+from labkit import hand_in
 from given import *
 from given_b_faults import *
 from given_b_redis_model import simulate_redis

@@ -14,6 +14,7 @@
 from labkit import Client, check, exercise, hint, message, predict, replay
 from labkit import reveal, show_source, simulate, solution, spacetime
 from labkit import start_cluster
+from labkit import hand_in
 from given import *
 from given_a_leader_election import *
 

@@ -13,6 +13,7 @@
 # %% setup
 from labkit import Node, check, exercise, hint, message, predict, replay
 from labkit import reveal, show_source, simulate, solution, spacetime
+from labkit import hand_in
 from given import *
 from given_d_durable_storage import interpolate
 

@@ -14,6 +14,7 @@
 # %% setup
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
 from labkit import solution, start_cluster
+from labkit import hand_in
 from given_a_api import *
 from given_a_client import *
 from given_a_files import *

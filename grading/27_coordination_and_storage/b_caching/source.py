@@ -14,6 +14,7 @@
 # %% setup
 from labkit import check, exercise, hint, predict, replay, reveal, show_source
 from labkit import history_figure, solution, spacetime, start_cluster
+from labkit import hand_in
 from given_b_database import *
 from given_b_look_aside import *
 from given_b_read_leases import *

@@ -17,6 +17,7 @@ import zlib
 from labkit import KeyValue, check, check_linearizable, exercise, hint
 from labkit import history_figure, predict, replay, reveal, show_source
 from labkit import solution, spacetime, start_cluster
+from labkit import hand_in
 from given_c_api import *
 from given_c_chunkserver import *
 from given_c_client import *

@@ -72,3 +72,11 @@ def test_an_update_adds_the_links_below_a_document_at_the_end():
 def test_a_link_to_an_optional_notebook_says_so(pattern, is_optional):
     (path,) = ROOT.glob(f"labs/{pattern}.ipynb")
     assert ("(optional) →" in read_notebook(path)[-1].source) == is_optional
+
+
+@pytest.mark.parametrize("id", all_labs())
+def test_every_notebook_imports_hand_in_and_a_graded_one_explains_it(id):
+    for part in open_lab(id).parts:
+        assert any("hand_in" in cell.text for cell in part.cells if cell.kind == "setup")
+        if part.of_kind("check") and not part.is_optional:
+            assert sum("hand_in()" in cell.text for cell in part.cells) == 1
