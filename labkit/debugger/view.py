@@ -23,7 +23,9 @@ from labkit.debugger.view_data import CallbackId
 from labkit.figures.assets import image
 from labkit.figures.theme import clean
 
-STATIC_TEXT_STYLE = "max-height: 24em; overflow: auto; white-space: pre-wrap; word-break: normal"
+STATIC_TEXT_STYLE = (
+    "max-height: 24em; overflow: auto; white-space: pre-wrap; word-break: normal; font-family: monospace"
+)
 """The CSS for the static text that is shown when the widget is not available."""
 
 

@@ -51,7 +51,7 @@ def snapshot_of(handle: Any, previous: Snapshot | None = None) -> Snapshot:
 
 
 def _local_snapshot(node: Node, previous: Snapshot) -> Snapshot:
-    cls = type(node)
+    cls: type = type(node)
     attributes = {str(name): value for name, value in own_attributes(node).items()}
     attributes = _class_defaults(cls) | attributes
     # Add this node's changes to a list or dict that its class defines, under a name such as "Server.log".

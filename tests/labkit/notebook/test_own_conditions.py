@@ -435,7 +435,7 @@ class TestReports:
 
     def test_the_checker_accounts_for_an_omitted_read(self):
         history = History()
-        history.ok(history.invoke("c1", "write", "x", 1), None)
+        history.ok(history.invoke("c1", "write", "x", 1).id)
         history.invoke("c1", "write", "x", 2)
         history.invoke("c2", "read", "x", None)
         assert str(check_linearizable(history, Register())) == (
