@@ -63,7 +63,7 @@ if TYPE_CHECKING:
     from labkit.cluster.cluster import Cluster as Cluster
 
     # Inspect a run
-    from labkit.notebook.checking.check import debug as debug
+    from labkit.debugging import debug as debug
     from labkit.figures.diagrams.spacetime import spacetime as spacetime
     from labkit.figures.diagrams.history import history_figure as history_figure
     from labkit.figures.replicas import compare_replicas as compare_replicas

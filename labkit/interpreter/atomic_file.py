@@ -43,3 +43,9 @@ def _rename(temporary: Path, path: Path) -> None:
             return
         time.sleep(delay_s)
     temporary.replace(path)
+
+
+def write_gitignore(folder: Path) -> None:
+    """Keep `folder` out of a team's repository, where its files would conflict in every merge."""
+    with suppress(OSError), (folder / ".gitignore").open("x", encoding="utf-8") as file:
+        file.write("*\n")

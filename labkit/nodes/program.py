@@ -12,7 +12,6 @@ import sys
 from collections.abc import Callable, Iterable, Mapping
 from contextvars import ContextVar
 from copy import copy
-from importlib import import_module
 from typing import Any, Protocol, Self, TypeGuard
 
 from labkit.interpreter.class_caches import clear_class_caches
@@ -173,8 +172,8 @@ class LocalProgram:
 
     def findings(self, roles: Iterable[str]) -> list[Any]:
         """Return the lint findings for these node classes."""
-        # That package depends on this one, so it is imported late. This method is public API, so it stays.
-        lint = import_module("labkit.mistakes.lint")
+        from labkit.mistakes import lint  # imported late: a node's process does not need it
+
         return [finding for name in sorted(set(roles)) for finding in lint.findings_in(self.role(name))]
 
 

@@ -83,7 +83,8 @@ def _accepting_classes(explore: Callable[..., None]) -> Callable[..., Any]:
 def _with_display(run: Callable[[], Any]) -> Any:
     """Call `run`, which tests real processes. Show its progress, and then its chart."""
     __tracebackhide__ = True
-    from labkit.notebook.checking.real_tests import RealTestDisplay  # imported late: it loads the cluster
+    # Imported late: it loads the cluster.
+    from labkit.notebook.checking.real_test_display import RealTestDisplay
 
     display = RealTestDisplay("your scenario")
     with display.running():

@@ -21,8 +21,7 @@ from labkit.nodes.node import Client, Node
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.notebook.course.errors import CourseError
-from labkit.notebook.course.lab import current_lab_id, load_lab
-from labkit.notebook.program import answers
+from labkit.notebook.program import running_cluster
 from labkit.notebook.program.running_cluster import close_cluster, has_processes, on_next_cluster
 from labkit.notebook.recorded_cluster import Recorded
 from labkit.notebook.simulate import assemble, link_of, node_and_nodes, schedule_faults
@@ -84,7 +83,7 @@ def start_cluster(
     is_scripted = (until_ms, partition_ms, script) != (None, None, None)
     end_ms = DEFAULT_UNTIL_MS if until_ms is None else until_ms
     cluster = replace_cluster(
-        from_classes(classes, system, _given_code()),
+        from_classes(classes, system, running_cluster.given_code()),
         system,
         ScriptedCluster if is_scripted else Cluster,
         seed=seed,
@@ -114,15 +113,6 @@ def replace_cluster(
     cluster = (kind or Cluster)(program, system, **options)
     on_next_cluster(lambda: cluster.close())  # looked up late, since _save_at_end replaces it
     return cluster
-
-
-def _given_code() -> Bundle:
-    """Return the code that the notebook's lab provides, for recordings. Outside a lab, there is none."""
-    try:
-        lab = load_lab(current_lab_id())
-        return Bundle(lab.given_source, bases=answers.bases(lab.given_source, lab.root)).without_answers()
-    except CourseError:
-        return Bundle()
 
 
 def _save_at_end(cluster: Any, path: Path) -> None:

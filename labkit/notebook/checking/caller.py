@@ -1,4 +1,4 @@
-"""Tell where the kit was called from: a notebook, or the files of a script or test."""
+"""Find the files of the script or test that called the kit."""
 
 from __future__ import annotations
 
@@ -6,14 +6,6 @@ import sys
 import types
 from collections.abc import Iterator
 from pathlib import Path
-
-from labkit.notebook.display.shell import notebook_shell
-from labkit.notebook.program.cell_recorder import recorder
-
-
-def is_in_notebook() -> bool:
-    """Whether this process has executed cells or is a notebook's kernel, as opposed to a script or pytest."""
-    return bool(recorder.sections()) or notebook_shell() is not None
 
 
 def calling_files() -> Iterator[Path]:

@@ -1,4 +1,4 @@
-"""``check``, ``replay`` and ``debug``: check the learner's program, and report the result.
+"""``check`` and ``replay``: check the learner's program, and report the result.
 
 A learner calls ``check("9.1")`` in a notebook. It collects the notebook's program, passes it to
 ``attempts.judge``, saves the learner's progress, and shows the report.
@@ -10,13 +10,14 @@ Errors in the learner's code are reported, never raised, and nothing is written 
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Sequence
 from contextlib import nullcontext, redirect_stdout
 from dataclasses import fields, replace
 from functools import cache
 from io import StringIO
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import TYPE_CHECKING, NoReturn
 
 from labkit.interpreter import breakpoints
 from labkit.judging.seeded_runs.simulation_testing import is_on_ray
@@ -48,11 +49,10 @@ from labkit.notebook.program import answers, check_history, progress_file
 from labkit.notebook.program.current import program_to_check
 from labkit.notebook.program.not_run import with_unwritten_advice
 from labkit.notebook.program.notebook_program import NotebookProgram
-from labkit.notebook.study.help import advice_when_stuck, hint
+from labkit.notebook.study.help import advice_when_stuck
 from labkit.notebook.study.home_page import update_after_check
 
 if TYPE_CHECKING:
-    from labkit.debugger.debugger import Debugger
     from labkit.notebook.checking.debuggable_report import DebuggableReport
 
 STUCK_AFTER_ATTEMPTS = 3
@@ -153,7 +153,9 @@ def check_quietly(exercise: str, *, budget: str = "", should: str = "pass") -> l
 
 def _check_on_processes(exercise: str, seed: object, address: str | None) -> Report:
     """Run the question's test on real processes, and show its report and chart. No progress changes."""
-    from labkit.notebook.checking import real_tests  # imported late: it loads the cluster
+    # Imported late: they load the cluster.
+    from labkit.notebook.checking import real_tests
+    from labkit.notebook.checking.real_test_display import RealTestDisplay
 
     lab = lab_of(exercise)
     real_tests.require_real_test(lab, exercise)
@@ -162,7 +164,7 @@ def _check_on_processes(exercise: str, seed: object, address: str | None) -> Rep
         return unusable.shown()
 
     job = Job(lab, program.program_for(exercise), exercise)
-    display = real_tests.RealTestDisplay(exercise)
+    display = RealTestDisplay(exercise)
     report = real_tests.run_real_test(job, display, seed, address)
     _define_suggested_functions()
     attempt = Attempt(with_unwritten_advice(report, program, job.bundle), job.bundle)
@@ -231,8 +233,8 @@ def _failing_exercises_used(program: NotebookProgram, job: Job, report: Report) 
 def _define_suggested_functions() -> None:
     """Define the functions that reports suggest, in case the notebook has not imported them."""
     if shell := notebook_shell():
-        for function in (hint, replay, debug):
-            shell.user_ns.setdefault(function.__name__, function)
+        for name in ("hint", "replay", "debug"):
+            shell.user_ns.setdefault(name, getattr(sys.modules["labkit"], name))
 
 
 def _fail(report: Report, uses_failing: Sequence[str] = ()) -> NoReturn:
@@ -262,18 +264,6 @@ def replay(exercise: str, name: str = "", *, file: str | Path | None = None) -> 
         report, bundle = judge(program, exercise, "public", replaying(path), ticker)
     report = with_unwritten_advice(report, program, bundle)
     return with_debugger(replace(report, whole=True), lab, bundle, path).shown()
-
-
-def debug(source: Any = None, name: str = "", *, file: str | Path | None = None) -> Debugger:
-    """Open the debugger on a failed check or a simulated run. A cluster or a trace opens read-only.
-
-    ``debug("9.1")`` runs the latest failure of that check on your current code, and opens the debugger at the
-    failing step. `name` and `file` select another counterexample, as in ``replay``. ``debug(file=...)`` alone
-    opens the run that your own test has reported, and so does ``debug(report)``.
-    """
-    from labkit.notebook.checking import debugging  # imported late: every check defines ``debug``
-
-    return debugging.debug(source, name, file=file)
 
 
 # -- Adding hints and a debugger to a report -------------------------------------------------------

@@ -82,7 +82,8 @@ def report_on(test: Callable[[Program], None], program: LocalProgram, system: Sy
     if reported is None:
         report = DirectReport(call, verdicts, warnings).shown()
     else:
-        from labkit.notebook.checking.debugging import debug_reported  # imported late: a pass needs none
+        # Imported late: a pass needs no debugger.
+        from labkit.notebook.checking.own_debugging import debug_reported
 
         opened_by = _debug_command(file) if file else "from labkit import debug; debug(report)"
         opener = cache(partial(debug_reported, reported, opened_by))

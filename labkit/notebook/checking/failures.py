@@ -16,9 +16,7 @@ import re
 from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
 
-from labkit.interpreter.decoding import NotUnicode, read_text
 from labkit.judging import cluster_tests
 from labkit.judging.cluster_tests import ClusterTest
 from labkit.judging.verdict import run_check
@@ -26,6 +24,7 @@ from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.judging.verdicts.evidence import EvidenceOutcome
 from labkit.loading.loaded import Loaded
 from labkit.nodes.program import LocalProgram
+from labkit.notebook.checking.counterexample_file import read_json
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab_contents import Lab
 from labkit.reports.counterexample import Counterexample
@@ -82,7 +81,7 @@ def _require_exercise(path: Path, exercise: str) -> Path:
 
     Such a counterexample matches none of this exercise's checks, so it would be attributed to a hidden check.
     """
-    raw = _read_json(path)
+    raw = read_json(path)
     owner = raw.get("check") if isinstance(raw, dict) else None
     is_from_own_test = owner == ""  # ``verify`` saves its counterexamples without an exercise id
     if is_from_own_test:
@@ -155,42 +154,3 @@ def replaying_checks(lab: Lab, loaded: Loaded, exercise: str, example: Counterex
     if example.setup.get("name") == cluster_tests.NAME:
         return [test.simulated() for test in cluster_tests_of(lab, loaded, exercise)]
     return checks_of(lab, loaded, exercise)
-
-
-def read_counterexample(path: Path, program: LocalProgram) -> Counterexample:
-    """Load a counterexample, and decode its messages with the message classes of `program`."""
-    raw = _read_json(path)
-    try:
-        example = Counterexample.from_encoded(raw, program.classes)
-    except ValueError:
-        is_simulation = isinstance(raw, dict) and is_timed(raw.get("setup"))
-        if not is_simulation:
-            raise
-        # A message class has changed. Drop the stored steps: a simulation can be rerun from its seed alone.
-        without_steps = raw | {"steps": [], "results": [], "leaders": [], "labels": []}
-        example = Counterexample.from_encoded(without_steps, program.classes)
-    if not isinstance(example.setup, dict) or not isinstance(example.seed, str):
-        raise CourseError(f"{path} is damaged; download it again, or run the check to get a new one")
-    return example
-
-
-def is_timed(setup: object) -> bool:
-    """Whether a counterexample's `setup` describes a simulation in virtual time, and not a list of steps."""
-    return isinstance(setup, dict) and setup.get("kind") == "run"
-
-
-def _read_json(path: Path) -> Any:
-    try:
-        return json.loads(read_text(path))
-    except FileNotFoundError:
-        raise CourseError(
-            f"counterexample {path.name!r} was not found in {path.absolute().parent}. "
-            "If it came with your feedback, upload it to that folder, or give its path. "
-            "If it is from a check that you ran, run the check again to get a new one."
-        ) from None
-    except OSError as error:
-        raise CourseError(f"{path} cannot be read: {error.strerror}") from None
-    except NotUnicode as error:
-        raise CourseError(str(error)) from None
-    except ValueError:
-        raise CourseError(f"{path} is not a counterexample file: it is not valid JSON") from None

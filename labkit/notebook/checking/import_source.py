@@ -11,8 +11,8 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Sequence
-from functools import cache
+from collections.abc import Callable, Sequence
+from functools import cache, partial
 from importlib import import_module
 from pathlib import Path
 from types import ModuleType
@@ -20,14 +20,15 @@ from typing import NamedTuple
 
 from labkit.loading.environment.modules import module_of
 from labkit.nodes.node import Node
-from labkit.notebook.checking.project_module import LAB_ATTRIBUTE, project_module
 from labkit.notebook.course.errors import CourseError
-from labkit.notebook.course.lab import lab_around
 
 ClassOrModule = type[Node] | ModuleType
 """A node class, or a module that defines node classes."""
 PROJECT_MODULE = "<project>"
 """The module name that stands for a program from ``load_project()``."""
+FOLDER_ATTRIBUTE = "__folder__"
+"""The name under which such a program keeps the folder that it was loaded from."""
+ProjectLoader = Callable[[Path], ModuleType]
 
 
 class ImportSource(NamedTuple):
@@ -49,8 +50,7 @@ def source_of(part: ClassOrModule) -> ImportSource:
     class_name = part.__name__ if isinstance(part, type) else ""
     for project in _loaded_projects():
         if project is part or vars(project).get(class_name) is part:
-            lab = vars(project)[LAB_ATTRIBUTE]
-            return ImportSource(class_name, PROJECT_MODULE, str(lab.folder.resolve()))
+            return ImportSource(class_name, PROJECT_MODULE, vars(project)[FOLDER_ATTRIBUTE])
 
     module = sys.modules.get(part.__module__) if isinstance(part, type) else part
     if module is None or (class_name and vars(module).get(class_name) is not part):
@@ -65,12 +65,12 @@ def _loaded_projects() -> list[ModuleType]:
     programs = [
         vars(module) for name, module in sys.modules.copy().items() if name.startswith("labkit_program_")
     ]
-    return [module_of(namespace) for namespace in programs if LAB_ATTRIBUTE in namespace]
+    return [module_of(namespace) for namespace in programs if FOLDER_ATTRIBUTE in namespace]
 
 
-def import_parts(sources: Sequence[ImportSource]) -> list[ClassOrModule]:
+def import_parts(sources: Sequence[ImportSource], load_project: ProjectLoader) -> list[ClassOrModule]:
     """Import the current version of each class or module."""
-    import_once = cache(_import_from)  # so that a project is loaded only once for all of its classes
+    import_once = cache(partial(_import_from, load_project))  # one load serves all classes of a project
     parts: list[ClassOrModule] = []
     for source in sources:
         module = import_once(source.module_name, source.location)
@@ -84,24 +84,17 @@ def import_parts(sources: Sequence[ImportSource]) -> list[ClassOrModule]:
     return parts
 
 
-def _import_from(name: str, location: str) -> ModuleType:
+def _import_from(load_project: ProjectLoader, name: str, location: str) -> ModuleType:
     """Import the module `name`, which was at `location` when the test ran."""
     if location and not Path(location).exists():
         raise CourseError(f"{location} no longer exists; run the test again")
     if name == PROJECT_MODULE:
-        return _import_project(location)
+        return load_project(Path(location))
     if name in sys.modules and _file_of(sys.modules[name]) == location:
         return sys.modules[name]
     if not location:
         raise CourseError("the classes of this run were defined in a notebook; open it there")
     return _import_file(name, location)
-
-
-def _import_project(folder: str) -> ModuleType:
-    lab = lab_around(Path(folder))
-    if lab is None:
-        raise CourseError(f"{folder} is no longer the folder of a lab; run the test again")
-    return project_module(lab)
 
 
 def _import_file(name: str, location: str) -> ModuleType:

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from labkit.notebook.checking import workers
-from labkit.notebook.checking.caller import calling_files, is_in_notebook
+from labkit.notebook.checking.caller import calling_files
 from labkit.notebook.checking.check import check_quietly
-from labkit.notebook.checking.project_module import project_module
+from labkit.notebook.checking.project_module import is_in_notebook, project_module
 from labkit.notebook.course.cell_kinds import lab_in
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import current_lab_id, lab_around, load_lab

@@ -18,21 +18,21 @@ from labkit.interpreter.namespaces import namespaces_of
 from labkit.interpreter.source_files import located_in
 from labkit.loading.bundle import Bundle
 from labkit.loading.environment.modules import module_of
-from labkit.notebook.checking.caller import is_in_notebook
+from labkit.notebook.checking.import_source import FOLDER_ATTRIBUTE
 from labkit.notebook.course.cell_kinds import Cell, lab_in
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import lab_around
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.lab_files import notebooks_of
 from labkit.notebook.course.notebook_file import read_notebook
+from labkit.notebook.display.shell import notebook_shell
+from labkit.notebook.program.cell_recorder import recorder
 from labkit.notebook.program.current import current_program
 from labkit.notebook.program.notebook_program import NotebookProgram
 from labkit.notebook.program.projects.project import Project, project_of
 from labkit.notebook.program.projects.project_code import ProjectCode, ProjectError
 from labkit.notebook.program.projects.project_file import saved_code
 
-LAB_ATTRIBUTE = "__lab__"
-"""The name under which a loaded program keeps its ``Lab``."""
 _SITE_FOLDERS = ("site-packages", "dist-packages")
 
 
@@ -57,11 +57,24 @@ def project_module(lab: Lab) -> types.ModuleType:
     for warning in (*loaded.omissions, *loaded.problems):
         print(f"! {warning}")
 
-    loaded.namespace[LAB_ATTRIBUTE] = lab
+    loaded.namespace[FOLDER_ATTRIBUTE] = str(lab.folder.resolve())
     reload = partial(project_module, lab)  # the debugger's rerun() calls this to load edited code
     for namespace in namespaces_of(loaded.namespace):
         vars(module_of(namespace))["__reload__"] = reload
     return module_of(loaded.namespace)
+
+
+def project_in(folder: Path) -> types.ModuleType:
+    """Load the project whose test was saved with this `folder`."""
+    lab = lab_around(folder)
+    if lab is None:
+        raise CourseError(f"{folder} is no longer the folder of a lab; run the test again")
+    return project_module(lab)
+
+
+def is_in_notebook() -> bool:
+    """Whether this process has executed cells or is a notebook's kernel, as opposed to a script or pytest."""
+    return bool(recorder.sections()) or notebook_shell() is not None
 
 
 def latest_program(lab: Lab, question: str = "") -> NotebookProgram:

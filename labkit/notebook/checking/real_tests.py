@@ -1,16 +1,10 @@
-"""``check(..., on="ray")``, and the progress and chart of any test on real processes.
+"""``check(..., on="ray")``: run a question's ``ClusterTest``. It saves a counterexample, but no progress."""
 
-That check runs the lab's ``ClusterTest`` for a question. It saves a counterexample, but no progress.
-"""
-
-from collections.abc import Iterator
-from contextlib import contextmanager
 from dataclasses import replace
 
-from labkit.cluster.scripted_cluster import ScriptedCluster
-from labkit.judging.seeded_runs import real_runs
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.notebook.checking import failures
+from labkit.notebook.checking.real_test_display import RealTestDisplay
 from labkit.notebook.checking.runner import run_job
 from labkit.notebook.checking.suite import Job, Suite
 from labkit.notebook.course.errors import CourseError
@@ -18,46 +12,10 @@ from labkit.notebook.course.folder import lab_folders
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.strict import is_strict
 from labkit.notebook.display.report import Report
-from labkit.notebook.display.shell import notebook_shell
 from labkit.notebook.display.ticker import Ticker
-from labkit.notebook.program.running_cluster import close_cluster, has_processes
 
 NO_POINTS = "This earns no points, and finds fewer bugs than the simulated checks."
 SKIPPED = "skipped, because a test on real processes does not run during grading"
-
-
-class RealTestDisplay:
-    """Shows the progress of a test on real processes, and afterwards the chart of its last run."""
-
-    def __init__(self, subject: str) -> None:
-        self._ticker = Ticker(subject)
-        self._cluster: ScriptedCluster | None = None
-
-    @contextmanager
-    def running(self) -> Iterator[None]:
-        """Show the progress of the runs within the block. They replace the notebook's running cluster."""
-        if not has_processes():
-            raise CourseError('on="ray" needs real processes, which are disabled or unavailable here')
-        close_cluster()
-        token = real_runs.progress.set(self._update)
-        try:
-            with self._ticker:
-                yield
-        finally:
-            real_runs.progress.reset(token)
-
-    def _update(self, text: str, cluster: ScriptedCluster | None) -> None:
-        self._ticker.describe(text)
-        self._cluster = cluster
-
-    def show_chart(self) -> None:
-        """In a notebook, draw the last run's operations and faults over time."""
-        if notebook_shell() and self._cluster and self._cluster.history.operations:
-            from IPython.display import display
-
-            from labkit.figures.plots.time_charts import operations_over_time
-
-            display(operations_over_time(self._cluster, "Operations and faults in the last real run"))
 
 
 def require_real_test(lab: Lab, exercise: str) -> None:

@@ -10,6 +10,7 @@ from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.notebook.checking import failures
+from labkit.notebook.checking.counterexample_file import read_counterexample
 from labkit.notebook.checking.suite import Suite
 from labkit.notebook.display.report import Report
 from labkit.notebook.display.ticker import Ticker
@@ -23,7 +24,7 @@ def replaying(path: Path) -> Callable[[Suite, Ticker], Report]:
     """Return a function that reruns only the counterexample in `path`, with the check that found it."""
 
     def execute(suite: Suite, ticker: Ticker) -> Report:
-        example = failures.read_counterexample(path, suite.program)
+        example = read_counterexample(path, suite.program)
         checks = failures.replaying_checks(suite.job.lab, suite.loaded, suite.job.exercise, example)
         check = failures.originating_check(checks, suite.program, example)
         if check is None:

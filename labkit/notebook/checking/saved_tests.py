@@ -19,19 +19,21 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
+from labkit.interpreter.atomic_file import write_gitignore
 from labkit.nodes.program import LocalProgram
-from labkit.notebook.checking import failures
-from labkit.notebook.checking.caller import calling_files, is_in_notebook
+from labkit.notebook.checking.caller import calling_files
+from labkit.notebook.checking.counterexample_file import read_counterexample
 from labkit.notebook.checking.import_source import (
     ClassOrModule,
     ImportSource,
     NotSaved,
+    ProjectLoader,
     import_parts,
     source_of,
 )
 from labkit.notebook.checking.reported_run import ReportedRun
 from labkit.notebook.course.errors import CourseError
-from labkit.notebook.course.lab import lab_around
+from labkit.notebook.display.shell import notebook_shell
 
 SOURCES_KEY = "sources"
 """The key of the sources in ``Counterexample.setup``."""
@@ -67,22 +69,23 @@ def save(reported: ReportedRun, parts: Sequence[ClassOrModule]) -> Path:
 
 
 def _folder() -> Path:
-    """Return the course's folder for counterexamples or, outside a course, one beside the test's file."""
-    test_file = None if is_in_notebook() else next(calling_files(), None)
-    test_folder = test_file.resolve().parent if test_file else Path.cwd()
-    lab = lab_around(test_folder)
-    return failures.folder(lab) if lab else test_folder / ".labkit" / "counterexamples"
+    """Create the folder for counterexamples, beside the notebook or the test's file."""
+    test_file = None if notebook_shell() else next(calling_files(), None)
+    folder = (test_file.resolve().parent if test_file else Path.cwd()) / ".labkit"
+    folder.mkdir(exist_ok=True)
+    write_gitignore(folder)
+    return folder / "counterexamples"
 
 
-def load(path: Path) -> ReportedRun:
+def load(path: Path, load_project: ProjectLoader) -> ReportedRun:
     """Read a file that ``save`` wrote. Use the current code, unless this process has kept the old one."""
     sources = _read_sources(path)
     contents = path.read_bytes()
     for saved_contents, reported in _recent:
         if saved_contents == contents:
             return reported
-    program = program_of(import_parts(sources))
-    return ReportedRun(failures.read_counterexample(path, program), program)
+    program = program_of(import_parts(sources, load_project))
+    return ReportedRun(read_counterexample(path, program), program)
 
 
 def _read_sources(path: Path) -> list[ImportSource]:

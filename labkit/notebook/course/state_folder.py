@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import errno
-from contextlib import suppress
 from pathlib import Path
 from tempfile import TemporaryFile
 
+from labkit.interpreter.atomic_file import write_gitignore
 from labkit.notebook.course.location import (
     folder_in_home,
 )
@@ -35,9 +35,3 @@ def _ensure_writable(folder: Path) -> bool:
             return True
     except OSError as error:
         return error.errno not in (errno.EACCES, errno.EPERM, errno.EROFS)
-
-
-def write_gitignore(folder: Path) -> None:
-    """Keep `folder` out of a team's repository, where its files would conflict in every merge."""
-    with suppress(OSError), (folder / ".gitignore").open("x", encoding="utf-8") as file:
-        file.write("*\n")

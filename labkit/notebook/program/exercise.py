@@ -15,16 +15,18 @@ from __future__ import annotations
 import sys
 from typing import Any
 
+from labkit.loading.bundle import Bundle
 from labkit.nodes import stops
 from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import current_lab_id, lab_of, load_lab
-from labkit.notebook.display.shell import GivenFinder, cell_id, notebook_file, notebook_shell
-from labkit.notebook.program import debug_magic
+from labkit.notebook.display.shell import cell_id, notebook_file, notebook_shell
+from labkit.notebook.program import answers, debug_magic, running_cluster
 from labkit.notebook.program.cell_recorder import recorder
 from labkit.notebook.program.current import current_bundle as current_bundle
 from labkit.notebook.program.edited_experiment import show_if_edited
 from labkit.notebook.program.editor_help import explain_self
+from labkit.notebook.program.given_finder import GivenFinder
 from labkit.notebook.program.not_run import advice_on_undefined, not_run
 from labkit.notebook.program.pending import Pending, replace_output
 
@@ -38,6 +40,7 @@ def record_cells() -> None:
     shell._labkit_records = True
     sys.meta_path.append(GivenFinder())
     explain_self(shell)
+    running_cluster.given_code = _given_code
     # Use the raw history, because IPython's ``In`` list has magics already translated to Python.
     # Its first entry is an empty placeholder, and its last is the cell that is running now.
     history = shell.history_manager.input_hist_raw[1:]
@@ -59,6 +62,15 @@ def _require_matching_kit() -> None:
     except CourseError:  # the notebook is not in a lab's folder
         return
     lab.require_matching_kit()
+
+
+def _given_code() -> Bundle:
+    """Return the code that the notebook's lab provides, for recordings. Outside a lab, there is none."""
+    try:
+        lab = load_lab(current_lab_id())
+        return Bundle(lab.given_source, bases=answers.bases(lab.given_source, lab.root)).without_answers()
+    except CourseError:
+        return Bundle()
 
 
 def _is_not_run(exercise_id: str) -> bool:

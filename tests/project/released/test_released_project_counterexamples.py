@@ -17,6 +17,7 @@ from labkit.judging.verdict import run_check
 from labkit.loading.sections import Section
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.checking import failures
+from labkit.notebook.checking.counterexample_file import read_counterexample
 from labkit.notebook.checking.runner import check_bundle
 from labkit.notebook.course.lab import lab_of, load_lab
 from labkit.notebook.program import answers
@@ -64,7 +65,7 @@ def replay(lab, program, path):
 def replay_file(lab, program_file, path):
     loaded = bundle_of(lab, read_program(program_file)).load()
     program = LocalProgram(loaded.namespace)
-    example = failures.read_counterexample(path, program)
+    example = read_counterexample(path, program)
     check = failures.originating_check(lab.checks_over(loaded.given), program, example)
     return run_check(check, program, replaying=example)
 

@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from labkit.notebook.display import shell
+from labkit.notebook.program import given_finder
 from tests.testkit.course_files import ROOT
 
 COMMAND = f"os.chdir({str(ROOT / 'labs' / '05_quorums')!r})"
@@ -24,8 +24,8 @@ def test_the_notebook_is_on_another_machine_than_its_kernel(path, advice, monkey
     monkeypatch.chdir(ROOT)
     monkeypatch.delenv("JPY_SESSION_NAME", raising=False)
     monkeypatch.setattr(
-        shell, "notebook_shell", lambda: SimpleNamespace(user_ns={"__vsc_ipynb_file__": path})
+        given_finder, "notebook_shell", lambda: SimpleNamespace(user_ns={"__vsc_ipynb_file__": path})
     )
     with pytest.raises(ModuleNotFoundError) as error:
-        shell.GivenFinder().find_spec("given")
+        given_finder.GivenFinder().find_spec("given")
     assert advice in str(error.value)
