@@ -21,7 +21,7 @@ from grading.classroom.records.safe_output import replacing
 from grading.exams.provenance import Provenance
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import HANDOUT, is_course
-from labkit.notebook.course.location import PACKED
+from labkit.notebook.course.location import KIT_FOLDER
 
 RECORD = "used-questions.json"
 """The file that lists question fingerprints (hashes that identify a question) in each exam's folder.
@@ -32,7 +32,7 @@ questions. The key "avoided" lists the questions that were excluded when this ex
 """
 PUBLISHED = ("labs", "datasets", "labkit", "grading")
 """The folders of a course that are copied into handouts or packages, regardless of ``.gitignore``."""
-PACKAGES = (PACKED.parent, Path(__file__).resolve().parents[1])
+PACKAGES = (KIT_FOLDER, Path(__file__).resolve().parents[1])
 """The folders of the installed kit and grader."""
 _PAGE_PATTERNS = ("exam-[A-Z].html", "answer-sheet-[A-Z].html", "keys/key-[A-Z].html")
 GITIGNORE = "# Exams and answer keys must not be committed.\n*\n"

@@ -22,7 +22,7 @@ from grading.hub.accounts import students_can
 from grading.hub.namespaces import PRIVATE_FOLDERS
 from grading.hub.wheel import write_wheel
 from labkit.notebook.course.errors import CourseError
-from labkit.notebook.course.location import PACKED
+from labkit.notebook.course.location import KIT_FOLDER, PACKED
 
 HERE = Path(__file__).parent
 PACKAGES = ("jupyterhub", "jupyterhub-idle-culler")
@@ -121,13 +121,17 @@ def install_packages(layout: Layout, python: str | None) -> None:
             advice = "On Debian and Ubuntu: apt install python3-venv"
             _run([_shared_python(python), "-I", "-m", "venv", "--clear", layout.environment], advice)
         stamp.unlink(missing_ok=True)
+        # In a hub of an earlier release, this is a link to the handout, into which pip would install code.
+        for folder in layout.environment.glob("lib/python*/site-packages/labkit/course"):
+            if folder.is_symlink():
+                folder.unlink()
         # Force the reinstall: edits in a Git clone do not change the version, so pip would skip the wheel.
         _pip_install(layout, "--no-deps", "--force-reinstall", wheel)
         _pip_install(layout, "--constraint", constraints, f"{wheel}{EXTRAS}", *PACKAGES)
 
     (package,) = layout.environment.glob("lib/python*/site-packages/labkit")
     # Point labkit's bundled course at the released labs, so that ``labkit lab`` copies only those.
-    bundled_course = package / PACKED.name
+    bundled_course = package / PACKED.relative_to(KIT_FOLDER)
     bundled_course.unlink(missing_ok=True)
     bundled_course.symlink_to(layout.course)
     shutil.copyfile(HERE / "oom_notice.py", package.parent / "labkit_oom_notice.py")

@@ -13,7 +13,7 @@ from importlib import metadata
 from pathlib import Path
 
 from labkit.notebook.course.errors import CourseError
-from labkit.notebook.course.location import PACKED
+from labkit.notebook.course.location import KIT_FOLDER, PACKED
 
 WHEEL = b"Wheel-Version: 1.0\nGenerator: labkit-grader\nRoot-Is-Purelib: true\nTag: py3-none-any\n"
 
@@ -44,7 +44,7 @@ def write_wheel(folder: Path) -> Path:
 
 def _package_files() -> dict[str, bytes]:
     """Return labkit's files by their path in the wheel, without PACKED, its bundled copy of the labs."""
-    package = PACKED.parent
+    package = KIT_FOLDER
     return {
         path.relative_to(package.parent).as_posix(): path.read_bytes()
         for path in sorted(package.rglob("*"))

@@ -16,7 +16,7 @@ from labkit.cluster.processes.ray_refusals import run_preflight_checks
 from labkit.cluster.processes.session import session
 from labkit.cluster.processes.settings import default_address, default_launcher, idle_seconds
 from labkit.command.machines import MACHINES, PROCESSES, RAY, Machine, this_machine
-from labkit.notebook.course.location import PACKED, course_around
+from labkit.notebook.course.location import KIT_FOLDER, course_around
 
 PACKAGES = (
     "altair",
@@ -120,7 +120,7 @@ def _lacks_browser(machine: Machine) -> bool:
 
 def _missing_optional_tools() -> list[str]:
     """In a clone of the repository, return the missing tools that only the grader and the tests need."""
-    labkit_parent = PACKED.parents[1]
+    labkit_parent = KIT_FOLDER.parent
     has_grader = (labkit_parent / "grading" / "__main__.py").exists()
     if not has_grader:
         return []

@@ -23,7 +23,7 @@ from labkit.notebook.course.folder import has_record, is_course, lab_folders, us
 from labkit.notebook.course.lab import lab_around, lab_at
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.lab_files import notebooks_of
-from labkit.notebook.course.location import COURSE, PACKED, course_around, renamed_course
+from labkit.notebook.course.location import COURSE, KIT_FOLDER, PACKED, course_around, renamed_course
 from labkit.notebook.course.minimum_kit import kit_problem, lab_problem
 
 ROUTINE_NOTICES_MAX = 10
@@ -183,7 +183,7 @@ def _update(source: Path, folder: Path, *, downgrade: bool) -> None:
 
 def _default_source() -> Path:
     """Return the default source: the course inside the installed package, or else the clone's root."""
-    clone_root = PACKED.parents[1]
+    clone_root = KIT_FOLDER.parent
     return PACKED if PACKED.exists() else clone_root
 
 

@@ -37,7 +37,7 @@ def kit(tmp_path_factory):
 
 def checks_under_nbval(environment, folder, notebooks, *options, **variables):
     """The outcomes of the first two checks, with the notebook in a learner's copy of the course."""
-    (course,) = environment.glob("lib/*/site-packages/labkit/course")
+    (course,) = environment.glob("lib/*/site-packages/labkit/course/bundled")
     subprocess.run(["cp", "-r", str(course), str(folder / "course")], check=True)
     save(notebooks, folder / "course" / "labs" / LAB.name)
     pytest_ = ["python", "-m", "pytest", "--nbval-lax", "-v", f"course/labs/{LAB.name}", *options]

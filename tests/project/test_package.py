@@ -21,7 +21,7 @@ from labkit.notebook.course.lab import load_lab
 from labkit.notebook.program import answers, reference_solutions
 
 ROOT = Path(__file__).resolve().parents[2]
-COURSE = "labkit/course/"
+COURSE = "labkit/course/bundled/"
 
 
 def build_wheel(project: Path, folder: Path) -> dict[str, bytes]:

@@ -18,6 +18,7 @@ from grading.classroom.reading.notebooks import NOTEBOOKS_MAX, gradable_files
 from grading.classroom.reading.program_files import python_files
 from grading.classroom.reading.unread_files import unread_files
 from grading.content.course import GRADING, CourseLab, open_lab
+from labkit.notebook.course.location import is_in_package
 from labkit.notebook.course.notebook_file import NOTEBOOK_BYTES_MAX
 from labkit.notebook.program.answers import earlier_labs
 
@@ -119,5 +120,5 @@ def _of_engine() -> str:
     folders += [GRADING / name for name in GRADER_PACKAGES]
     paths = sorted(Path(labkit.__file__).parent.glob("*.py"))  # these say what the public names stand for
     paths += [path for folder in folders for path in sorted(folder.rglob("*.py"))]
-    sources = (path.read_bytes() for path in paths)
+    sources = (path.read_bytes() for path in paths if not is_in_package(path))  # the labs are no grading code
     return digest([str(sys.version_info[:2]), *sources])  # another Python can load other programs

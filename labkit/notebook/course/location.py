@@ -18,12 +18,11 @@ from labkit.notebook.course.folder import (
 
 COURSE = "distributed-systems"
 """The default name of the folder that ``labkit lab`` creates."""
-PACKED = Path(__file__).resolve().parents[2] / "course"
-"""``labkit/course``: the labs and data sets that are bundled with the installed package.
-
-A Git checkout has them at its root instead, which is ``PACKED.parents[1]``.
-"""
-SOLUTIONS = PACKED.parents[1] / "labkit_solutions"  # next to the labkit package
+KIT_FOLDER = Path(__file__).resolve().parents[2]
+"""The labkit package. Its parent is a Git checkout, or the folder of the installed packages."""
+PACKED = KIT_FOLDER / "course" / "bundled"
+"""The labs and data sets that come with the installed package. A Git checkout has them at its root."""
+SOLUTIONS = KIT_FOLDER.parent / "labkit_solutions"  # next to the labkit package
 """The reference solutions, if a self-study learner has installed them (grading/pyproject.toml)."""
 
 
@@ -40,7 +39,7 @@ def course_root(*places: Path) -> Path:
         return copies[0]
     if lab_folders(PACKED):
         return PACKED
-    checkout = PACKED.parents[1]
+    checkout = KIT_FOLDER.parent
     if is_course(checkout):
         return checkout
     raise CourseError("no course was found: change to the folder that contains labs/, or set LABKIT_ROOT")
@@ -76,7 +75,7 @@ def renamed_course(parent: Path) -> Path | None:
 
 def installed_course() -> Path:
     """Return the course folder inside the installed package, or the repository root in a source checkout."""
-    return PACKED if PACKED.exists() else PACKED.parents[1]
+    return PACKED if PACKED.exists() else KIT_FOLDER.parent
 
 
 def is_in_package(path: Path) -> bool:
@@ -84,6 +83,6 @@ def is_in_package(path: Path) -> bool:
     return path.resolve().is_relative_to(PACKED.resolve())
 
 
-def folder_in_home(name: str = PACKED.name) -> Path:
+def folder_in_home(name: str = "course") -> Path:
     """Return ``~/.labkit/<name>``. The default, ``~/.labkit/course``, is for work with the bundled labs."""
     return Path(os.path.expanduser("~"), ".labkit", name)
