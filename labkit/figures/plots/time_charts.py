@@ -249,7 +249,7 @@ def over_time(
 
 def _last_bins(rows: Sequence[Record], y: str, bin_ms: float, end_ms: float) -> list[Record]:
     """Return the rows at which a line ends or is interrupted, each with the end of its bin."""
-    last_bins = []
+    last_bins: list[Record] = []
     for side in dict.fromkeys(row["side"] for row in rows):
         line = [row for row in rows if row["side"] == side]
         for row, following in pairwise([*line, {y: None}]):
