@@ -22,13 +22,15 @@ from grading.classroom.records.record_text import summary
 from grading.classroom.workers import Worker
 from grading.content.course import ROOT, CourseLab, all_labs, open_lab
 from grading.lms.attribution.uploads import Upload
-from grading.lms.autograder_archive import TIMEOUT
+from grading.lms.autograder_archive import PYTHON_FOLDERS, TIMEOUT
 from grading.lms.collecting.collect import Collection
 from grading.lms.downloads.download import files_in
 from grading.lms.exporting.gradescope import write_results
 from grading.lms.rosters.times import moment
-from grading.untrusted import sandbox
+from grading.untrusted import sandbox, unprivileged
+from grading.untrusted.judge import UNPRIVILEGED
 from grading.untrusted.limits import Limits
+from labkit.notebook.course.errors import CourseError
 
 STUDENT = "submission"
 """The placeholder for the student's name. Each run grades only one submission."""
@@ -39,12 +41,21 @@ CHECKING_SHARE = 0.8
 def run(id: str, base: Path, timeout: float = TIMEOUT) -> int:
     """Grade ``submission/`` in `base` for the lab `id`, and write ``results/results.json``.
 
-    Return the exit status. If the grader fails, or the work has no total, write no results.
+    Return the exit status. Write no results if the submission cannot be confined, the grader fails, or the
+    work has no total.
     """
+    try:
+        host = _confining_host(base)
+    except CourseError as error:
+        print(f"Nothing was graded, because submissions cannot be confined here: {error}.")
+        print("Correct this, or export the submissions and grade them with labkit-grader grade.")
+        return 1
+    print(f"Python {platform.python_version()}, host: {host}")
+
     lab = open_lab(id)
     info = _SubmissionInfo(json.loads((base / "submission_metadata.json").read_bytes()))
     settings = _gradescope_settings(id, info, timeout)
-    record = _grade(lab, settings, base, submitted_at=info.raw["created_at"])
+    record = _grade(lab, settings, base, host, submitted_at=info.raw["created_at"])
     if record.get("failed"):  # the student's code was not judged
         print(summary(record))
         return 1
@@ -59,12 +70,18 @@ def run(id: str, base: Path, timeout: float = TIMEOUT) -> int:
     return 0
 
 
-def _grade(lab: CourseLab, settings: Settings, base: Path, submitted_at: str) -> Record:
-    """Copy the submitted files into the usual layout, ``STUDENT/LAB/``, and run the checks on them."""
-    host = "process" if sandbox.lacking() else "sandbox"
-    print(f"Not sandboxed: {sandbox.lacking()}" if sandbox.lacking() else "Sandboxed.")
-    print(f"Python {platform.python_version()}")
+def _confining_host(base: Path) -> str:
+    """Return the host that confines the submission. Raises CourseError if this machine has none."""
+    if not sandbox.lacking():
+        return "sandbox"
+    (base / "results").mkdir(exist_ok=True)
+    readable = [base / "source" / name for name in (*sandbox.KIT, *PYTHON_FOLDERS)]
+    unprivileged.prepare(base, readable)
+    return UNPRIVILEGED
 
+
+def _grade(lab: CourseLab, settings: Settings, base: Path, host: str, submitted_at: str) -> Record:
+    """Copy the submitted files into the usual layout, ``STUDENT/LAB/``, and run the checks on them."""
     with TemporaryDirectory() as temporary, files_in(base / "submission") as files:
         labs = {lab_id: open_lab(lab_id) for lab_id in all_labs()}
         collection = Collection(Path(temporary, "submitted"), labs, only=lab.id)

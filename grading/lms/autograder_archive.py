@@ -3,8 +3,8 @@
 The autograder is a zip archive with the grader, the lab and two scripts. Gradescope runs ``SETUP`` once to
 build its image, and ``RUN`` for each submission.
 
-Gradescope usually cannot run the sandbox, so submitted code can read the whole archive. It therefore has only
-what this lab needs, and neither the course's secret nor any student's entries.
+The archive is stored on another party's servers, so it has only what this lab needs, and neither the course's
+secret nor any student's entries.
 """
 
 from __future__ import annotations
@@ -38,17 +38,21 @@ PACKAGES = (*sandbox_rules.PACKAGES.values(), "markdown-it-py", "nbformat", "psu
 """The packages that a program may import, and those that only the grader needs."""
 GRADER_PACKAGES = ("classroom", "content", "lms", "untrusted")
 """The parts of ``grading`` that the autograder imports. Others have the exam bank, or are tools."""
+PYTHON_FOLDERS = ("python", "venv")
+"""The folders in which ``SETUP`` installs Python and the packages."""
 SETUP = """\
 #!/usr/bin/env bash
 set -euo pipefail
 cd "$(dirname "$0")"
+umask 022
 if ! python3 -c 'import ensurepip' 2>/dev/null; then
   apt-get update
   apt-get install --yes python3-venv
 fi
 python3 -m venv installer
 installer/bin/python -m pip install uv
-# uv downloads this version of Python if the image lacks it.
+# uv downloads this version of Python if the image lacks it. Submissions cannot read root's home directory.
+export UV_PYTHON_INSTALL_DIR="$PWD/python"
 installer/bin/uv venv --python {python} --seed venv
 venv/bin/python -m pip install --requirement requirements.txt
 """

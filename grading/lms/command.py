@@ -217,5 +217,4 @@ def _export_autograder(args: argparse.Namespace) -> int:
     if settings.late_policy.slip_days:
         print("Warning: the autograder sees only one lab, so it applies no slip days.")
     print("It has no extensions or adjustments from course.toml. Grant those in Gradescope.")
-    print("It contains this lab's solutions, and Gradescope usually cannot sandbox submissions.")
     return 0

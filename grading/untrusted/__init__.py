@@ -17,6 +17,6 @@ Read ``PROTOCOL.md`` first, then the first module of each group:
 - Inside those processes: ``host``, ``request_loop``, ``served_node``, ``leftover_state``.
 - The wire format: ``wire``, ``json_lines``, ``base_codec``, ``codec``, ``log_deltas``, ``state_codec``.
 - A student's classes: ``stand_ins``, ``enum_stand_ins``, ``class_descriptions``.
-- The sandbox: ``sandbox``, ``seccomp``, ``sandbox_advice``.
+- The sandbox: ``sandbox``, ``seccomp``, ``sandbox_advice``. Without namespaces: ``unprivileged``.
 - Time and cores: ``limits``, ``affinity``, ``process_pool``.
 """

@@ -63,10 +63,11 @@ class HostFailed(BaseException):
 class Template:
     """A submission's template process. All other processes of the submission descend from it."""
 
-    def __init__(self, *, hash_seed: int = 0, in_sandbox: bool = False) -> None:
+    def __init__(self, *, hash_seed: int = 0, in_sandbox: bool = False, unprivileged: bool = False) -> None:
         require_fork()
         self._hash_seed = hash_seed
         self._in_sandbox = in_sandbox
+        self._unprivileged = unprivileged
         self._launched: Launched | None = None
         self._given: Bundle | None = None  # the lab's code that the process has loaded
         self._control: ControlPipe  # set when the first ``fork`` starts the process
@@ -124,6 +125,8 @@ class Template:
             argv = [sys.executable, "-s", "-P", str(Path(__file__).with_name("host.py"))]
             if self._in_sandbox:
                 argv.append("--sandboxed")
+            elif self._unprivileged:
+                argv.append("--unprivileged")
             process_limit = processes_allowed() + THREADS_OF_OTHER_PROGRAMS
             argv += [str(remote_end.fileno()), str(process_limit)]
             self._launched = launch(

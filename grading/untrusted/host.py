@@ -29,7 +29,7 @@ from typing import Any, NoReturn
 ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT)]  # make `grading` importable: Python runs with -s -P, which restrict sys.path
 
-from grading.untrusted import json_lines, seccomp, wire  # noqa: E402
+from grading.untrusted import json_lines, seccomp, unprivileged, wire  # noqa: E402
 from grading.untrusted.request_loop import run  # noqa: E402  # noqa: E402
 from grading.untrusted.served_node import PROCESS_CPU_S  # noqa: E402
 from labkit.loading.bundle import Bundle  # noqa: E402
@@ -82,12 +82,28 @@ _given = Given()
 
 
 def main() -> NoReturn:
-    """``host.py [--sandboxed] FD PROCESSES``: run as a template on the socket FD, with a process limit."""
+    """``host.py [--sandboxed | --unprivileged] FD PROCESSES``: run as a template on the socket FD."""
     install_filter = seccomp.installer(seccomp.FORBIDDEN_IN_NODES) if "--sandboxed" in sys.argv else None
     descriptor, processes = sys.argv[-2:]
     limit(int(processes))
+    if "--unprivileged" in sys.argv:
+        install_filter = _become_unprivileged()
     control = socket.socket(fileno=int(descriptor))
     fork_on_request(control, partial(run_zygote, install_filter=install_filter))
+
+
+def _become_unprivileged() -> Callable[[], None]:
+    """Drop root, and return the function with which a node restricts itself further."""
+    os.fchmod(sys.stdout.fileno(), 0o600)
+    os.chmod(os.curdir, 0o755)  # the scratch folder, which is also HOME, and has only that output
+    unprivileged.drop_root()
+    install_filter = seccomp.installer(seccomp.FORBIDDEN_IN_NODES)
+
+    def restrict_node() -> None:
+        unprivileged.forbid_writing()
+        install_filter()
+
+    return restrict_node
 
 
 def run_zygote(channel: socket.socket, install_filter: Callable[[], None] | None = None) -> NoReturn:

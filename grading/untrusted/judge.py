@@ -26,12 +26,15 @@ from labkit.loading.bundle import Bundle
 
 HOSTS = ("sandbox", "process", "local")
 """Where programs run: in a sandbox, in plain processes, or in the judge's own process."""
+UNPRIVILEGED = "unprivileged"
+"""The host that runs programs as another user. It confines them only after ``unprivileged.prepare``."""
 
 
 @contextmanager
 def judging(lab: CourseLab, host: str, limits: Limits | None = None) -> Iterator[LabJudge]:
-    """Yield a judge for one submission, and kill its processes on exit. `host` is one of ``HOSTS``.
+    """Yield a judge for one submission, and kill its processes on exit.
 
+    `host` is one of ``HOSTS``, or ``UNPRIVILEGED``.
     Raises CourseError if `host` is "sandbox" and this machine cannot create one.
     """
     if host == "local":
@@ -39,7 +42,7 @@ def judging(lab: CourseLab, host: str, limits: Limits | None = None) -> Iterator
         return
     if host == "sandbox":
         require()
-    with Template(in_sandbox=host == "sandbox") as template:
+    with Template(in_sandbox=host == "sandbox", unprivileged=host == UNPRIVILEGED) as template:
         yield LabJudge(lab, template, limits)
 
 

@@ -130,7 +130,7 @@ def _instruction(opcode: int, operand: int, *, skip_if_true: int = 0, skip_if_fa
 
 
 def installer(calls: Calls) -> Callable[[], None]:
-    """Return a function that permanently blocks `calls` in its own process. Use it only in the sandbox."""
+    """Return a function that permanently blocks `calls` in its own process. It needs no_new_privs."""
     instructions = filter_for(calls)
     program = _Filter(len(instructions) // _INSTRUCTION.size, instructions)
     prctl = ctypes.CDLL(None, use_errno=True).prctl

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import csv
 import json
-import os
 import random
 import subprocess
 import sys
@@ -19,6 +18,7 @@ from packaging.utils import canonicalize_name
 from grading.classroom.records.tables import read_table
 from labkit.loading.environment.sandbox_rules import PACKAGES
 from tests.grading.lms.export_runs import CANVAS, export, saved
+from tests.grading.untrusted.markers import needs_sandbox
 from tests.project.project_metadata import transitive_dependencies
 from tests.testkit.instructor import FORGETFUL, LAB, SOLVED, instructor, lines, write_files, write_zip  # noqa: F401
 from tests.testkit.tiny import ADD, DOUBLE
@@ -173,8 +173,8 @@ def modules_outside(requirements):
     ]
 
 
-@pytest.mark.parametrize("has_sandbox", [True, False])
-def test_the_autograder_grades_a_late_submission_as_gradescope_runs_it(instructor, tmp_path, has_sandbox):
+@needs_sandbox
+def test_the_autograder_grades_a_late_submission_as_gradescope_runs_it(instructor, tmp_path):
     command = ["export", "autograder", "--lab", "90", "--to", "upload"]
     assert "needs the course's secret" in instructor.run(*command, status=2)
     write_files(
@@ -202,13 +202,11 @@ def test_the_autograder_grades_a_late_submission_as_gradescope_runs_it(instructo
     # Instead of setup.sh, which downloads the dependencies, hide the packages that it would not install.
     hide = f"import sys; sys.modules.update(dict.fromkeys({modules_outside(required)}))"
     write_files(base, {"hiding/sitecustomize.py": hide})
-    path = os.environ["PATH"] if has_sandbox else "/nowhere"
-    python = f'PATH="{path}" PYTHONPATH="{base / "hiding"}" exec "{sys.executable}" "$@"'
+    python = f'PYTHONPATH="{base / "hiding"}" exec "{sys.executable}" "$@"'
     write_files(base, {"source/venv/bin/python": f"#!/bin/sh\n{python}"})
     (base / "source/venv/bin/python").chmod(0o755)
     done = subprocess.run(["bash", "./run_autograder"], cwd=base, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
-    assert has_sandbox or "Not sandboxed" in done.stdout
     results = json.loads((base / "results/results.json").read_text())
     assert (results["score"], results["output"]) == (3, "1 day late: -3")
 
