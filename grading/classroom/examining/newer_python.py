@@ -37,7 +37,7 @@ def needed_python(
         for verdict in question_verdicts
         if not verdict.passed and not work.is_blank(verdict.check.exercise)
     ]
-    has_new_exception = any(_has_raised(failure) and _passed_locally(failure, local) for failure in failures)
+    has_new_exception = any(_has_raised(failure) and _may_have_passed(failure, local) for failure in failures)
     return f"3.{newest}" if has_new_exception or (failures and _has_syntax_error(work)) else ""
 
 
@@ -56,10 +56,11 @@ def _has_raised(failure: Verdict) -> bool:
     return is_load_failure or bool(read_exception(failure.what).frames)
 
 
-def _passed_locally(failure: Verdict, local: Mapping[int, LocalResults]) -> bool:
+def _may_have_passed(failure: Verdict, local: Mapping[int, LocalResults]) -> bool:
+    """Whether the check passed on the student's machine, or no results tell, as for a plain notebook."""
     check = failure.check
-    statuses = (results.results.get(check.exercise, {}).get(check.name) for results in local.values())
-    return "passed" in statuses
+    recorded = [statuses for results in local.values() if (statuses := results.results.get(check.exercise))]
+    return not recorded or any(statuses.get(check.name) == "passed" for statuses in recorded)
 
 
 def _has_syntax_error(work: Work) -> bool:

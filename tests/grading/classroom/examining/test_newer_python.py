@@ -74,11 +74,12 @@ def test_an_exception_that_the_student_saw_costs_its_points(instructor):
         (NEW_SYNTAX, "", ""),
         (DOUBLE.replace("2 * number", "twice(number)"), "def twice(x): return 2 ?* x", ""),
         (DOUBLE, "x = 2 ?* 3", "6.0"),
-        (NEW_METHOD, "%time pass", "3.0"),
+        (DOUBLE.replace("2 *", "3 *"), "%time pass", "3.0"),
+        (NEW_METHOD, "", ""),
     ],
-    ids=["in an answer", "in a helper", "in a cell that costs nothing", "none"],
+    ids=["in an answer", "in a helper", "in a cell that costs nothing", "none", "an exception"],
 )
-def test_a_syntax_error_in_a_plain_notebook(instructor, answer, scratch, expected):
+def test_an_error_in_a_plain_notebook(instructor, answer, scratch, expected):
     notebook = json.loads(instructor.notebook(ex1=ADD, ex2=answer))
     notebook["metadata"]["language_info"] = {"version": f"{NEWER}.0"}
     notebook["cells"].append({"cell_type": "code", "id": "mine", "metadata": {}, "source": scratch})
