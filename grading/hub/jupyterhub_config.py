@@ -12,7 +12,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from jupyterhub.auth import LocalAuthenticator
+from jupyterhub.auth import LocalAuthenticator, PAMAuthenticator
 from jupyterhub.spawner import LocalProcessSpawner
 from jupyterhub.utils import maybe_future
 from tornado.web import HTTPError
@@ -25,6 +25,13 @@ EXIT_WITH_HUB = ["setpriv", "--pdeathsig", "TERM"]
 
 sys.path.append(str(HERE))
 from grading.hub import cgroups  # noqa: E402
+
+
+class LowercaseAuthenticator(PAMAuthenticator):  # type: ignore[misc]  # JupyterHub has no type hints
+    """Accept "Ada" for the account "ada". JupyterHub lowercases a name only after PAM has accepted it."""
+
+    def authenticate(self, handler: Any, data: dict[str, str]) -> Any:
+        return super().authenticate(handler, {**data, "username": data["username"].lower()})
 
 
 class NamespaceSpawner(LocalProcessSpawner):  # type: ignore[misc]  # JupyterHub has no type hints
@@ -91,7 +98,7 @@ c.JupyterHub.upgrade_db = True  # back up and migrate the database when JupyterH
 node_path = os.pathsep.join(filter(None, ["/usr/share/nodejs", os.environ.get("NODE_PATH")]))
 c.ConfigurableHTTPProxy.command = ["env", f"NODE_PATH={node_path}", *EXIT_WITH_HUB, OPTIONS["proxy"]]
 
-c.JupyterHub.authenticator_class = "pam"
+c.JupyterHub.authenticator_class = LowercaseAuthenticator
 c.PAMAuthenticator.allowed_groups = {OPTIONS["group"]}
 c.PAMAuthenticator.allow_existing_users = False  # removal from the group revokes login
 c.PAMAuthenticator.delete_invalid_users = True  # forget deleted accounts

@@ -46,6 +46,13 @@ async def main():
     accounts.allowed_groups = {grp.getgrgid(me.pw_gid).gr_name}
     await spawner.require_access()
 
+    import pamela
+    logins = []
+    pamela.authenticate = lambda name, password, **_: logins.append((name, password))
+    accounts.check_account = False
+    accepted = await accounts.get_authenticated_user(None, {"username": me.pw_name.upper(), "password": "Pw"})
+    assert (accepted["name"], logins) == (me.pw_name, [(me.pw_name, "Pw")])
+
 asyncio.run(main())
 """
 
