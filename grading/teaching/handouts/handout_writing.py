@@ -7,7 +7,9 @@ instructor is told when students must upgrade.
 from __future__ import annotations
 
 import shutil
+import stat
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -116,7 +118,23 @@ def _publish(
         yield handout_settings.CHANGED_NOTICE
 
     notices = list(update(stage, folder, installed_version(), downgrade=replace))
+    _share(stage, folder)
     yield from (notice.text for notice in notices if not notice.routine)
+
+
+def _share(stage: Path, folder: Path) -> None:
+    """Let everyone who can read the handout's folder read the files from `stage`, whatever the umask."""
+    folder_access = folder.stat().st_mode & (stat.S_IRGRP | stat.S_IXGRP | stat.S_IROTH | stat.S_IXOTH)
+    file_access = folder_access & (stat.S_IRGRP | stat.S_IROTH)
+    for staged in stage.rglob("*"):
+        path = folder / staged.relative_to(stage)
+        if path.is_symlink() or not path.exists():
+            continue
+        mode = path.stat().st_mode
+        shared_mode = mode | (folder_access if path.is_dir() else file_access)
+        if shared_mode != mode:
+            with suppress(PermissionError):  # it belongs to another teacher
+                path.chmod(shared_mode)
 
 
 def _required_kit_notice(folder: Path) -> str:

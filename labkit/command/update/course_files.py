@@ -6,10 +6,13 @@ anyone who has worked in the folder, are left out.
 
 from __future__ import annotations
 
+import os
 import re
+from collections.abc import Iterable
 from pathlib import Path
 
 from labkit.command.update.record import TREES
+from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import HANDOUT, HOME_IGNORE, HOME_PAGE, lab_folders
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.program.projects.project import project_of
@@ -24,23 +27,37 @@ def learners_files(course: Path) -> dict[str, Path]:
     """Return the files to distribute to learners, keyed by their path relative to `course`.
 
     Released solutions (``answers.json``) are included only if the course is an instructor's handout.
+    Raises CourseError if a file cannot be read, because the course would seem not to have it.
     """
     unwanted = UNWANTED - {"answers.json"} if is_handout(course) else UNWANTED
     paths = []
     for tree in TREES:
-        paths += sorted((course / tree).rglob("*"))
-    personal = _personal_files(course)
-
-    distributed = {}
+        paths += [course / tree, *sorted((course / tree).rglob("*"))]
+    wanted = {}
     for path in paths:
-        is_someones_work = path.match("lab??-hand-in.zip") or path in personal
-        if is_someones_work or not path.is_file():
-            continue
         relative = path.relative_to(course)
         name = relative.as_posix()
         if unwanted.isdisjoint(relative.parts) and not SYSTEM_FILES.search(name):
+            wanted[name] = path
+    _require_access(filter(os.path.isdir, wanted.values()), os.R_OK | os.X_OK)
+    personal = _personal_files(course)
+
+    distributed = {}
+    for name, path in wanted.items():
+        is_someones_work = path.match("lab??-hand-in.zip") or path in personal
+        if path.is_file() and not is_someones_work:
             distributed[name] = path
+    _require_access(distributed.values(), os.R_OK)
     return distributed
+
+
+def _require_access(paths: Iterable[Path], mode: int) -> None:
+    for path in paths:
+        if not os.access(path, mode):
+            raise CourseError(
+                f"You have no permission to read {path}, so nothing was copied or changed. "
+                "Ask its owner to make it readable, and then try again."
+            )
 
 
 def _personal_files(course: Path) -> set[Path]:
