@@ -42,9 +42,9 @@ from grading.authoring.validation import require_valid_sources
 from grading.classroom.configuration.settings import configured_roster, settings_above
 from grading.classroom.records.safe_output import private_output
 from grading.classroom.reference_grade import verify_reference
-from grading.content.course import FIRST_OWN_LAB, ROOT, CourseLab, all_labs, open_lab
+from grading.content.course import ROOT, CourseLab, all_labs, open_lab
 from grading.content.installation import require_matching_kit
-from grading.content.lint import SourceError
+from grading.content.lint import FIRST_OWN_LAB, SourceError, style_warnings
 from grading.teaching import usage
 from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import HOSTS
@@ -158,6 +158,8 @@ def _build_lab(
     notebook = _notebook(lab, target) if _is_notebook(target) else ""
     for warning in import_warnings(lab):
         print(warning, file=sys.stderr)
+    for warning in style_warnings(lab.files("source")):
+        print(f"Warning: {lab.own}/{warning}", file=sys.stderr)
     problems = list(record_clusters(lab)) if args.record else []
     if args.check:
         problems += stale_files(lab)  # generated files that are out of date

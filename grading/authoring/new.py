@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
-from grading.content.course import FIRST_OWN_LAB
+from grading.content.lint import FIRST_OWN_LAB
 from grading.content.source import read_source
 from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.prerequisites import LISTING_FILE

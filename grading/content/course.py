@@ -23,7 +23,7 @@ from pathlib import Path
 from grading.content.cell_ids import assign_ids, extended_history
 from grading.content.collapsing import collapsed
 from grading.content.duration import with_estimate
-from grading.content.lint import read_checked
+from grading.content.lint import FIRST_OWN_LAB, read_checked
 from grading.content.navigation import with_links
 from grading.content.notebook import notebook_name, notebook_text
 from grading.content.repeated_checks import repetitions
@@ -47,8 +47,8 @@ from labkit.notebook.program.projects.project import Project
 GRADING = Path(__file__).resolve().parents[1]
 ROOT = GRADING.parent if is_course(GRADING.parent) else PACKED
 """The folder that holds ``labs/``: the checkout, or the course inside an installed kit."""
-FIRST_OWN_LAB = 40
-"""No release uses this lab number or a higher one."""
+FORK_ADVICE = "If the lab is in your fork, pass --root FORK before the command"
+"""The remedy for a lab that this grader does not know."""
 
 
 @dataclass(frozen=True)
@@ -333,7 +333,12 @@ class CourseLab:
 
 def open_lab(id: str, root: Path = ROOT) -> CourseLab:
     """Return the lab with this number. Raises CourseError if a folder is missing, or two labs have it."""
-    lab = load_lab(id, root)
+    try:
+        lab = load_lab(id, root)
+    except CourseError as error:
+        if id.isdecimal() and int(id) >= FIRST_OWN_LAB and id not in all_labs(root):
+            raise CourseError(f"{error}\n{FORK_ADVICE}.") from None
+        raise
     folders = lab.folder.parent.glob(f"{lab.id}_*")
     names = sorted(path.name for path in folders if files_of(sources_of(root) / path.name, "source"))
     if len(names) > 1:

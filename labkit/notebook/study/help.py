@@ -69,7 +69,7 @@ def _with_labels(lab: Lab, hints: list[str]) -> list[_LabelledHint]:
     labelled = []
     for index, text in enumerate(hints):
         label = f"Hint {index + 1}"
-        if not is_project:
+        if not is_project and index < len(HINT_SUBTITLES):
             label += f": {HINT_SUBTITLES[index]}"
         labelled.append(_LabelledHint(label, text))
     return labelled
