@@ -28,7 +28,8 @@ from typing import Any
 from grading.classroom.configuration.hint_policy import SETTING
 from grading.classroom.configuration.weights import DIGITS, Weights
 from grading.classroom.people.names import words
-from grading.content.course import open_lab
+from grading.content.course import FORK_ADVICE, open_lab
+from grading.content.lint import FIRST_OWN_LAB
 
 MISPLACED_KEY_ADVICE = {
     "title": "the course's title belongs in [course]",
@@ -65,7 +66,8 @@ def parse_labs(table: Any, known: Collection[str], zone: tzinfo) -> dict[str, di
         if number in labs:
             raise ValueError(f"lab {number} has two entries")
         if known and number not in known:
-            raise ValueError(f"[labs.{key}] is not a lab of this course, which has {', '.join(known)}")
+            problem = f"[labs.{key}] is not a lab of this course, which has {', '.join(known)}"
+            raise ValueError(f"{problem}. {FORK_ADVICE}" if int(key) >= FIRST_OWN_LAB else problem)
 
         if "items" in lab_table:
             lab_table["items"] = _parse_items(number, lab_table["items"])

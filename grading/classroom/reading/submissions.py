@@ -17,7 +17,7 @@ from grading.classroom.reading.notebooks import choose, lab_of_folder, unanswere
 from grading.classroom.reading.submitted_notebook import Notebook
 from grading.classroom.reading.timestamps import submission_time
 from grading.classroom.reading.unread_files import NAMES_SHOWN, unread_flag
-from grading.content.course import CourseLab
+from grading.content.course import FORK_ADVICE, CourseLab
 from labkit.interpreter.decoding import NOT_UTF8
 from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.errors import CourseError
@@ -104,9 +104,10 @@ def _of_student(student: Path, labs: dict[str, CourseLab], only: str) -> Iterato
 
     for name, folder in sorted(_assignment_folders(student, names, labs, only).items()):
         if name not in labs:
-            yield Location(
-                student.name, name, lab="", folder=folder, problem=f"no lab of this course is called {name}"
-            )
+            problem = f"no lab of this course is called {name}"
+            if lab_of_folder(folder) not in (None, *(lab.id for lab in labs.values())):
+                problem += f". {FORK_ADVICE}"
+            yield Location(student.name, name, lab="", folder=folder, problem=problem)
         elif folder.is_symlink() or not folder.is_dir():
             yield missing_submission(student, name, labs[name].id)
         else:

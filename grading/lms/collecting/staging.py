@@ -14,7 +14,7 @@ from datetime import tzinfo
 from typing import NamedTuple
 
 from grading.classroom.reading.unread_files import wrong_format
-from grading.content.course import CourseLab
+from grading.content.course import FORK_ADVICE, CourseLab
 from grading.lms.attribution.uploads import Upload, joined
 from grading.lms.collecting.attempts import AttemptOrder
 from grading.lms.collecting.choice import Choice
@@ -93,6 +93,8 @@ class Chooser:
             return ""
         if content(upload).lab in self.labs:
             return f"it is a notebook of lab {content(upload).lab}, not of lab {self.only}"
+        if content(upload).lab:
+            return f"this grader has no lab {content(upload).lab}. {FORK_ADVICE}"
         return "it is not a notebook of this course"
 
     def _empty_submission(self, uploads: Sequence[Upload], notebooks: _SortedNotebooks) -> list[Choice]:
