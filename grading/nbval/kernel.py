@@ -15,7 +15,6 @@ import subprocess
 import sys
 from contextlib import suppress
 from pathlib import Path
-from queue import Empty
 from tempfile import TemporaryDirectory
 from typing import Any
 
@@ -25,7 +24,7 @@ from nbval.kernel import CURRENT_ENV_KERNEL_NAME, NbvalKernelspecManager
 
 from grading.untrusted import sandbox
 from grading.untrusted.launch import THREADS_OF_OTHER_PROGRAMS, clean_environment, processes_allowed
-from labkit.command.nbval_kernel import KernelDied, WatchedKernel
+from labkit.command.nbval_kernel import WatchedKernel
 
 MEMORY_BYTES = 2 << 30
 """The limit for each of the kernel's processes, and for all of them together."""
@@ -43,13 +42,12 @@ INHERITED = ("LABKIT_STRICT", "LABKIT_BUDGET", "LABKIT_CLUSTER", "LABKIT_DATABAS
 class SandboxedKernel(WatchedKernel):
     """A kernel that works on a private copy of `folder`, which is a lab's folder in a copy of the course."""
 
-    def __init__(self, folder: Path, timeout_s: float) -> None:  # nbval's would start an ordinary kernel
+    def __init__(self, folder: Path, timeout_s: float) -> None:  # the base class would start a plain kernel
         with TemporaryDirectory(prefix="labkit-", dir="/tmp") as sockets:  # a socket needs a short path
             self._launch(folder.resolve(), Path(sockets).resolve())
             try:
-                self._connect(timeout_s)
-            except (RuntimeError, Empty) as error:
-                self.stop()
+                self.connect(timeout_s)  # no channel can be connected later
+            except RuntimeError as error:
                 raise RuntimeError(f"The kernel did not start in the sandbox. {error}") from None
 
     def _launch(self, folder: Path, sockets: Path) -> None:
@@ -78,24 +76,8 @@ class SandboxedKernel(WatchedKernel):
                 stderr=subprocess.DEVNULL,
             )
 
-    def _connect(self, timeout_s: float) -> None:
-        """Exchange a message on each channel that is used, because none can be connected later."""
-        self.kc = self.km.client()
-        self.kc.start_channels(hb=False)
-        self.kc.wait_for_ready(timeout=timeout_s)
-        self._ensure_iopub_up()
-        self._send_control("kernel_info_request")
-        self.kc.get_control_msg(timeout=timeout_s)
-
-    def _send_control(self, message_type: str) -> None:
-        self.kc.control_channel.send(self.kc.session.msg(message_type, {}))
-
-    def interrupt(self) -> None:
-        """Interrupt with a message, because a signal would reach bubblewrap instead of the kernel."""
-        self._send_control("interrupt_request")
-
-    def while_waiting(self) -> None:
-        """Stop the kernel if it exceeds a limit.
+    def excess_usage(self) -> str:
+        """Describe the limits on memory and processes, if the kernel exceeds one.
 
         Resource limits are not enough: that on memory is for each process, and root has none on processes.
         """
@@ -107,11 +89,11 @@ class SandboxedKernel(WatchedKernel):
                     memory_bytes += memory.rss - memory.shared
                     threads += process.num_threads()
         if memory_bytes > MEMORY_BYTES or threads > THREADS_MAX:
-            self.stop()
-            raise KernelDied(
+            return (
                 f"The kernel was stopped, because it used more than {MEMORY_BYTES >> 20} MiB of memory "
                 f"or {THREADS_MAX} processes and threads"
             )
+        return ""
 
     def _pid(self) -> int:
         provisioner: Any = self.km.provisioner

@@ -15,6 +15,7 @@ A cell's id starts with its kind, as in "check-01-3":
 from __future__ import annotations
 
 import json
+import time
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
 from pathlib import Path
@@ -28,7 +29,7 @@ from grading.nbval.kernel import SandboxedKernel
 from grading.nbval.saved_state import without_saved_state
 from grading.untrusted import sandbox
 from labkit.command.nbval_items import CourseCell, Unreadable
-from labkit.command.nbval_kernel import WatchedKernel
+from labkit.command.nbval_kernel import WatchedKernel, slowdown
 from labkit.command.nbval_notebook import CourseNotebook
 from labkit.command.nbval_outputs import names_read
 from labkit.loading.analysis.statements import parsed
@@ -38,6 +39,10 @@ from labkit.notebook.course.cell_kinds import Cell, kind_of
 from labkit.notebook.course.cells import PROGRAM_KINDS, is_in_program
 from labkit.notebook.program.dataflow import Dataflow
 from labkit.notebook.program.projects.embedding import embedded_in, embedded_modules
+
+TIMEOUTS_PER_NOTEBOOK = 5
+STARTING_S = 60
+"""A notebook's time limit is ``TIMEOUTS_PER_NOTEBOOK`` times a cell's, plus this for starting kernels."""
 
 
 def lab_notebook(
@@ -101,16 +106,30 @@ class LabNotebook(CourseNotebook):
 
         budget = "small"  # it applies only to the student's own calls of ``check``, which earn no points
         self._cleanup.enter_context(environment(strict=True, cluster="subprocess", budget=budget))
+        cells_s = TIMEOUTS_PER_NOTEBOOK * self.config.option.nbval_cell_timeout
+        self._expires_at = time.monotonic() + cells_s + STARTING_S * slowdown(self.config)
         super().setup()
 
     def working_folder(self) -> Path:
         return self._folder
 
     def launch_kernel(self, timeout_s: float) -> WatchedKernel:
-        if self.config.option.lab_host != "sandbox":
-            return super().launch_kernel(timeout_s)
-        with sandbox.hiding(*self.private):
-            return SandboxedKernel(self._folder, timeout_s)
+        self._skip_if_expired()
+        if self.config.option.lab_host == "sandbox":
+            with sandbox.hiding(*self.private):
+                kernel: WatchedKernel = SandboxedKernel(self._folder, timeout_s)
+        else:
+            kernel = super().launch_kernel(timeout_s)
+        kernel.expires_at = self._expires_at
+        return kernel
+
+    def prepare_kernel_for(self, item: CourseCell) -> None:
+        self._skip_if_expired()
+        super().prepare_kernel_for(item)
+
+    def _skip_if_expired(self) -> None:
+        if time.monotonic() > self._expires_at:
+            pytest.skip("the notebook has used up its time")
 
 
 # -- Selecting the cells to run --------------------------------------------------------------------

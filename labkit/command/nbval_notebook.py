@@ -142,7 +142,7 @@ class CourseNotebook(IPyNbFile):  # type: ignore[misc]  # nbval has no type anno
     def launch_kernel(self, timeout_s: float) -> WatchedKernel:
         """Start a kernel of the current environment, unless the user has chosen another one."""
         name = self.config.option.nbval_kernel_name or CURRENT_ENV_KERNEL_NAME
-        return WatchedKernel(name, cwd=str(self.working_folder()), startup_timeout=timeout_s)
+        return WatchedKernel(name, self.working_folder(), timeout_s)
 
     def prepare_kernel_for(self, item: CourseCell) -> None:
         """Make sure that the kernel is alive, and has run the program's cells above `item`."""

@@ -201,7 +201,7 @@ def _allowed(module: str) -> tuple[set[str], set[str]]:
     if package == "cluster":
         lazy |= LAZY_IN_CLUSTER
     if module.startswith("command.nbval_"):  # a pytest plugin, loaded only where nbval is installed
-        return {"nbformat", "nbval", "pytest"}, set()
+        return {"jupyter_client", "nbformat", "nbval", "pytest", "zmq"}, set()
     if module == "command.shared_hub":  # an extension, loaded only by a Jupyter server
         return {"jupyter_core", "jupyter_server", "jupyterlab_server", "tornado"}, set()
     if module == "command.private_kernels":  # loaded only by a Jupyter server
