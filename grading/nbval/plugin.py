@@ -24,12 +24,13 @@ import pytest
 
 from grading.classroom.records.record_text import printable
 from grading.classroom.records.safe_output import has_headings, private_output, require_replaceable
-from grading.content.course import ROOT
+from grading.content.course import FORK_ADVICE, ROOT
 from grading.content.installation import require_matching_kit
 from grading.lms.attribution.uploads import listed
 from grading.nbval import tables
 from grading.nbval.results import AwardedPoints, Points, result_of
 from grading.nbval.session import Collectors, Plan, make_plan
+from grading.nbval.submissions import COURSE_ADVICE
 from grading.untrusted.judge import HOSTS
 from labkit.command.nbval_plugin import PARALLEL_PLUGIN, set_cell_timeout
 from labkit.judging.verdicts.trials import BUDGETS
@@ -46,6 +47,7 @@ class Scoreboard:
     def __init__(self) -> None:
         self.points: list[Points] = []  # an entry for each question that has run
         self.flags: dict[str, tuple[str, ...]] = {}  # warnings for the instructor, by student
+        self._reached: set[tuple[str, str]] = set()  # (student, question), even if there is no result
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         if not hasattr(report, "labkit_result"):
@@ -53,6 +55,7 @@ class Scoreboard:
         result = AwardedPoints.from_encoded(report.labkit_result)
         if result.points:
             self.points.append(result.points)
+        self._reached.add((result.student, result.points.question if result.points else result.unjudged))
         earlier = self.flags.get(result.student, ())
         self.flags[result.student] = tuple(sorted({*earlier, *result.flags}))
 
@@ -66,12 +69,26 @@ class Scoreboard:
             lines = [_settings_note(plan), *_notes(plan), *tables.student_lines(rows, plan.labs)]
             _print_section(reporter, "students, before late penalties and manual points", lines)
 
-        if config.option.points_csv:
-            tables.write_points(Path(config.option.points_csv), results)
-        has_no_total = any(report.when == "setup" for report in reporter.stats.get("error", ()))
-        has_run = bool(results or self.flags) or "failed" in reporter.stats or has_no_total
-        if config.option.students_csv and has_run:  # a mistyped command must not erase the last scores
-            tables.write_students(Path(config.option.students_csv), rows, plan.labs)
+        is_partial = self._is_partial(plan)
+        notes = []
+        if name := config.option.points_csv:
+            notes.append(tables.write_points(Path(name), results, is_partial=is_partial))
+        has_run = bool(self._reached) or "failed" in reporter.stats  # else the command was mistyped
+        if (name := config.option.students_csv) and has_run:
+            notes.append(tables.write_students(Path(name), rows, plan.labs, is_partial=is_partial))
+        for note in filter(None, notes):
+            reporter.line(printable(note))
+
+    def _is_partial(self, plan: Plan) -> bool:
+        """Whether the run stopped early or left questions out, as with ``-x``, ``-k`` or Ctrl+C."""
+        graded_labs = {lab.id for lab in plan.labs}
+        return any(
+            (student.student, question) not in self._reached
+            for student in plan.students
+            for work in student.labs
+            for question in work.lab.points
+            if work.lab.id in graded_labs and work.notebook_for(question)
+        )
 
 
 def _print_section(reporter: pytest.TerminalReporter, title: str, lines: Iterable[str]) -> None:
@@ -87,6 +104,8 @@ def _settings_note(plan: Plan) -> str:
 def _notes(plan: Plan) -> Iterator[str]:
     if plan.unowned:
         yield f"These files were not read, and are in no student's folder: {listed(plan.unowned)}"
+    if plan.skipped_homes:
+        yield f"Skipped these home directories, which have no lab: {listed(plan.skipped_homes)}"
     submitted_labs = {lab_id for student in plan.students for lab_id in student.lab_ids}
     for lab_id in sorted(submitted_labs):
         weights = plan.settings.weights(lab_id)
@@ -124,7 +143,9 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption(
         "--points-csv", metavar="FILE", help="write a table with a row for each student's question"
     )
-    group.addoption("--course", default=str(ROOT), metavar="DIR", help="the folder that contains labs/")
+    group.addoption(
+        "--course", default=str(ROOT), metavar="DIR", help="your fork of the course, with labs/ and grading/"
+    )
     group.addoption(
         "--lab-budget",
         choices=tuple(BUDGETS),
@@ -179,7 +200,7 @@ def pytest_sessionstart(session: pytest.Session) -> None:
         with warnings.catch_warnings(action="ignore"):  # parsing a student's code can warn
             config.stash[PLAN] = make_plan(config)
     except CourseError as error:
-        raise pytest.UsageError(str(error)) from None
+        raise pytest.UsageError(str(error).replace(FORK_ADVICE, COURSE_ADVICE)) from None
     config.args = []
 
 

@@ -36,6 +36,8 @@ class AwardedPoints:
     student: str
     points: Points | None = None
     flags: list[str] = field(default_factory=list)
+    unjudged: str = ""
+    """A question that the run reached, but for which the judge gave no result."""
 
     def encoded(self) -> str:
         """Return the result as JSON."""
@@ -46,7 +48,7 @@ class AwardedPoints:
         """Rebuild a result from the output of ``encoded``."""
         fields = json.loads(text)
         points = Points(**fields["points"]) if fields["points"] else None
-        return cls(fields["student"], points, fields["flags"])
+        return cls(fields["student"], points, fields["flags"], fields["unjudged"])
 
 
 def result_of(item: pytest.Item, report: pytest.TestReport) -> AwardedPoints | None:
@@ -55,12 +57,13 @@ def result_of(item: pytest.Item, report: pytest.TestReport) -> AwardedPoints | N
     has_error = report.when == "setup" and report.failed
     if isinstance(item, JudgedQuestion) and has_run:
         return _result_from_judge(item, report)
-    if (
-        isinstance(item, JudgedQuestion)
-        and has_error
-        and not {"needs_python", "undecoded"}.isdisjoint(getattr(item.judged, "record", ()))
-    ):
-        return AwardedPoints(item.judged.record["student"], flags=item.judged.record["flags"])
+    if isinstance(item, JudgedQuestion) and has_error:
+        has_reason = not {"needs_python", "undecoded"}.isdisjoint(getattr(item.judged, "record", ()))
+        flags = item.judged.record["flags"] if has_reason else []
+        return AwardedPoints(item.judged.work.submission.student, flags=flags, unjudged=item.question)
+    if isinstance(item, LabCell) and report.when == "setup" and report.skipped:
+        flag = f"{item.path.name} used up its time in the kernel, so its last cells did not run"
+        return AwardedPoints(item.parent.student, flags=[flag])
     if isinstance(item, LabCell) and has_error:
         return AwardedPoints(item.parent.student, flags=[f"no kernel could be started for {item.path.name}"])
     if isinstance(item, LabCell) and has_run and report.failed:

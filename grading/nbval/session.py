@@ -52,6 +52,7 @@ class Plan:
     """The labs that appear in the table of the students' points."""
     unowned: list[str] = field(default_factory=list)
     """The files that belong to no student."""
+    skipped_homes: list[str] = field(default_factory=list)
     judge: Judge | None = None
     settings: Settings = field(default_factory=Settings)
     """The class's settings. Notebooks that ``--only-lab`` leaves out count as optional."""
@@ -80,11 +81,12 @@ def make_plan(config: pytest.Config) -> Plan:
     scratch = _scratch_folder(config)
     judge = new_judge(course, settings, option.lab_host, arguments, scratch).narrowed(selection)
     plan = Plan(found.root, unowned=found.unowned, judge=judge, settings=judge.grading.settings)
+    plan.skipped_homes = found.skipped_homes
     plan.settings_path = settings_path if settings_path.is_file() else None
 
     labs = {lab_id: plan.settings.weights(lab_id).apply(lab) for lab_id, lab in labs.items()}
     plan.students = [read_work(found, student, labs, selection.lab_id, scratch) for student in found.students]
-    submitted = {lab_id for student_work in plan.students for lab_id in student_work.lab_ids}
+    submitted = {lab_id for work in plan.students for lab_id in work.lab_ids if lab_id in labs}
     in_table = (labs[lab_id] for lab_id in ([selection.lab_id] if selection.lab else sorted(submitted)))
     plan.labs = [lab for lab in in_table if lab.points and not judge.is_waived(lab)]
     return plan

@@ -53,6 +53,8 @@ class ClassFolder:
     unowned: list[str] = field(default_factory=list)
     storage: ExtractionFolder | None = None
     """Holds the unpacked members of archives for as long as this object exists."""
+    skipped_homes: list[str] = field(default_factory=list)
+    """The names of the home directories that have nothing of the course."""
 
     def namesakes(self, student: Student) -> list[str]:
         """Return the other students whose names differ only in words such as "final" or "part2"."""

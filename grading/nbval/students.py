@@ -28,9 +28,10 @@ from grading.lms.attribution.named_folders import ADVICE
 from grading.lms.attribution.uploads import Upload, has_copies, listed
 from grading.lms.collecting.upload_details import content
 from grading.lms.downloads.contents import Examiner
+from grading.lms.downloads.homes import holds_only_homes, is_home, is_shared, subfolders, unreadable_folders
 from grading.nbval.files import NO_FILE, describe_files, paths_below
 from grading.nbval.student_files import MERGED_DOUBT, ClassFolder, Student
-from labkit.command.pytest_paths import HAND_IN_NAME
+from labkit.command.pytest_paths import HAND_IN_NAME, has_course_file
 from labkit.notebook.course.location import COURSE
 
 COURSE_FOLDERS = ("labs", COURSE)
@@ -47,7 +48,12 @@ def find_students(
     course_folders = {*COURSE_FOLDERS, *(lab.name for lab in labs.values())}
     notebook_names = {path.stem for lab in labs.values() for path in lab.lab.folder.glob("*.ipynb")}
     root = _root(arguments, course_folders)
-    paths = sorted({path for argument in arguments for path in paths_below(argument, is_excluded)})
+    other_homes = {home for argument in arguments for home in _homes_without_work(argument)}
+
+    def is_skipped(path: Path) -> bool:
+        return path in other_homes or is_excluded(path)
+
+    paths = sorted({path for argument in arguments for path in paths_below(argument, is_skipped)})
     storage = ExtractionFolder(root)
     described = [pair for path in paths for pair in describe_files(path, root, Examiner(storage.folder))]
     files = [file for _, file in described]
@@ -60,7 +66,19 @@ def find_students(
         uploads = _as_one_student(uploads, root.name)
 
     located = [(path_by_reader[upload.file.read], upload) for upload in _unassign_shared_folders(uploads)]
-    return replace(_group_by_student(located, root, course_folders), storage=storage)
+    found = _group_by_student(located, root, course_folders)
+    return replace(found, storage=storage, skipped_homes=sorted(home.name for home in other_homes))
+
+
+def _homes_without_work(folder: Path) -> list[Path]:
+    """Return the other users' folders in a folder such as ``/home``. An unreadable one may be a student's."""
+    folders = set(subfolders(folder))
+    shared = set(filter(is_shared, folders))
+    homes = set(filter(is_home, folders - shared))
+    if not holds_only_homes(folder, homes, folders - shared - homes):
+        return []
+    readable = [home for home in folders - shared if not unreadable_folders(home)]
+    return [*shared, *(home for home in readable if not has_course_file([home]))]
 
 
 def lab_of(upload: Upload, labs: Mapping[str, CourseLab]) -> CourseLab | None:

@@ -32,6 +32,7 @@ from labkit.notebook.course.notebook_file import NOTEBOOK_BYTES_MAX
 from labkit.notebook.program.projects.missing_program import may_be_program
 
 ANY_LAB = ""
+COURSE_ADVICE = "If the lab is in your fork, pass --course FORK"
 PLACEHOLDERS = (NO_FILE, "timestamp.txt")
 PYTEST_FILES = ("conftest.py", "pytest.ini", "test_*.py")
 
@@ -88,6 +89,8 @@ class StudentWork:
     notes: list[str] = field(default_factory=list)
     unread_labs: set[str] = field(default_factory=set)
     """The labs of the files that could not be read. ``ANY_LAB`` stands for a file whose lab is unknown."""
+    has_unknown_lab: bool = False
+    """Whether a notebook is for a lab that this grader lacks, such as a lab of the instructor's fork."""
 
 
 def read_work(
@@ -110,7 +113,10 @@ def read_work(
     notes = [*student.doubts, *triage.notes, *recorded_notes]
     if namesakes := folder.namesakes(student):
         notes.append(f"it may be from the same person as {listed(namesakes)}")
-    return StudentWork(student.name, full_name, submitted, triage.lab_ids, problems, notes, unread_labs)
+    has_unknown_lab = not triage.lab_ids.issubset(labs)
+    return StudentWork(
+        student.name, full_name, submitted, triage.lab_ids, problems, notes, unread_labs, has_unknown_lab
+    )
 
 
 def _may_be_work(path: Path) -> bool:
@@ -142,6 +148,13 @@ def _triage_notebooks(student: Student, labs: Mapping[str, CourseLab], only: str
         if content(upload).problem:
             triage.problems.append(content(upload).problem)
             triage.unread_labs.add(lab.id if lab else ANY_LAB)
+        elif lab is None and (lab_id := content(upload).lab):
+            reason = f"{path.name} was not graded: this grader has no lab {lab_id}. {COURSE_ADVICE}"
+            if only:
+                triage.notes.append(reason)
+            else:
+                triage.problems.append(reason)
+                triage.lab_ids.add(lab_id)
         elif lab is None:
             triage.notes.append(f"{path.name} was not graded: it is not a notebook of this course")
         else:

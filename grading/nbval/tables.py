@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import csv
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from itertools import groupby
 from pathlib import Path
@@ -18,6 +19,7 @@ from grading.nbval.session import Plan
 from grading.nbval.submissions import ANY_LAB, StudentWork
 
 NAME_WIDTH_MAX = 30
+UNCHANGED = "{} was not changed, because this run left out some questions."
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,11 +32,13 @@ class StudentRow:
     max_points: float
     flags: list[str]
     has_unread_work: bool = False
+    has_unknown_lab: bool = False
 
     def total(self, questions: Iterable[str] | None = None) -> float | None:
         """Add up these questions, or all. Return None if one of them has no result."""
         values = [self.points.get(question) for question in questions or self.points]
-        if None in values or (self.has_unread_work and not values):
+        lacks_a_lab = (self.has_unknown_lab and not questions) or (self.has_unread_work and not values)
+        if None in values or lacks_a_lab:
             return None
         return round(sum(value or 0.0 for value in values), 6)
 
@@ -70,7 +74,13 @@ def _row(
 
     distinct_flags = list(dict.fromkeys(filter(None, flags)))
     return StudentRow(
-        student.student, student.full_name, points, max_points, distinct_flags, bool(student.unread_labs)
+        student.student,
+        student.full_name,
+        points,
+        max_points,
+        distinct_flags,
+        has_unread_work=bool(student.unread_labs),
+        has_unknown_lab=student.has_unknown_lab,
     )
 
 
@@ -149,8 +159,10 @@ def _number(value: float | None) -> str:
     return "" if value is None else f"{value:.10g}"
 
 
-def write_points(path: Path, results: Iterable[Points]) -> None:
-    """Write ``--points-csv``: one row for each question of each notebook."""
+def write_points(path: Path, results: Iterable[Points], *, is_partial: bool) -> str:
+    """Write ``--points-csv``: one row for each question of each notebook. Return a note, or ""."""
+    if is_partial and path.is_file():
+        return UNCHANGED.format(path)
     with path.open("w", encoding="utf-8", errors="backslashreplace", newline="") as file:
         table = csv.writer(file)
         table.writerow(["notebook", "question", "points", "max_points", "outcome"])
@@ -158,15 +170,44 @@ def write_points(path: Path, results: Iterable[Points]) -> None:
             table.writerow(
                 [as_text(result.notebook), result.question, result.points, result.most, result.outcome]
             )
+    return ""
 
 
-def write_students(path: Path, rows: Iterable[StudentRow], labs: Sequence[CourseLab]) -> None:
-    """Write ``--students-csv``: one row for each student."""
+def write_students(
+    path: Path, rows: Iterable[StudentRow], labs: Sequence[CourseLab], *, is_partial: bool
+) -> str:
+    """Write ``--students-csv``: one row for each student. Return a note, or "".
+
+    If the file has the same questions, the students whom this run did not grade keep their rows.
+    """
     questions = sorted((question for lab in labs for question in lab.points), key=question_order)
+    header = ["student", "name", *questions, "total", "max_points", "flags"]
+    kept = _earlier_rows(path, header)
+    if is_partial and not kept and path.is_file():
+        return UNCHANGED.format(path)
+
+    written = []
+    for row in rows:
+        student = as_text(row.student)
+        if is_partial and row.total() is None and student in kept:
+            continue
+        kept.pop(student, None)
+        numbers = [*map(row.points.get, questions), row.total(), row.max_points]
+        flags = as_text("; ".join(row.flags))
+        written.append([student, as_text(row.full_name), *map(_number, numbers), flags])
     with replacing(path) as file:
-        table = csv.writer(file)
-        table.writerow(["student", "name", *questions, "total", "max_points", "flags"])
-        for row in rows:
-            numbers = [*map(row.points.get, questions), row.total(), row.max_points]
-            flags = as_text("; ".join(row.flags))
-            table.writerow([as_text(row.student), as_text(row.full_name), *map(_number, numbers), flags])
+        all_rows = sorted([*written, *kept.values()], key=lambda row: row[0].casefold())
+        csv.writer(file).writerows([header, *all_rows])
+    return f"{path} keeps the earlier rows of those not graded in this run: {listed(kept)}" if kept else ""
+
+
+def _earlier_rows(path: Path, header: list[str]) -> dict[str, list[str]]:
+    """Return the file's rows by student, or nothing unless it is a table with this header."""
+    with (
+        suppress(FileNotFoundError, ValueError, csv.Error),
+        path.open(encoding="utf-8-sig", newline="") as file,
+    ):
+        earlier_header, *rows = csv.reader(file)
+        if earlier_header == header:
+            return {row[0]: row for row in rows if row}
+    return {}
