@@ -104,6 +104,8 @@ def _describe(error: OSError) -> str:
     if error.errno in (errno.ENOSPC, errno.EDQUOT):
         path = error.filename2 or error.filename or "A file cannot be written"
         return f"{path}: {error.strerror}. Free some space, and run the command again."
+    if error.errno == errno.EFBIG:
+        return f"A file cannot be written: {error.strerror}. Raise the limit (ulimit -f), and try again."
     return f"{error.filename}: {error.strerror}" if error.filename else str(error)
 
 

@@ -2,6 +2,7 @@
 
 - A *submission* is one student's work on one lab. Its *assignment* is the lab's folder, such as "09_raft".
 - Its *origin* is the metadata from ``collect``: the student's identifiers, and warnings.
+- A *version* is the submission as one run of ``collect`` found it. Only one version counts.
 - A *record* is one student's result for one lab.
 - A *flag* is a message that asks the instructor to review a record. Some variables call it a ``doubt``.
 - The *roster* is the class list.

@@ -23,14 +23,14 @@ from tqdm import tqdm
 from grading.classroom.adjusting.mark_sheets import Sheets
 from grading.classroom.adjusting.marks import Marks
 from grading.classroom.adjusting.policy import Policy
-from grading.classroom.examining.grade import Grading
+from grading.classroom.examining.grade import save_counterexamples
 from grading.classroom.last_run import RunDetails
 from grading.classroom.outcome import Outcome
-from grading.classroom.people.identity import Directory, identifiers, read_origin
+from grading.classroom.people.identity import PERSONAL, Directory, identifiers, read_origin
 from grading.classroom.ray_workers import on_ray
 from grading.classroom.reading import fingerprints
 from grading.classroom.reading.submissions import Location, missing_submission
-from grading.classroom.reading.unread_files import other_files
+from grading.classroom.reading.versions import versions_to_grade
 from grading.classroom.records.page_files import delete_pages
 from grading.classroom.records.record import (
     Record,
@@ -38,11 +38,13 @@ from grading.classroom.records.record import (
     has_grade,
     is_waived,
     lab_of,
-    without_policy,
+    versions_of,
+    with_versions,
 )
 from grading.classroom.records.record_text import label, printable, summary
 from grading.classroom.records.store import Key, Store
 from grading.classroom.records.tables import UndecodedTable
+from grading.classroom.regrade import InputDigests, Regrade, input_digests
 from grading.classroom.report import open_tables
 from grading.classroom.staleness import Staleness, settings_digest
 from grading.classroom.workers import Worker, in_processes
@@ -52,9 +54,6 @@ from labkit.notebook.course.errors import CourseError
 from labkit.notebook.program.projects.student_files import ascii_outline
 
 BAR = "{n} of {total} |{bar}| {elapsed} elapsed, {remaining} left"
-
-PERSONAL = ("name", "email", "id", "service", "known_as")
-"""The ``Origin`` fields that describe the student rather than one submission."""
 
 
 class ClassRun:
@@ -103,11 +102,21 @@ class ClassRun:
         An interruption loses only the results of the submissions that are being graded.
         """
         selected = self._locations_of(students)
-        digests = {key: self._digests_of(location) for key, location in selected.items()}
         self._note_folders(selected.values())
-        pending = [selected[key] for key in selected if self._needs_grading(key, digests[key], force=force)]
-        self.outcome.unchanged = len(selected) - len(pending)
-        self.outcome.left = len(pending)
+        regrades = {}
+        for key, location in selected.items():
+            versions = versions_to_grade(location, self._settings)
+            digests = [self._digests_of(version.location) for version in versions]
+            if self._needs_grading(key, digests, force=force):
+                regrades[key] = Regrade(versions, digests)
+                if not force and key in self.store.history:
+                    regrades[key].reuse(self.store.read(key))
+        pending = [location for regrade in regrades.values() for location in regrade.pending()]
+        self.outcome.unchanged = len(selected) - len(regrades)
+        self.outcome.left = len(regrades)
+        for regrade in regrades.values():
+            if not regrade.pending():  # as when a later due date makes a version unnecessary
+                self._store_new_record(regrade)
 
         if ray is None or not pending:
             records = in_processes(self._worker, pending, max(1, min(jobs, len(pending))))
@@ -117,11 +126,15 @@ class ClassRun:
         try:
             with closing(records), progress_bar(len(pending)) as progress:
                 for record in records:
-                    self._store_new_record(record, digests[record["student"], record["assignment"]])
+                    key = record["student"], record["assignment"]
+                    regrades[key].add(record)
+                    if not regrades[key].pending():
+                        self._store_new_record(regrades.pop(key))
                     progress.update()
         except (KeyboardInterrupt, WorkerLost) as error:
             done = self.outcome.graded
-            print(f"{error}\nStopped after {done} of {len(pending)}. Run the same command to resume.".strip())
+            total = len(selected) - self.outcome.unchanged
+            print(f"{error}\nStopped after {done} of {total}. Run the same command to resume.".strip())
 
     def require_secret(self) -> None:
         """Raise CourseError if the secret that seeded earlier grading runs is now missing."""
@@ -163,7 +176,8 @@ class ClassRun:
         if self._locations_of([student]):
             raise CourseError(f"{student} still has a folder of submissions. Remove it, then use --forget.")
         for key in self.store.keys_of(student):
-            record = without_policy(self.store.read(key))
+            record = versions_of(self.store.read(key))[-1]
+            record.pop("version", None)
             record.update({"questions": {}, "score": 0.0, "max_score": 0.0, "inputs": "", "origin": {}})
             record.pop("weights", None)
             self.store.add(record | {"code": [], "flags": ["removed with --forget"]})
@@ -184,6 +198,8 @@ class ClassRun:
                 self.outcome.count_row(record, is_in_this_run=key in self._locations)
 
                 record.pop("graded_at", None)  # the same submissions must always give identical files
+                if record.pop("other_versions", None):  # their files have the same names
+                    save_counterexamples(record, out)
                 tables.add(record)
                 if record["max_score"]:
                     template_by_lab[lab_of(record)] = record
@@ -191,7 +207,6 @@ class ClassRun:
         details = self._details
         details.title = self._settings.adaptation.title
         details.warnings = self.policy.warnings
-        details.unmatched_extensions = self.policy.unmatched_extensions
         details.unused_marks = list(self._marks.problems())
         self.outcome.unused_marks = [message for _, message in details.unused_marks]
         details.without_submission = list(self._rescorer.without_submission(template_by_lab.values()))
@@ -221,33 +236,37 @@ class ClassRun:
                 if self.policy.is_adjusted(lab, student) or self._marks.is_marked(lab, student):
                     self._locations.setdefault((student, name), missing_submission(folder, name, lab))
 
-    def _needs_grading(self, key: Key, digests: InputDigests, *, force: bool) -> bool:
+    def _needs_grading(self, key: Key, digests: Sequence[InputDigests], *, force: bool) -> bool:
         if (
             self._locations[key].problem
             and key in self.store.history
             and checks_were_run(self.store.read(key))
         ):
             return False  # keep the earlier grade if the submission is now missing or cannot be graded
-        return force or not self.store.is_current(key, digests.combined)
+        return force or not self.store.is_current(key, [one.combined for one in digests])
 
-    def _store_new_record(self, record: Record, digests: InputDigests) -> None:
+    def _store_new_record(self, regrade: Regrade) -> None:
         """Store and print a new record, with the digests that will show when it is out of date."""
+        versions = regrade.records()
+        record = versions[-1]
         key = record["student"], record["assignment"]
         location = self._locations[key]
         previous = self.store.last_graded(key)
         self.outcome.left -= 1
-        if "undecoded" in record and previous and _is_graded_version(previous, record, digests.files):
+        if (
+            "undecoded" in record
+            and previous
+            and _is_graded_version(previous, record, record["files_digest"])
+        ):
             self.outcome.unchanged += 1
             self.outcome.failed += 1
             tqdm.write(printable(f"{label(record)}: the stored grade was kept   ! {record['undecoded']}"))
             return
 
-        record["inputs"] = digests.combined
-        record["files_digest"] = digests.files
-        record["scale"] = self._settings.scale(location.lab)
-        record["checks_digest"] = digests.checks
-        record["settings_digest"] = settings_digest(self._settings)
-        record = self._rescorer.apply_policy_and_marks(record, previous)
+        for version in versions:
+            version["scale"] = self._settings.scale(location.lab)
+            version["settings_digest"] = settings_digest(self._settings)
+        record = self._rescorer.apply_policy_and_marks(with_versions(record, versions), previous)
         self.store.add(record)
 
         self._regraded.add(key)
@@ -283,33 +302,6 @@ def progress_bar(total: int) -> tqdm:
     tqdm.set_lock(threading.RLock())  # its default lock starts a Python that imports from the current folder
     disable = None if total else True  # with None, tqdm tests for a terminal
     return tqdm(total=total, bar_format=BAR, smoothing=0, leave=False, disable=disable)
-
-
-class InputDigests(NamedTuple):
-    """Digests of everything that a grade depends on, stored with it to show when it is out of date."""
-
-    files: str
-    """Covers the submitted files. It is "" if the submission cannot be graded, as when it is missing."""
-    checks: str
-    """Covers the lab's checks and the grader's code."""
-    combined: str
-    """Covers the files, the checks and the settings. A new value triggers a regrade."""
-
-
-def input_digests(location: Location, grading: Grading, checks_digest: str) -> InputDigests:
-    """Return the digests for grading the submission at `location` with the options in `grading`."""
-    settings = grading.settings
-    is_gradable = not location.problem  # `problem` is a message that says why it is not
-    files_digest = fingerprints.of_files(location.folder, location.assignment) if is_gradable else ""
-
-    parts = [checks_digest, location.problem or files_digest, location.folder.name, str(settings.timezone)]
-    if is_gradable:
-        parts += other_files(location.folder)  # they are not graded, but a warning may name them
-    if weights := settings.weights(location.lab):
-        parts.append(repr(weights.encoded()))
-    options = (grading.host, grading.budget, settings.limits, settings.scale(location.lab))
-    combined = fingerprints.digest([*parts, settings.secret, repr(options)])
-    return InputDigests(files_digest, checks_digest, combined)
 
 
 # -- Updating records without running checks -------------------------------------------------------

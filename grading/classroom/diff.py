@@ -22,6 +22,7 @@ from grading.classroom.records.record import (
     final_score,
     mark_text,
     question_points,
+    saved_at,
 )
 from grading.classroom.records.record_text import label, printable
 from grading.classroom.records.store import Key, Store
@@ -84,7 +85,8 @@ def _changed_points(old: Record, new: Record) -> list[str]:
     new_score = final_score(new) if has_policy else new["score"]
     cause = _cause(old, new, check_points_changed=bool(by_checks))
     heading = printable(f"{label(new)}: {old_score:g} -> {new_score:g} ({cause})")
-    return [heading, *by_checks, *by_policy]
+    version = [f"  {new['version_note']}"] if "version_note" in new else []
+    return [heading, *version, *by_checks, *by_policy]
 
 
 def _changed_marks(store: Store, key: Key) -> Iterator[str]:
@@ -96,9 +98,12 @@ def _changed_marks(store: Store, key: Key) -> Iterator[str]:
     versions = range(len(store.history[key]))
     history = [store.read(key, version).get("items", {}) for version in versions]
     for name, item in latest["items"].items():
-        texts = [mark_text(items[name]) for items in history if name in items]
-        marks = [text for text in texts if text]  # skip the versions in which it was not marked
-        marks.append(mark_text(item) or "not marked")  # but always end with its current state
+        states = [items[name] for items in history if name in items]
+        entered = [state for state in states if mark_text(state) or "refused" in state]
+        marks = list(filter(None, map(mark_text, entered)))
+        if marks and "refused" in entered[0]:  # the first valid mark is a correction
+            marks.insert(0, f"{entered[0]['refused']} (left out)")
+        marks.append(mark_text(item) or "not marked")  # always end with its current state
         marks = [mark for mark, _ in groupby(marks)]  # drop consecutive repeats
         if len(marks) > 1:
             yield printable(f"{label(latest)}: {item['title']}: {' -> '.join(marks)}")
@@ -148,6 +153,9 @@ def _checks(record: Record) -> dict[tuple[str, str], CheckResult]:
 
 def _cause(old: Record, new: Record, check_points_changed: bool) -> str:
     """Say which inputs differ. New code or checks are named only if some check's points have changed."""
+    has_versions = "version_note" in old or "version_note" in new
+    if has_versions and saved_at(old) != saved_at(new):
+        return "another version counts"
     causes = {"digest": "the submission", "checks_digest": "the checks"} if check_points_changed else {}
     if "files_digest" in old and old["files_digest"] == new.get("files_digest"):
         causes.pop("digest", None)  # the same files count as other code once the lab's own cells have changed

@@ -34,8 +34,6 @@ class RunDetails:
     warnings: list[str] = field(default_factory=list)
     without_submission: list[Record] = field(default_factory=list)
     """Records of students who have manual points but no submission. They can still be exported."""
-    unmatched_extensions: list[tuple[str, str, str]] = field(default_factory=list)
-    """The (lab, name, ISO date) of each extension that matches no submission."""
     unused_marks: list[tuple[str, str]] = field(default_factory=list)
     """An (item id, message) pair for each entry in the mark sheets that was left out."""
     title: str = ""
@@ -48,7 +46,9 @@ class RunDetails:
         Return empty details if the file is missing, as it is in folders written by earlier releases.
         """
         try:
-            details = cls(**json.loads((out / DETAILS).read_bytes()))
+            fields = dict(json.loads((out / DETAILS).read_bytes()))
+            fields.pop("unmatched_extensions", None)  # from earlier releases
+            details = cls(**fields)
         except FileNotFoundError:
             return cls()
         except (OSError, ValueError, TypeError) as error:

@@ -114,14 +114,14 @@ def one_student(students: Directory, text: str) -> str:
 
 
 def submission_folder(out: Path, record: Record) -> Path:
-    """Return the folder that a record was graded from. It may have been moved with the grades folder."""
+    """Return the folder of the version that counts. It may have been moved with the grades folder."""
     submissions = verified_submissions_folder(out)
     graded_from = RunDetails.read(out).folders.get(label(record))
     name = Path(graded_from).name if graded_from else record["assignment"]
-    if submissions:
-        folder = submissions / record["student"] / name
+    student_folders = [submissions / record["student"]] if submissions else []
+    student_folders += [Path(graded_from).parent] if graded_from else []
+    for student_folder in student_folders:
+        folder = student_folder / record.get("backup", name)
         if folder.is_dir():
             return folder
-    if graded_from and Path(graded_from).is_dir():
-        return Path(graded_from)
     raise CourseError(f"The submission {printable(label(record))} is gone. Restore it, and run grade again.")

@@ -24,7 +24,16 @@ from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.last_run import RunDetails
 from grading.classroom.reading import fingerprints
 from grading.classroom.reading.fingerprints import of_files
-from grading.classroom.records.record import Record, add_policy_flags, checks_were_run, is_waived, lab_of
+from grading.classroom.records.record import (
+    Record,
+    add_policy_flags,
+    checks_were_run,
+    is_from_home,
+    is_waived,
+    lab_of,
+    saved_at,
+    versions_of,
+)
 from grading.classroom.records.record_text import label
 from grading.content.course import all_labs, open_lab
 
@@ -32,10 +41,12 @@ SCALE = "scale"
 SETTINGS = "settings"
 CHECKS = "checks"
 WEIGHTS = "weights"
+DUE = "due"
 CAUSES = {
     WEIGHTS: "other optional notebooks or [points]",
     SCALE: "another scale",
     SETTINGS: "another secret, time zone or limits",
+    DUE: "a later due date, or none",
     CHECKS: "another version of the checks, of the grader or of Python",
 }
 """For each cause of staleness, the end of the sentence "It was graded with ..."."""
@@ -89,6 +100,8 @@ class Staleness:
             causes.append(SETTINGS)
         if self._checks_changed(record, previous):
             causes.append(CHECKS)
+        if self._lacks_on_time_version(record):
+            causes.append(DUE)
         if not causes:
             return
 
@@ -99,6 +112,12 @@ class Staleness:
         is_gone = not is_present and lab_of(record) in self.checks  # this run searched only its own labs
         if points_cause or (not is_gone and "settings_digest" in record):
             record["outdated"] = causes
+
+    def _lacks_on_time_version(self, record: Record) -> bool:
+        """Whether the due date has moved, so that a version from a home directory must be graded too."""
+        oldest = versions_of(record)[0]
+        has_ungraded_versions = is_from_home(oldest) and oldest["version"]["position"] > 0
+        return has_ungraded_versions and self.settings.is_late(lab_of(record), saved_at(oldest))
 
     def _settings_changed(self, record: Record) -> bool:
         current = settings_digest(self.settings)
@@ -170,7 +189,9 @@ def ungraded_messages(
     submissions: Path, details: RunDetails, records: Sequence[Record], students: Collection[str] = ()
 ) -> Iterator[str]:
     """Yield a message for each new or changed submission of these `students`, by default of all."""
-    digests = {label(record): record.get("files_digest") for record in records}
+    digests = {
+        label(record): record.get("latest_files_digest", record.get("files_digest")) for record in records
+    }
     for folder, name in sorted(_submission_labels(submissions, details, records).items()):
         student, _, assignment = name.partition("/")
         if students and student not in students:

@@ -30,7 +30,7 @@ NBGRADER = (
 LAST_COLUMNS = ("adjustment", "comment", "flags")
 SUMMARY = (
     "student_id", "name", "assignment", "score", "max_score", "flags",
-    "days_late", "slip_days", "penalty", "adjustment", "comment",
+    "days_late", "slip_days", "penalty", "adjustment", "comment", "version",
 )  # fmt: skip
 CHECK_COLUMNS = (
     "student_id",
@@ -102,6 +102,7 @@ def summary_row(record: Record) -> dict[str, Any]:
         "penalty": record.get("penalty") or "",
         "adjustment": record.get("adjustment") or "",
         "comment": "; ".join(comments(record)),
+        "version": record.get("version_note", ""),
     }
     return {column: as_text(value) for column, value in row.items()} | question_points(record)
 

@@ -33,7 +33,8 @@ class Worker:
         """Read and grade one submission."""
         lab = self.lab(location.lab) if location.lab else None
         with sandbox.hiding(*self.private):
-            return self.grading.grade(read_submission(location, lab, self.grading.settings.timezone))
+            record = self.grading.grade(read_submission(location, lab, self.grading.settings.timezone))
+        return record | {"backup": location.backup} if location.backup else record
 
 
 def in_processes(worker: Worker, locations: Iterable[Location], jobs: int) -> Generator[Record]:

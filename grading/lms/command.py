@@ -12,11 +12,11 @@ from pathlib import Path
 
 from grading.classroom.configuration.settings import read_settings, settings_file
 from grading.classroom.last_run import RunDetails
-from grading.classroom.records.record import Record, lab_of
+from grading.classroom.records.record import Record
 from grading.classroom.records.record_text import printable
 from grading.classroom.records.safe_output import has_headings, require_replaceable
 from grading.classroom.records.tables import write_table
-from grading.classroom.results import NO_POINTS, read_grades, read_results
+from grading.classroom.results import NO_POINTS, read_results
 from grading.content.backups import keep_backup
 from grading.content.course import open_lab
 from grading.lms import collect_command
@@ -24,6 +24,7 @@ from grading.lms.autograder import CHECKING_SHARE
 from grading.lms.autograder_archive import TIMEOUT, TIMEOUT_MAX, write_autograder
 from grading.lms.exporting import gradebooks
 from grading.lms.exporting.export import Export
+from grading.lms.exporting.export_log import ExportLog
 from grading.lms.exporting.export_selection import select_item, select_labs
 from grading.lms.exporting.gradescope import is_results_file, write_results
 from grading.lms.exporting.similarity import write_code
@@ -97,8 +98,12 @@ def _export_gradebook(args: argparse.Namespace) -> int:
             "or set roster under [grading] in course.toml."
         )
     records, export = _start_export(args)
-    if "is_default_roster" in args:  # set by ``grading.__main__`` if the roster comes from course.toml
-        export.notes.append(_default_roster_warning(args))
+    has_default_roster = "is_default_roster" in args  # set by ``grading.__main__``
+    if has_default_roster and args.format == "moodle":
+        export.notes.append(
+            f"! A worksheet is for one assignment. Check that {args.roster} is for this one, "
+            "or pass --roster."
+        )
 
     inputs = list(args.grades.glob("grades.*"))
     if needs_roster:
@@ -108,10 +113,14 @@ def _export_gradebook(args: argparse.Namespace) -> int:
 
     if args.format == "nbgrader":
         gradebooks.nbgrader(records, export)
+        _write_gradebook(export, args.to)
     else:
         fill = gradebooks.canvas if args.format == "canvas" else gradebooks.moodle
         fill(records, Roster(args.roster), args.column, export)
-    _write_gradebook(export, args.to)
+        log = ExportLog(args.grades, args.format, args.roster)
+        log.require_fresh(export)
+        _write_gradebook(export, args.to)
+        log.add(export, args.to)
     return _report(export, args.to)
 
 
@@ -127,19 +136,6 @@ def _write_gradebook(export: Export, path: Path) -> None:
         backup.unlink()
     elif backup:
         export.notes.append(f"The previous {path.name} is now {backup}")
-
-
-def _default_roster_warning(args: argparse.Namespace) -> str:
-    """Return the warning for a roster that is named in course.toml, and so may be out of date."""
-    if args.format == "moodle":
-        return (
-            f"! A worksheet is for one assignment. Check that {args.roster} is for this one, "
-            "or pass --roster."
-        )
-    return (
-        f"! Check that {args.roster} is a fresh download. With an old one, the import can undo grades "
-        "and excuses that were entered in Canvas since then."
-    )
 
 
 def _export_gradescope(args: argparse.Namespace) -> int:
@@ -169,10 +165,6 @@ def _start_export(args: argparse.Namespace) -> tuple[list[Record], Export]:
     export = Export(
         notes=details.warnings,
         without_submission=details.without_submission,
-        unmatched_extensions=details.unmatched_extensions,
-        all_records={
-            (lab_of(record), record["student"]): record for record in read_grades(args.grades, args.lab)
-        },
         may_replace=args.replace,
     )
 

@@ -21,6 +21,7 @@ from grading.classroom.records.record import (
     has_grade,
     has_manual_points,
     mark_text,
+    question_points,
     shown_score,
 )
 from grading.classroom.records.record_text import lateness_text
@@ -50,6 +51,8 @@ class _OverviewRow(TypedDict):
     id: str
     link: str  # to the feedback page, or ""
     score: float | None  # None if there is no grade
+    is_low: bool  # the score is below half of the maximum
+    first_failure: str  # as in "1.2: duplicates are ignored"
     lateness: str  # as in "3 days late; extension"
     penalty: float
     manual_changes: str  # the instructor's overrides and adjustment, as in "1.2 set, +3"
@@ -141,7 +144,7 @@ def _lab_section(
         charts = [_score_histogram(totals), *_failure_charts(records)]
 
     students = [_student_row(record, names[record["student"]], linked) for record in records]
-    students.sort(key=lambda row: (not row["flags"], row["name"].casefold()))  # flagged students first
+    students.sort(key=lambda row: (not row["flags"], row["score"] or 0, row["name"].casefold()))
     return {
         "id": _lab_id(assignment),
         "title": lab_title(assignment),
@@ -169,6 +172,10 @@ def _student_row(record: Record, name: str, linked: Collection[str]) -> _Overvie
         lateness.append(lateness_text(record))
     if record.get("has_extension"):
         lateness.append("extension")
+    if "penalty_guesses" in record:
+        lateness.append("provisional, and not exported")
+    if version := record.get("version_note"):
+        lateness.append(version)
 
     link = ""
     if record["student"] in linked:
@@ -180,12 +187,28 @@ def _student_row(record: Record, name: str, linked: Collection[str]) -> _Overvie
         "id": record["student"],
         "link": link,
         "score": final_score(record) if has_grade(record) else None,
+        "is_low": has_grade(record) and 2 * final_score(record) < record["max_score"],
+        "first_failure": _first_failure(record),
         "lateness": "; ".join(lateness),
         "penalty": record.get("penalty", 0),
         "manual_changes": ", ".join(manual_changes),
         "marks": {name: mark_text(item) for name, item in record.get("items", {}).items()},
         "flags": record["flags"],
     }
+
+
+def _first_failure(record: Record) -> str:
+    """Name the first question that fails a check, or else the first that is not answered."""
+    points = question_points(record)
+    questions = for_student(record)["questions"]
+    unsolved = {id: question["checks"] for id, question in questions.items() if points[id] < question["max"]}
+    for question_id, checks in unsolved.items():
+        if failed := failed_checks(checks):
+            return f"{question_id}: {headline(failed[0])}"
+    for question_id, checks in unsolved.items():
+        if any(check["status"] == "unwritten" for check in checks):
+            return f"{question_id}: not answered"
+    return ""
 
 
 def _has_started(record: Record) -> bool:

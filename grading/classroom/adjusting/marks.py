@@ -118,6 +118,7 @@ def combine_rows(item: Item, rows: Sequence[Row]) -> tuple[ItemResult, list[str]
     """
     result: ItemResult = {"title": item.title, "max": item.maximum}
     if problem := why_unusable(item, rows):
+        result["refused"] = ", ".join(row.mark for row in rows if row.mark)
         return result, [f"{problem}, so there is no mark"]
 
     flags = []

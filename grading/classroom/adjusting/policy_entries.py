@@ -78,18 +78,9 @@ class Entries:
         entry = self._resolved.get((lab, EXTENSIONS, student))
         return entry.value if entry else None
 
-    @property
-    def unmatched_extensions(self) -> list[Entry]:
-        """The extensions that match no student who has submitted anything."""
-        return [entry for entry in self._unmatched if entry.kind == EXTENSIONS]
-
-    def possible_extensions(self, record: Record) -> list[Entry]:
-        """Return the unmatched extensions that resemble the student's name, unless the student has one."""
-        lab = lab_of(record)
-        if self.extension(lab, record["student"]):
-            return []
-        entries = (entry for entry in self.unmatched_extensions if entry.lab == lab)
-        return [entry for entry in entries if _resembles(entry.text, _names_of(record))]
+    def unmatched_extensions(self, lab: str) -> list[Entry]:
+        """Return the lab's extensions that match no student who has submitted anything."""
+        return [entry for entry in self._unmatched if (entry.lab, entry.kind) == (lab, EXTENSIONS)]
 
     def adjustment(self, lab: str, student: str) -> Adjustment:
         """Return the student's adjustment for a lab, or an empty dict if there is none."""
@@ -116,8 +107,8 @@ class Entries:
     def flags(self, record: Record) -> Iterator[str]:
         """Yield warnings about entries that are uncertain matches for this record's student.
 
-        This covers entries that were applied after an uncertain name match, and unmatched entries that
-        resemble the student's name.
+        This covers entries that were applied after an uncertain name match, and unmatched adjustments
+        that resemble the student's name.
         """
         lab = lab_of(record)
         for kind in PER_STUDENT:
@@ -128,11 +119,10 @@ class Entries:
                     f"if it is this student, write {record['student']!r} there"
                 )
 
-        names = _names_of(record)
+        if (lab, ADJUSTMENTS, record["student"]) in self._resolved:
+            return
         for entry in self._unmatched:
-            could_matter = entry.kind == ADJUSTMENTS or record.get("penalty") or record.get("slip_days")
-            could_apply = entry.lab == lab and (lab, entry.kind, record["student"]) not in self._resolved
-            if could_apply and could_matter and _resembles(entry.text, names):
+            if (entry.lab, entry.kind) == (lab, ADJUSTMENTS) and _resembles(entry.text, _names_of(record)):
                 yield f"{entry} matches nobody and was not applied; is it meant for this student?"
 
     def _add(self, entry: Entry, due: datetime | None) -> None:

@@ -87,6 +87,11 @@ class Settings:
         due: datetime | None = self._of_lab(lab).get("due")
         return due
 
+    def is_late(self, lab: str, time: datetime | None) -> bool:
+        """Whether `time` is known to be after the class's due date and its grace period."""
+        due = self.due(lab)
+        return bool(due and time and self.late_policy.days(due, time))
+
     def max_slip_days(self, lab: str) -> int:
         """Return how many slip days a student may use for one lab."""
         return int(self._of_lab(lab).get("max_slip_days", self.late_policy.slip_days))

@@ -44,6 +44,8 @@ from labkit.notebook.checking.slips import with_slips
 from labkit.notebook.course.document import Document
 from labkit.notebook.program.hand_in_file import kit_version
 
+UNTOUCHED = "nothing handed in: the lab in the home directory is untouched"
+
 
 @dataclass(frozen=True)
 class Grading:
@@ -72,6 +74,9 @@ class Grading:
             return _undecoded_record(record, submission, submission.lab)
         if submission.lab is None or submission.problem:
             return record | {"flags": [*filter(None, [submission.problem, submission.doubt])]}
+        if submission.origin.is_from_home and _is_untouched(submission, submission.lab):
+            flags = [*filter(None, ["; ".join(submission.origin.doubts)]), UNTOUCHED]
+            return record | {"timestamp": None, "digest": answers_digest(submission), "flags": flags}
 
         try:
             record = self._graded_record(record, submission, submission.lab)
@@ -190,6 +195,15 @@ class Grading:
     def _seed(self, check: Check) -> str:
         """Return the check's seed. All students share it, so identical answers get identical grades."""
         return self.settings.seed(check.exercise, check.name)
+
+
+def _is_untouched(submission: Submission, lab: CourseLab) -> bool:
+    """Whether the student has written nothing, and every file could be read."""
+    usual_flags = 1 if lab.project else 0  # a project's starter code has a flag
+    if any(len(notebook.content.flags) > usual_flags for notebook in submission.notebooks):
+        return False
+    has_answers = any(notebook.content.written for notebook in submission.notebooks)
+    return not (has_answers or any(own_code(submission, lab)) or Document(own_prose(submission, lab)).prose)
 
 
 def _undecoded_record(record: Record, submission: Submission, lab: CourseLab) -> Record:

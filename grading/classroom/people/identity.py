@@ -14,6 +14,8 @@ FILE_TIME = "file"
 """The `time_source` of a time at which a file in a home directory was saved."""
 UNCERTAIN_TIME = "uncertain"
 """The `time_source` of a time that may belong to another student, or to other work."""
+PERSONAL = ("name", "email", "id", "service", "known_as")
+"""The ``Origin`` fields that describe the student rather than one submission."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,6 +63,8 @@ class Origin:
     """`FILE_TIME`, `UNCERTAIN_TIME`, or "" for a time from the LMS or the instructor."""
     changed_after: str = ""
     """With `FILE_TIME`, the time of the last collection that found other work in the home directory."""
+    is_listed_home: bool = False
+    """True for work from a home directory whose `time_source` is not `FILE_TIME`."""
     history_notes: str = ""
     """Warnings from comparing the submission with an earlier one."""
     due: str = ""
@@ -88,6 +92,11 @@ class Origin:
             object.__setattr__(self, name, tuple(getattr(self, name)))
         attempts = (EarlierAttempt(**one) if isinstance(one, dict) else one for one in self.earlier_attempts)
         object.__setattr__(self, "earlier_attempts", tuple(attempts))
+
+    @property
+    def is_from_home(self) -> bool:
+        """Whether the work was collected from a home directory, and not uploaded."""
+        return self.time_source == FILE_TIME or self.is_listed_home
 
     @property
     def doubts(self) -> list[str]:

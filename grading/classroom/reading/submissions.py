@@ -67,6 +67,8 @@ class Location:
     lab: str
     folder: Path
     problem: str = ""
+    backup: str = ""
+    """For an earlier version, the path of `folder` below the student's folder."""
 
 
 def locate(folder: Path, labs: Iterable[CourseLab], only: str = "") -> list[Location]:
@@ -180,7 +182,7 @@ def read_attempt(location: Location, lab: CourseLab | None, zone: tzinfo | None 
     except (ValueError, OSError) as error:
         return replace(submission, problem=str(error))
 
-    if folder.name != name:
+    if folder.name != name and not location.backup:
         notebook_warnings.insert(
             0, f"the folder {folder.name} has notebooks of {name}, and was graded as that lab"
         )

@@ -3,6 +3,8 @@
 A key is optional if it does not apply to every record, or if an earlier release did not write it.
 """
 
+from collections.abc import Sequence
+from datetime import datetime
 from typing import Any, NotRequired, TypedDict
 
 from labkit.notebook.course.document import DocumentFigure
@@ -101,9 +103,21 @@ class ItemResult(TypedDict):
     points: NotRequired[float]
     excused: NotRequired[bool]
     """Present, instead of `points`, if the student is excused from the item."""
+    refused: NotRequired[str]
+    """The marks as they were typed, if they were left out."""
     comment: NotRequired[str]
     basis: NotRequired[str]
     """A digest of the student's work as the marker saw it."""
+
+
+class Version(TypedDict):
+    """The place of one version in a submission's history."""
+
+    position: int
+    """The number of versions before it, including those that were not graded."""
+    saved: str | None
+    """Its own time in ISO format. The record's time is earlier if an earlier version has the same work."""
+    is_from_home: bool
 
 
 class PolicyFields(TypedDict, total=False):
@@ -118,6 +132,8 @@ class PolicyFields(TypedDict, total=False):
     penalty: float
     penalty_guesses: list[str]
     """Why `penalty` is only a guess, and how to settle it. Such a grade is not exported."""
+    version_note: str
+    """Which version from a home directory counts, if there are several."""
     overrides: dict[str, Override]
     adjustment: float
     adjustment_basis: AdjustmentBasis
@@ -187,6 +203,46 @@ class Record(PolicyFields):
     files_digest: NotRequired[str]
     settings_digest: NotRequired[str]
     graded_at: NotRequired[str]
+    version: NotRequired[Version]
+    """Present if the submission is from a home directory, or has earlier attempts."""
+    backup: NotRequired[str]
+    """The version's folder below the student's, unless it is the latest version."""
+    latest_files_digest: NotRequired[str]
+    """With `backup`, the `files_digest` of the latest version."""
+    other_versions: NotRequired[list[Record]]
+    """The graded versions that do not count. Only ``grades.jsonl`` has them."""
+
+
+def versions_of(record: Record) -> list[Record]:
+    """Return a copy of each graded version of a submission, oldest first and without the policy's fields."""
+    own = without_policy(record)
+    own.pop("graded_at", None)
+    own.pop("latest_files_digest", None)
+    others = own.pop("other_versions", None)
+    if not others:
+        return [own]
+    return sorted([own, *map(without_policy, others)], key=lambda one: one["version"]["position"])
+
+
+def with_versions(counted: Record, versions: Sequence[Record]) -> Record:
+    """Return the record of a submission in which `counted`, one of its `versions`, counts."""
+    result = counted.copy()
+    if others := [without_policy(one) for one in versions if one is not counted]:
+        result["other_versions"] = others
+    if counted is not versions[-1]:
+        result["latest_files_digest"] = versions[-1]["files_digest"]
+    return result
+
+
+def is_from_home(record: Record) -> bool:
+    """Return True if this version was collected from a home directory."""
+    return "version" in record and record["version"]["is_from_home"]
+
+
+def saved_at(record: Record) -> datetime | None:
+    """Return the time at which this version was saved or uploaded, if it is known."""
+    saved = record["version"]["saved"] if "version" in record else record["timestamp"]
+    return datetime.fromisoformat(saved) if saved else None
 
 
 def lab_of(record: Record) -> str:

@@ -23,6 +23,8 @@ def summary(record: Record) -> str:
         line += f" ({note})"
     if earlier := record.get("origin", {}).get("time_from"):
         line += f" (keeps the time of {earlier})"
+    if version := record.get("version_note"):
+        line += f" ({version})"
     for flag in record["flags"]:
         if flag:
             line += f"   ! {flag.splitlines()[0]}"

@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import IO
 
 from grading.classroom.people.identity import Origin, identifiers
-from grading.classroom.records.record import Record
+from grading.classroom.records.record import Record, versions_of
 from labkit.notebook.course.errors import CourseError
 
 Key = tuple[str, str]
@@ -35,8 +35,8 @@ class Entry:
     """An index entry: a record's file offset, its input digest and the student's identifiers."""
 
     offset: int
-    inputs: str
-    """Empty if the submission must be graded again in any case."""
+    inputs: list[str]
+    """A digest for each version. It is empty if the version must be graded again in any case."""
     identifiers: list[str]
     """The names by which the student can be looked up. Empty if the record has no maximum score."""
 
@@ -77,8 +77,8 @@ class Store:
                 return record
         return None
 
-    def is_current(self, key: Key, inputs: str) -> bool:
-        """Return True if the submission's latest record has the input digest `inputs`."""
+    def is_current(self, key: Key, inputs: list[str]) -> bool:
+        """Return True if the versions in the submission's latest record have these input digests."""
         return key in self.history and self.history[key][-1].inputs == inputs
 
     def read(self, key: Key, version: int = -1) -> Record:
@@ -95,7 +95,7 @@ class Store:
 
     def _index(self, record: Record, offset: int) -> None:
         # A failure of the grader is never current, so the next run retries it.
-        inputs = "" if record.get("failed") else record.get("inputs", "")
+        inputs = ["" if one.get("failed") else one.get("inputs", "") for one in versions_of(record)]
         names = identifiers(record["student"], Origin(**record.get("origin", {})))
         entry = Entry(offset, inputs, names if record["max_score"] else [])
         self.history.setdefault((record["student"], record["assignment"]), []).append(entry)

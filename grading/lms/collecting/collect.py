@@ -42,8 +42,6 @@ from grading.lms.downloads.files import Download
 from grading.lms.rosters.roster import Roster
 from grading.lms.rosters.times import Listed, contradict, look_up
 
-SKIPPED_HOMES_SHOWN = 20
-
 
 @dataclass
 class Collection:
@@ -75,6 +73,8 @@ class Collection:
         """The folders of the collected submissions, for the report in ``collect_command``."""
         self.histories: dict[Path, History] = {}
         """The history of each submission that this run has touched, by its folder."""
+        self.skipped_homes: list[str] = []
+        """The home directories that have no files of the wanted labs, such as those of other users."""
         self.home_log = HomeLog(self.target)
         self._unused_times: list[str] | None = None
 
@@ -95,18 +95,7 @@ class Collection:
         """Add a download's hidden files and empty folders to the report."""
         self.ledger.hidden += download.ignored
         self.problems += download.problems
-        wanted = f"notebooks of lab {self.only}" if self.only else "notebooks"
-        wanted += " in the course's labs/ folder"
-        homes = download.skipped_homes
-        if len(homes) > SKIPPED_HOMES_SHOWN:  # other courses share the hub
-            advice = "" if self.roster else "; pass --roster to list your students among them"
-            self.problems.append(
-                f"{len(homes):,} home directories were skipped: they have no {wanted}{advice}"
-            )
-        else:
-            self.problems += [
-                f"{home}/ was not collected: this home directory has no {wanted}" for home in homes
-            ]
+        self.skipped_homes += download.skipped_homes
 
     def unused_times(self) -> list[str]:
         """Return the students who are listed in the times file but have no submission."""
@@ -268,6 +257,7 @@ def write_metadata(
         origin = replace(origin, untimed=tuple(sorted(choice.lab.optional)), time_source=FILE_TIME)
     elif listing.time and listing.doubt:  # the row may be another student's
         origin = replace(origin, time_source=UNCERTAIN_TIME)
+    origin = replace(origin, is_listed_home=choice.latest.file.is_in_home and bool(listing.time))
     write_origin(folder, origin)
 
 

@@ -12,6 +12,8 @@ from grading.lms.collecting.history import TIME
 from grading.lms.collecting.student_folders import StudentFolders
 from labkit.nodes.plain_data.plain_text import counted
 
+SKIPPED_HOMES_SHOWN = 20
+
 
 def report_lines(collection: Collection, times_file: Path | None) -> Iterator[str]:
     """Yield the lines to print: warnings, which start with "!", and then a summary."""
@@ -19,6 +21,8 @@ def report_lines(collection: Collection, times_file: Path | None) -> Iterator[st
     timings = dict(_resubmission_timings(collection))
     yield from _time_warnings(collection, times_file, timings)
 
+    if collection.skipped_homes:
+        yield _skipped_homes(collection)
     if absent := _absent_students(collection):
         yield f"No submission so far from: {'; '.join(absent)}"
     if replaced := collection.outcomes["replaced"]:
@@ -32,6 +36,15 @@ def report_lines(collection: Collection, times_file: Path | None) -> Iterator[st
     counts = ", ".join(f"{len(students)} {outcome}" for outcome, students in collection.outcomes.items())
     yield f"{counted(total, 'submission')} in {collection.target}: {counts}."
     yield collection.ledger.totals()
+
+
+def _skipped_homes(collection: Collection) -> str:
+    homes = collection.skipped_homes
+    wanted = f"notebooks of lab {collection.only}" if collection.only else "notebooks"
+    line = f"Skipped {counted(len(homes), 'home')} without {wanted} in the course's labs/ folder"
+    if len(homes) <= SKIPPED_HOMES_SHOWN:
+        return f"{line}: {', '.join(homes)}"
+    return f"{line}." if collection.roster else f"{line}; pass --roster to list your students among them."
 
 
 def _resubmission_timings(collection: Collection) -> Iterator[tuple[Path, Timing]]:

@@ -29,7 +29,7 @@ import shutil
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from datetime import datetime, tzinfo
+from datetime import UTC, datetime, tzinfo
 from pathlib import Path
 
 from grading.classroom.people.identity import FILE_TIME, UNCERTAIN_TIME, Origin, origin_path, read_origin
@@ -253,6 +253,10 @@ class Delivery:
         """Give the staged submission the `old` one's identifiers, and perhaps its time (table above)."""
         new = self._read(self.staged)
         has_same_answers, is_edited = compare_work(self.lab, old, new)
+        if self.is_home and is_edited and new.handed_in == old.handed_in:
+            # Deleting a file leaves no time, so that of this collection is the only upper bound.
+            (self.staged / TIME).write_text(f"{datetime.now(UTC).isoformat()}\n", encoding="utf-8")
+            new = self._read(self.staged)
         if self.is_correction:
             history_notes = ""
         elif has_same_answers:
@@ -275,6 +279,8 @@ class Delivery:
                 origin = replace(origin, changed_after=self._changed_after(new))
         elif _has_stale_time(old, new, has_same_answers=has_same_answers) and not self.is_correction:
             origin = replace(origin, time_source=UNCERTAIN_TIME)
+        is_from_home = new.origin.is_from_home or (self.is_correction and old.origin.is_from_home)
+        origin = replace(origin, is_listed_home=is_from_home and origin.time_source != FILE_TIME)
         write_origin(self.staged, origin)
 
     def _changed_after(self, new: Submission) -> str:

@@ -56,7 +56,8 @@ class History:
         """Move `folder` to a new backup, whose metadata is `origin`."""
         backup = self.next_backup()
         backup.parent.mkdir(exist_ok=True)
-        write_origin(backup, replace(origin, earlier_attempts=()))
+        # A version from a home directory may still count, with the time of an attempt before it.
+        write_origin(backup, origin if origin.is_from_home else replace(origin, earlier_attempts=()))
         folder.rename(backup)
 
     def versions(self) -> list[Submission]:

@@ -4,5 +4,6 @@ A *subject* is a lab or an item. Each is exported as an assignment of its own. H
 gradebook that the instructor downloaded.
 
 Read ``export_selection``, ``gradebooks``, ``export`` and ``gradebook_rows``, then the formats:
-``canvas_gradebook`` and ``moodle_worksheet``. ``gradescope`` and ``similarity`` need no gradebook.
+``canvas_gradebook`` and ``moodle_worksheet``. ``export_log`` refuses an outdated gradebook. ``gradescope``
+and ``similarity`` need none.
 """

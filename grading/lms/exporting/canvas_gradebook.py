@@ -15,7 +15,7 @@ from collections.abc import Sequence
 
 from grading.classroom.records.record import EXCUSED, Record, lab_of, subject_of
 from grading.classroom.records.tables import Table, heading_key, number, points_text
-from grading.lms.exporting.export import Export, is_same_grade, parse_maximum
+from grading.lms.exporting.export import Column, Export, is_same_grade, parse_maximum
 from grading.lms.rosters.roster import Roster
 from labkit.notebook.course.errors import CourseError
 
@@ -24,7 +24,7 @@ SPLIT_NAME = ("LastName", "FirstName")
 CANVAS_COLUMNS = ("Student", "ID", "SIS User ID", "SIS Login ID", "Integration ID", "Root Account", "Section")
 CANVAS_TOTAL = re.compile(r"(Current|Final) (Score|Points|Grade)|Override (Score|Grade|Status)")
 """Canvas takes a column for a total, and does not import it, if its heading contains such a phrase."""
-CANVAS_ASSIGNMENT = re.compile(r"(?P<title>.*?) ?\(\d+\)")
+CANVAS_ASSIGNMENT = re.compile(r"(?P<title>.*?) ?\((?P<id>\d+)\)")
 """Matches a heading that ends in an assignment id, as in "Lab 01 (77)". This excludes totals."""
 
 
@@ -69,6 +69,10 @@ class CanvasGradebook:
             self._add_heading(title, self._table.header[column])
         self._maxima.append(points_text(maximum or first_record["max_score"]))
 
+        named = CANVAS_ASSIGNMENT.fullmatch(self._header[-1])
+        assignment = Column(named["title"], named["id"]) if named else Column(self._header[-1])
+        self._export.columns.add(assignment)
+
         record_by_row = self._export.match(records, self._roster)
         for index, row in enumerate(self._roster.rows):
             existing = "" if column is None else row[column]
@@ -76,6 +80,7 @@ class CanvasGradebook:
             if grade is None or is_same_grade(existing, grade):
                 grade = _with_decimal_point(existing)
             else:
+                self._export.changed_columns.add(assignment)
                 self._wanted_rows.add(index)
                 self._wanted_columns.add(len(self._header) - 1)
             self._student_rows[index].append(grade)
@@ -111,9 +116,12 @@ class CanvasGradebook:
             self._export.notes.append(f"{name} stays excused from {subject_of(record)}.")
             return None
         if "excused" in record:
-            return EXCUSED if self._export.replaces(record, name, existing, EXCUSED) else None
-        points = self._export.new_grade(record, name, existing, maximum)
-        return None if points is None else points_text(points)
+            grade = EXCUSED
+        elif (points := self._export.grade(record, maximum)) is not None:
+            grade = points_text(points)
+        else:
+            return None
+        return grade if self._export.replaces(record, name, existing, grade) else None
 
 
 def _with_decimal_point(text: str) -> str:

@@ -1,6 +1,6 @@
 """Decide which grades to write to an LMS gradebook, for ``export``.
 
-The Canvas and Moodle exporters call ``Export.match`` to find each record's row, and ``Export.new_grade`` for
+The Canvas and Moodle exporters call ``Export.match`` to find each record's row, and ``Export.grade`` for
 the number to write there. For example, 15 of 20 points become 75 in an assignment that is out of 100, and the
 instructor gets a note that the lab was scaled.
 
@@ -15,9 +15,8 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from datetime import datetime
+from typing import NamedTuple
 
-from grading.classroom.people.identity import Origin
 from grading.classroom.records.record import (
     Record,
     awaits_python,
@@ -38,6 +37,13 @@ THOUSANDS_SEPARATOR = re.compile(r"(?<=\d)[., ](?=\d{3}[.,]\d)")
 """Matches the first separator in "1,000.00" or "1.000,00"."""
 
 
+class Column(NamedTuple):
+    """An assignment in a gradebook. `id` is Canvas's number for it, or "" if it has none yet."""
+
+    title: str
+    id: str = ""
+
+
 @dataclass
 class Export:
     """The rows of a file for an LMS to import, and the messages to print about it.
@@ -52,10 +58,9 @@ class Export:
     """The grades that could not be exported, each with the reason."""
     without_submission: list[Record] = field(default_factory=list)
     """Records of manually awarded points for students who have no submission for the lab."""
-    unmatched_extensions: list[tuple[str, str, str]] = field(default_factory=list)
-    """The (lab, name, ISO date) of each extension that ``grade`` could not match to a submission."""
-    all_records: dict[tuple[str, str], Record] = field(default_factory=dict)
-    """The records of every lab, exported or not, by (lab, student)."""
+    columns: set[Column] = field(default_factory=set)
+    """The gradebook's columns for the exported subjects."""
+    changed_columns: set[Column] = field(default_factory=set)
     may_replace: bool = False
     """True if a grade may replace a different one in the gradebook (``--replace``)."""
 
@@ -69,33 +74,13 @@ class Export:
         )
         self.notes += matcher.notes
         self.problems += matcher.problems
-        self._leave_out_missed_extensions(matched, roster)
         return matched
 
-    def _leave_out_missed_extensions(self, matched: dict[int, Record], roster: Roster) -> None:
-        """Remove each late grade that depends on an extension under a name that only the roster knows."""
-        for lab, name, date in self.unmatched_extensions:
-            (match,) = roster.match([(name, Origin())])
-            if match.row is None or match.row not in matched:
-                continue
-            record = matched[match.row]
-            extended = self.all_records.get((lab, record["student"]))
-            if not extended or not _lateness_depends_on(record, extended):
-                continue
-            if datetime.fromisoformat(date) > datetime.fromisoformat(extended["due"]):
-                cause = (
-                    f"{name!r} in [labs.{lab}.extensions] was not applied; write {record['student']!r} there"
-                )
-                self.leave_out_guess(matched.pop(match.row), [cause])
-
-    def new_grade(
-        self, record: Record, student_name: str, existing: str, maximum: float | None
-    ) -> float | None:
-        """Return the grade to write, or None to keep the `existing` one. Report if the two differ."""
+    def grade(self, record: Record, maximum: float | None) -> float | None:
+        """Return the grade for an assignment with this `maximum`, or None if there is none to export."""
         if not has_grade(record) or not self._check_item_maximum(record, maximum):
             return None
-        points = self._scale_and_note(record, maximum)
-        return points if self.replaces(record, student_name, existing, points_text(points)) else None
+        return self._scale_and_note(record, maximum)
 
     def replaces(self, record: Record, student_name: str, existing: str, new: str) -> bool:
         """Return True if the `new` grade is to be written. Report if it differs from the `existing` one."""
@@ -108,7 +93,7 @@ class Export:
         if not self.may_replace:
             self.problems.append(
                 f"{student_and_subject}: the gradebook has {old_text}, and the grader gives {new}. "
-                "To overwrite it, pass --replace."
+                "To overwrite it, pass --replace with a fresh download."
             )
             return False
         self.notes.append(f"Changed the existing grade of {student_and_subject}: {old_text} -> {new}")
@@ -216,14 +201,6 @@ class Export:
         """Yield the manually awarded points of students without a submission, for the labs in `records`."""
         labs = {lab_of(record) for record in records if not is_item(record)}
         return (record for record in self.without_submission if lab_of(record) in labs and has_grade(record))
-
-
-def _lateness_depends_on(record: Record, extended: Record) -> bool:
-    """Whether an extension for the same student's submission `extended` could change `record`'s lateness."""
-    if not record.get("days_late") or "adjustment" in record:
-        return False
-    lacked_slip_days = record.get("penalty") and record.get("slip_days_left") == 0
-    return lab_of(record) == lab_of(extended) or bool(lacked_slip_days and extended.get("slip_days"))
 
 
 def is_same_grade(existing: str, new: str) -> bool:

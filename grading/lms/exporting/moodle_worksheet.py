@@ -15,8 +15,8 @@ from datetime import datetime
 
 from grading.classroom.records.record import Record, has_grade, lab_of
 from grading.classroom.records.record_text import comments, policy_notes
-from grading.classroom.records.tables import Verbatim, number
-from grading.lms.exporting.export import THOUSANDS_SEPARATOR, Export, parse_maximum
+from grading.classroom.records.tables import Verbatim, number, points_text
+from grading.lms.exporting.export import THOUSANDS_SEPARATOR, Column, Export, is_same_grade, parse_maximum
 from grading.lms.rosters.roster import Roster
 from grading.lms.rosters.times import due_in, moment
 from labkit.notebook.course.errors import CourseError
@@ -25,6 +25,11 @@ MOODLE_COMMENT = re.compile(
     r"feedback|comment|kommentar|comentari|komentarz|отзыв|コメント|反馈|피드백", re.IGNORECASE
 )
 """Matches the heading of the feedback column in several languages."""
+MOODLE_NO = re.compile(
+    r"no|non|nein|não|nee|nie|ne|nej|nei|ei|nem|nu|hayır|tidak|không|нет|не|ні|όχι|いいえ|否|아니[오요]|لا|לא",
+    re.IGNORECASE,
+)
+"""Matches a locked grade's value under "Grade can be changed", in several languages."""
 FORMULA_START = re.compile(r'(?<![^;\t\r\n])[ "]*[=+@-][ "=+@-]*')
 """Matches the start of a formula, wherever a spreadsheet could begin a new cell: the "=" in "late;=A1"."""
 
@@ -41,6 +46,9 @@ class MoodleWorksheet:
         self._grade_column = table.require(heading) if heading else _find_grade_column(worksheet)
         self._maximum_column = self._grade_column + 1
         later_columns = range(self._maximum_column + 1, len(table.header))
+        # In every language, this column follows the maximum, or the marking workflow's state after it.
+        lock_column = table.column("Grade can be changed")
+        self._lock_columns = list(later_columns[:2]) if lock_column is None else [lock_column]
         self._comment_columns = [
             column for column in later_columns if MOODLE_COMMENT.search(table.header[column])
         ]
@@ -50,12 +58,15 @@ class MoodleWorksheet:
         export = self._export
         record_by_row = export.match(records, self._roster)
         export.rows = [self._table.header]
+        export.columns.add(Column(self._subject))
         for index, original_row in enumerate(self._roster.rows):
             row = list(original_row)
             for column in self._comment_columns:
                 row[column] = Verbatim(row[column])  # existing comments are written back unescaped
             if record := record_by_row.get(index):
                 self._update_row(row, record, self._roster.name(original_row))
+            if row != original_row:
+                export.changed_columns.add(Column(self._subject))
             export.rows.append(row)
 
         export.note_missing(self._roster, record_by_row, lab_of(records[0]), records[0].get("item", ""))
@@ -88,16 +99,31 @@ class MoodleWorksheet:
         has_maximum = self._maximum_column < len(self._table.header)
         maximum_text = row[self._maximum_column] if has_maximum else ""
         maximum = parse_maximum(self._table, maximum_text)
-        points = self._export.new_grade(record, name, row[self._grade_column], maximum)
-        if points is not None:
+        points = self._export.grade(record, maximum)
+        is_written = points is not None and self._accepts(row, record, name, points, maximum)
+        if is_written:
             decimal_mark = "," if "," in THOUSANDS_SEPARATOR.sub("", maximum_text) else "."
             row[self._grade_column] = f"{points:.2f}".replace(".", decimal_mark)
 
         # If the new grade is not written, its comment is left out too.
-        is_grade_withheld = points is None and has_grade(record)
+        is_grade_withheld = not is_written and has_grade(record)
         if self._comment_columns and not is_grade_withheld:
             column = self._comment_columns[-1]
             row[column] = _decide_comment(self._export, name, row[column], _comment(record))
+
+    def _accepts(self, row: list[str], record: Record, name: str, points: float, maximum: float) -> bool:
+        """Return True if the grade is to be written. Report one that Moodle would skip without a message."""
+        existing, grade = row[self._grade_column], points_text(points)
+        if is_same_grade(existing, grade):
+            return True
+        if any(MOODLE_NO.fullmatch(row[column]) for column in self._lock_columns):
+            cause = "it is locked or overridden there. Unlock it, and download the worksheet again"
+        elif float(grade) > maximum:
+            cause = f"it is above the maximum of {maximum:g}. Lower it, or enter it in Moodle's gradebook"
+        else:
+            return self._export.replaces(record, name, existing, grade)
+        self._export.problems.append(f"{name}, {self._subject}: Moodle would skip {grade}, because {cause}.")
+        return False
 
 
 def _has_later_due_date(record: Record, gradebook_due: str) -> bool:

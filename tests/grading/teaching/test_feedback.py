@@ -153,14 +153,15 @@ def test_the_overview_counts_scores_failures_and_missing_students(instructor):
 @pytest.mark.slow
 def test_the_overview_lists_each_student_and_links_to_their_page(instructor):
     settings = '[grading]\ntimezone = "UTC"\n[late]\npercent_per_day = 10\n[labs.90]\ndue = 2027-02-01\n'
-    write_files(".", {"course.toml": settings + "[labs.90.extensions]\nnobody = 2027-02-09"})
+    write_files(".", {"course.toml": settings + "[labs.90.extensions]\nnobody = 2027-02-01"})
     instructor.submit("ada", "2027-02-03 12:00", **SOLVED)
     instructor.submit("z #1?", ex1=ADD)
     instructor.grade()
     instructor.run("overview", "grades")
     page = Page("grades/overview.html")
     rows = (
-        "z #1? 3 the submission time is unknown, so no late penalty was applied ada 4.8 2 days late \u22121.2"
+        "z #1? 3 provisional, and not exported 90.2: not answered "
+        "the submission time is unknown, so no late penalty was applied ada 4.8 2 days late \u22121.2"
     )
     assert rows in page.text, "flagged students come first"
     assert "'nobody' in [labs.90.extensions] matches no student" in page.text
@@ -185,6 +186,18 @@ def test_a_page_has_the_students_name_their_code_and_comments_on_questions(instr
     assert "Total 2 of 6" in page.text
     assert page.is_inert()
     assert {html.unescape(text) for text in re.findall(r">(@exercise.*?)</pre>", page.source, re.S)} == {code}
+
+
+@pytest.mark.slow
+def test_the_overview_shows_who_is_stuck(instructor):
+    instructor.submit("ada", **SOLVED)
+    instructor.submit("bob", ex1=ADD)
+    instructor.submit("zoe", ex1=FORGETFUL)
+    instructor.grade()
+    instructor.run("overview", "grades")
+    page = Page("grades/overview.html")
+    assert "zoe 0 90.1: the answer is the sum so far bob 3 90.2: not answered ada 6" in page.text
+    assert re.findall(r'class="number low">(\d+)', page.source) == ["0"]
 
 
 def test_the_overview_of_a_class_that_has_not_started(instructor):

@@ -229,7 +229,6 @@ def test_every_command_uses_the_roster_in_the_settings_unless_another_is_passed(
     ):
         assert "Using the roster class.csv" in teacher.run(*command.split())
         assert "Ada Okafor" in Path(written).read_text()
-    assert "is a fresh download" in teacher.run("export", "canvas", "grades", "--to", "out.csv")
     assert "No submission so far from: Ada Okafor" in teacher.run("collect", "new", "--to", "more")
     assert "an input of this command" in teacher.run(
         "export", "canvas", "grades", "--to", "class.csv", status=2

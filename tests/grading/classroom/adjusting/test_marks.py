@@ -503,6 +503,15 @@ def test_diff_lists_every_mark_that_replaced_another(teacher):
     assert "->" not in teacher.run("diff", "grades", "--lab", "1")
 
 
+def test_diff_lists_the_correction_of_a_mark_that_was_left_out(teacher):
+    fill("ada,,25,20,\n")
+    teacher.grade(status=1)
+    assert "->" not in teacher.run("diff", "grades")
+    fill("ada,,15,20,\n")
+    teacher.grade()
+    assert "design document: 25 (left out) -> 15" in teacher.run("diff", "grades")
+
+
 @pytest.mark.parametrize(
     ("maximum", "grade"), [("1,000.00", "17.50"), ("1.000,00", "17,50"), ("1000,00", "17,50")]
 )

@@ -49,7 +49,7 @@ def test_an_extension_does_not_create_a_deadline(instructor):
 @pytest.mark.parametrize(
     ("policy", "flag"),
     [
-        (POLICY + '[labs.90.extensions]\n"Ada Okafur" = 2027-02-09', "is it meant for this student?"),
+        (POLICY + '[labs.90.adjustments]\n"Ada Okafur" = { points = 1 }', "is it meant for this student?"),
         (POLICY + '[labs.90.adjustments]\n"aokafor@example.edu" = { points = 1 }', "matches nobody"),
         (POLICY + '[labs.90.extensions]\n"Okafor Ada" = 2027-02-09', "in another order"),
         (POLICY + '[labs.90.adjustments]\n"Ada Okafor" = { points = 60 }', "above the maximum of 60"),
@@ -63,6 +63,15 @@ def test_a_suspicious_entry_flags_only_its_student(instructor, policy, flag):
     assert flag in instructor.grade()
     assert flag in flags(instructor)["Ada Okafor"]
     assert flags(instructor)["Ben Berg"] == ""
+
+
+def test_an_unmatched_extension_flags_every_penalty_that_it_could_change(instructor):
+    write_files(".", {"course.toml": POLICY + '[labs.90.extensions]\n"Ada Okafur" = 2027-02-09'})
+    for student, day in (("Ada Okafor", "02-02"), ("Ben Berg", "02-02"), ("Cem", "01-31")):
+        instructor.submit(student, f"2027-{day} 12:00", ex1=ADD)
+    instructor.grade()
+    flagged = {student for student, text in flags(instructor).items() if "was not applied" in text}
+    assert flagged == {"Ada Okafor", "Ben Berg"}
 
 
 def test_a_students_own_entry_beats_one_that_only_resembles_it(instructor):

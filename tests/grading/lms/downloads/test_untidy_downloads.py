@@ -35,8 +35,8 @@ def test_a_folder_around_the_class_is_not_a_home_directory(c, course):
 def test_a_home_directory_is_searched_for_the_course_or_named(c):
     files = {f"ada/uni/{COURSE}": c.full, "ada/uni/course/.labkit/x": "", "ada/diary.ipynb": c.blank}
     printed = c.collect(files | {"ben/.bashrc": "", "ben/x.ipynb": c.full, "cem/.keep": ""}, source="home")
-    assert "ben/ was not collected" in printed
-    assert "cem/ was not collected" in printed
+    assert "\nSkipped 2 homes without notebooks of lab 90 in the course's labs/ folder: ben, cem" in printed
+    assert "!" not in printed
     assert (c.scores(), c.flags()) == ({"ada": 6}, {})
     assert Path("submitted/ada", LAB, "timestamp.txt").exists()
 

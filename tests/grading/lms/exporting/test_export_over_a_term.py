@@ -75,7 +75,7 @@ def test_slip_days_carry_over_and_an_extension_gives_them_back(two_labs):
     ],
     ids=["lacks slip days", "has enough", "may use none", "no slip days", "earlier lab"],
 )
-def test_an_extension_that_only_the_gradebook_matches_holds_back_the_penalties_that_it_can_change(
+def test_an_extension_that_matches_no_submission_holds_back_the_penalties_that_it_can_change(
     two_labs, settings, submitted, grade
 ):
     settings += '\n[labs.90.extensions]\n"S1" = 2027-02-02'
@@ -87,7 +87,7 @@ def test_an_extension_that_only_the_gradebook_matches_holds_back_the_penalties_t
     assert ("'S1' in [labs.90.extensions] was not applied" in printed) == (not grade)
 
 
-@pytest.mark.parametrize(("name", "grade"), [("S1", ""), ("Ada Okafur", ""), ("48001", "5.4"), ("S2", "4.8")])
+@pytest.mark.parametrize(("name", "grade"), [("S1", ""), ("Ada Okafur", ""), ("48001", "5.4"), ("S2", "")])
 def test_adjusting_the_lab_of_a_missed_extension_settles_no_later_lab(two_labs, name, grade):
     entries = f'[labs.90.extensions]\n"{name}" = 2027-02-02\n[labs.90.adjustments]\n48001 = {{ points = -1 }}'
     graded(two_labs, SLIP_DAYS + entries, late(ADA), options=times("2027-02-03 12:00"))

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
 from tests.grading.lms.export_runs import export
@@ -24,7 +26,8 @@ Points Possible,,,,6
         ('"Ada Okafur" = 2027-02-09', ""),
         ('"Ada Okafor" = 2026-02-09', ""),
         ('"Ada Okafor" = 2027-02-09', "6"),
-        ('"bb7@example.edu" = 2027-02-09', "3.6"),  # Ben has not submitted yet
+        ('"bb7@example.edu" = 2027-02-09', ""),  # nothing that was collected shows that this is not Ada
+        ('"bb7@example.edu" = 2027-02-01', "3.6"),  # it could not change the penalty
         ('"Ada Okafor" = 2027-01-30', "3.6"),  # the class's due date has since been moved
         ('"7001" = 2027-02-09\n[labs.90.adjustments]\n"Ada Okafor" = { points = 0 }', "3.6"),
     ],
@@ -36,3 +39,6 @@ def test_a_penalty_is_left_out_only_if_an_extension_may_be_missed(instructor, ex
     printed, rows = export(instructor, "canvas", GRADEBOOK, status=0 if grade else 1)
     assert grades(rows) == [grade, ""]
     assert ("would be a guess" in printed) == (not grade)
+    instructor.run("export", "nbgrader", "grades", "--to", "nbgrader.csv", status=0 if grade else 1)
+    instructor.run("feedback", "grades")
+    assert ("total is provisional" in Path("grades/feedback/Ada Okafor.html").read_text()) == (not grade)
