@@ -26,6 +26,7 @@ from grading.classroom.table_rows import (
     LAST_COLUMNS,
     NBGRADER,
     SUMMARY,
+    VERSION,
     check_rows,
     grades_row,
     item_columns,
@@ -77,8 +78,10 @@ class GradeTables:
         _write_csv(path, [*columns, *LAST_COLUMNS], rows)
 
     def write_summary(self, path: Path) -> None:
-        questions = set(_columns_of(self._summary_rows)) - set(SUMMARY) - self._item_headings
-        columns = [*SUMMARY, *sorted(self._item_headings), *sorted(questions, key=question_order)]
+        present = set(_columns_of(self._summary_rows))
+        first = [*SUMMARY, VERSION] if VERSION in present else SUMMARY
+        questions = present - set(first) - self._item_headings
+        columns = [*first, *sorted(self._item_headings), *sorted(questions, key=question_order)]
         _write_csv(path, columns, self._summary_rows)
 
 

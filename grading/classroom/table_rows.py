@@ -30,8 +30,10 @@ NBGRADER = (
 LAST_COLUMNS = ("adjustment", "comment", "flags")
 SUMMARY = (
     "student_id", "name", "assignment", "score", "max_score", "flags",
-    "days_late", "slip_days", "penalty", "adjustment", "comment", "version",
+    "days_late", "slip_days", "penalty", "adjustment", "comment",
 )  # fmt: skip
+VERSION = "version"
+"""The column that ``summary.csv`` has only if a home directory has several versions."""
 CHECK_COLUMNS = (
     "student_id",
     "assignment",
@@ -102,8 +104,9 @@ def summary_row(record: Record) -> dict[str, Any]:
         "penalty": record.get("penalty") or "",
         "adjustment": record.get("adjustment") or "",
         "comment": "; ".join(comments(record)),
-        "version": record.get("version_note", ""),
     }
+    if "version_note" in record:
+        row[VERSION] = record["version_note"]
     return {column: as_text(value) for column, value in row.items()} | question_points(record)
 
 
