@@ -171,6 +171,8 @@ def _read_metadata(student: Student, only_lab: CourseLab | None) -> tuple[str, l
         full_name = full_name or origin.name
         if only_lab is None or parent.name == only_lab.name:
             notes += filter(None, [origin.notes, origin.history_notes, origin.uncollected])
+            if origin.is_from_home and any(attempt.changed for attempt in origin.earlier_attempts):
+                notes.append("this is the latest version; labkit-grader grade may count an earlier one")
     return full_name, notes
 
 

@@ -19,7 +19,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import IO
 
@@ -154,8 +154,13 @@ def _library_folders() -> list[Path]:
 def open_seccomp_filter(socket_families: Iterable[int] = ()) -> IO[bytes]:
     """Return an open file containing the seccomp filter that blocks the ``FORBIDDEN`` system calls."""
     file = tempfile.TemporaryFile()  # noqa: SIM115  the caller closes it
-    file.write(filter_for(FORBIDDEN, socket_families))
-    file.seek(0)
+    try:
+        file.write(filter_for(FORBIDDEN, socket_families))
+        file.seek(0)
+    except OSError:
+        with suppress(OSError):  # closing tries to write the buffer again
+            file.close()
+        raise
     return file
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -149,3 +151,16 @@ def test_submissions_are_hidden_even_inside_a_folder_that_the_sandbox_shows(
     for folder, path in (("two", own), ("three", lab.own / "source.py")):
         score, why = double(lab, tmp_path / folder, READS.format(path=str(path)), "sandbox")
         assert (score, "No such file" in why) == (0, True)
+
+
+@pytest.mark.slow
+def test_a_filter_that_cannot_be_written_leaves_no_open_file():
+    code = (
+        "import resource\n"
+        "from grading.untrusted.sandbox import open_seccomp_filter\n"
+        "resource.setrlimit(resource.RLIMIT_FSIZE, (30, 30))\n"
+        "try: open_seccomp_filter()\n"
+        "except OSError as error: print(error.strerror)\n"
+    )
+    result = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
+    assert (result.stdout, result.stderr) == ("File too large\n", "")
