@@ -22,7 +22,7 @@ def command() -> int:
     if find_spec("labkit") is None:
         sys.exit("The grader needs the labkit package. Install it from the same URL; see docs/grading.md.")
     from labkit.command.interruption import until_interrupted
-    from labkit.interpreter.garbage_collection import gc_disabled
+    from labkit.support.interpreter.garbage_collection import gc_disabled
 
     def run() -> int:
         with gc_disabled():  # an import creates many objects, and almost no garbage

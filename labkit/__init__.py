@@ -33,7 +33,7 @@ import sys
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-from labkit.interpreter.lazy_exports import export_lazily
+from labkit.support.interpreter.lazy_exports import export_lazily
 
 # ruff: noqa: I001
 if TYPE_CHECKING:

@@ -26,8 +26,8 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def _dispatch_and_print_errors(argv: Sequence[str]) -> int:
     # The kit is imported inside functions, so that Ctrl-C is already handled while it loads.
-    from labkit.notebook.course.errors import CourseError
     from labkit.notebook.display.console import print_anything, until_pipe_closes
+    from labkit.support.errors import CourseError
 
     print_anything()  # printing must not fail on a character that the terminal cannot encode
     try:

@@ -7,7 +7,7 @@ other helper belongs in its lab.
 
 from typing import TYPE_CHECKING
 
-from labkit.interpreter.lazy_exports import export_lazily
+from labkit.support.interpreter.lazy_exports import export_lazily
 
 # ruff: noqa: I001
 if TYPE_CHECKING:
@@ -104,7 +104,7 @@ if TYPE_CHECKING:
     from labkit.runs.model_checker.search import Goal as Goal
     from labkit.runs.model_checker.states import Within as Within
     from labkit.runs.model_checker.frozen import NotComparable as NotComparable
-    from labkit.interpreter.garbage_collection import gc_disabled as gc_disabled
+    from labkit.support.interpreter.garbage_collection import gc_disabled as gc_disabled
     from labkit.judging.seeded_runs.experiments import begin_experiment as begin_experiment
     from labkit.judging.seeded_runs.experiments import numbers_to_run as numbers_to_run
     from labkit.judging.seeded_runs.schedule_failure import fail as fail
@@ -115,29 +115,29 @@ if TYPE_CHECKING:
 
     # The message of a failure
     from labkit.judging.verdicts.assertions import monitored as monitored
-    from labkit.state.mismatch import mismatch as mismatch
+    from labkit.support.state.mismatch import mismatch as mismatch
     from labkit.nodes.plain_data.plain_text import counted as counted
     from labkit.nodes.plain_data.plain_text import differences as differences
     from labkit.nodes.plain_data.plain_text import words as words
-    from labkit.state.text.fitting import readable as readable
-    from labkit.state.text.styles import brief as brief
-    from labkit.state.text.strings import cut as cut
-    from labkit.state.conflicts import Mark as Mark
+    from labkit.support.state.text.fitting import readable as readable
+    from labkit.support.state.text.styles import brief as brief
+    from labkit.support.state.text.strings import cut as cut
+    from labkit.support.state.conflicts import Mark as Mark
     from labkit.judging.verdicts.judges import subjects_of as subjects_of
     from labkit.judging.verdicts.error_attribution import COPY_NOTE as COPY_NOTE
     from labkit.reports.background import Background as Background
 
     # Node state
-    from labkit.state.declaration import Show as Show
-    from labkit.state.declaration import Snapshot as Snapshot
-    from labkit.state.values.snapshot_types import Text as Text
-    from labkit.state.replica_rows import Replica as Replica
-    from labkit.state.replicas import compare as compare
-    from labkit.state.node_table import Table as Table
-    from labkit.state.cell_notation import Cell as Cell
-    from labkit.state.tables import Comparison as Comparison
-    from labkit.state.conflicts import Moment as Moment
-    from labkit.state.conflicts import evidence_for as evidence_for
+    from labkit.support.state.declaration import Show as Show
+    from labkit.support.state.declaration import Snapshot as Snapshot
+    from labkit.support.state.values.snapshot_types import Text as Text
+    from labkit.support.state.replica_rows import Replica as Replica
+    from labkit.support.state.replicas import compare as compare
+    from labkit.support.state.node_table import Table as Table
+    from labkit.support.state.cell_notation import Cell as Cell
+    from labkit.support.state.tables import Comparison as Comparison
+    from labkit.support.state.conflicts import Moment as Moment
+    from labkit.support.state.conflicts import evidence_for as evidence_for
 
     # Explainers
     from labkit.judging.verdicts.broken_rule import BrokenRule as BrokenRule
@@ -193,7 +193,7 @@ if TYPE_CHECKING:
     # Labs and the learner's source code
     from labkit.notebook.course.lab_contents import Lab as Lab
     from labkit.notebook.course.lab import lab_of as lab_of
-    from labkit.notebook.course.errors import CourseError as CourseError
+    from labkit.support.errors import CourseError as CourseError
     from labkit.notebook.course.strict import is_strict as is_strict
     from labkit.notebook.course.lab_package import lab_package as lab_package
     from labkit.loading.bundle import Bundle as Bundle

@@ -31,10 +31,10 @@ from typing import Any
 from grading.authoring.edits import EditError, apply_edits, is_edit_list, without_docstrings
 from grading.content.course import CourseLab
 from grading.content.source_cells import exercise_functions
-from labkit.interpreter.decoding import NotUnicode, read_text
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.notebook.course.cell_answers import Definition, parameters
+from labkit.support.interpreter.decoding import NotUnicode, read_text
 
 Names = str | tuple[str, ...]
 """The name of one check, or of several."""

@@ -36,10 +36,10 @@ from labkit.nodes.phrases import NOT_WRITTEN, WAITS_FOR
 from labkit.notebook.course.built_given import GIVEN_RECORD, object_id
 from labkit.notebook.course.cell_digests import HISTORY_FILE, cell_digest
 from labkit.notebook.course.changes import Change
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab_contents import PROJECT_FILE
 from labkit.notebook.course.lab_files import files_of
 from labkit.notebook.course.notebook_file import read_notebook
+from labkit.support.errors import CourseError
 
 # -- Executing the notebooks -----------------------------------------------------------------------
 

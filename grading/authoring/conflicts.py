@@ -15,9 +15,9 @@ from labkit.command.update.history import read_history
 from labkit.command.update.revisions import REVISIONS_FILE
 from labkit.notebook.course.built_given import GIVEN_RECORD
 from labkit.notebook.course.cell_digests import HISTORY_FILE
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab_contents import HINTS_FILE, PROJECT_FILE
 from labkit.notebook.course.merge_conflicts import first_marker
+from labkit.support.errors import CourseError
 
 TEXT_SUFFIXES = (".py", ".ipynb", ".json", ".toml", ".md")
 OVERWRITTEN = (GIVEN_RECORD, HINTS_FILE, PROJECT_FILE)

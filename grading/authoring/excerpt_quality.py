@@ -29,10 +29,10 @@ from labkit.judging.reproduce import reproduce
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.nodes.program import LocalProgram
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.display.report import Report
 from labkit.reports.counterexample import IGNORED, Counterexample
 from labkit.reports.counterexample_summary import SHOWN
+from labkit.support.errors import CourseError
 
 SAMPLE = 20
 """The default number of excerpts to measure."""

@@ -23,7 +23,6 @@ from enum import Enum, EnumType
 from types import BuiltinFunctionType, FunctionType, MethodType
 from typing import Any
 
-from labkit.interpreter.iterators import recipe_of, restore_state
 from labkit.nodes.capture.node_state import snapshot_of
 from labkit.nodes.events import Effect
 from labkit.nodes.handle import LocalHandle
@@ -32,6 +31,7 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.node import NodeRandom
 from labkit.nodes.plain_data.classes import SCALARS
 from labkit.nodes.program import LocalProgram
+from labkit.support.interpreter.iterators import recipe_of, restore_state
 
 _KIT_ATTRIBUTES = frozenset({"_effects", "_handler_args", "_system", "storage", "random"})
 """A node's attributes that belong to the kit. Writes to storage are compared as effects."""

@@ -20,7 +20,7 @@ from grading.content.course import CourseLab, open_lab
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.nodes.program import LocalProgram
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 EXAMPLE = re.compile(r"^<!-- example: (?P<name>\w+) -->\n.*?^<!-- end -->$", re.MULTILINE | re.DOTALL)
 

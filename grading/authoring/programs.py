@@ -25,10 +25,10 @@ from labkit.judging.verdicts.trials import Trial
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.nodes.program import LocalProgram
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.program.projects.project import program_bundle
 from labkit.notebook.program.projects.project_code import ProjectError
+from labkit.support.errors import CourseError
 
 REFERENCE = "reference"
 """The design that is the reference solution."""

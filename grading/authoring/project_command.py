@@ -33,8 +33,8 @@ from grading.content.course import CourseLab
 from labkit.judging.verdicts.check_types import Check
 from labkit.judging.verdicts.trials import BUDGETS
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.display.report import Report
+from labkit.support.errors import CourseError
 
 type Subcommands = argparse._SubParsersAction[argparse.ArgumentParser]
 LAB_HELP = "the lab's two-digit number"

@@ -33,7 +33,7 @@ from grading.content.course import CourseLab
 from grading.untrusted.process_pool import map_in_processes
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 SEEDS = 50
 """The default number of seeds for the reference solution."""

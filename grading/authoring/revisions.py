@@ -18,7 +18,7 @@ from grading.authoring.new import skeleton_stub
 from grading.content.course import CourseLab
 from labkit.command.update.revisions import Revision, read_revisions, revision_of
 from labkit.notebook.course.changes import CHANGED, Change
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 ADVICE = """\
 Say what the edit means for an answer that met the old text, so that updates can tell students:

@@ -22,12 +22,12 @@ from grading.authoring.stored import wrong_answers
 from grading.content.course import CourseLab, open_lab
 from labkit.loading.bundle import Bundle
 from labkit.notebook.course.built_given import WORKING_COPY
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.study.predictions import predict
 from labkit.notebook.tour import Run, Tour
 from labkit.notebook.tour.live import LiveTour
 from labkit.notebook.tour.recording import RecordedTour, save_tour
 from labkit.notebook.tour.script import TourStep
+from labkit.support.errors import CourseError
 
 READING_S = 2
 """A recording waits this long before its first step, as a student does, so that the nodes have settled."""

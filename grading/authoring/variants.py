@@ -38,7 +38,7 @@ from grading.content.course import CourseLab
 from labkit.judging.verdicts.check_types import Check
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 HANDLERS = ("on_start", "on_message", "on_timer")
 

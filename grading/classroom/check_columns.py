@@ -12,7 +12,7 @@ from pathlib import Path
 
 from grading.classroom.records.record import Record, checks_of, lab_of
 from grading.content.course import open_lab
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 
 class CheckColumns:

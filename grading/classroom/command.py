@@ -26,7 +26,7 @@ from grading.untrusted.launch import require_fork
 from grading.untrusted.process_pool import DEFAULT_JOBS_HELP, default_jobs
 from labkit.judging.verdicts.trials import BUDGETS
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 JOBS_MAX = 256
 

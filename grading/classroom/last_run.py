@@ -19,7 +19,7 @@ from grading.classroom.adjusting.mark_sheets import Sheets
 from grading.classroom.reading.fingerprints import content_of, digest
 from grading.classroom.records.record import Record
 from grading.classroom.records.safe_output import replacing
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 LAST_RUN = ".last_run.json"
 DETAILS = ".last_run_details.json"

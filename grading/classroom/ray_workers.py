@@ -23,7 +23,7 @@ from grading.untrusted import sandbox
 from grading.untrusted.process_pool import WorkerLost, default_jobs
 from labkit.cluster.processes.launchers import launcher_for
 from labkit.cluster.processes.process import ClusterError
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 TASKS_PER_CPU = 2
 """The limit on tasks in flight. It keeps the cluster busy without loading all submissions at once."""

@@ -18,7 +18,7 @@ from grading.classroom.records.record import Record, is_waived, lab_of
 from grading.classroom.records.record_text import label, printable
 from grading.classroom.records.store import STORE
 from grading.classroom.staleness import outdated_messages, ungraded_messages
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 NAMES_SHOWN = 20
 NO_POINTS = "The settings leave lab {} no points, so it has no grades, feedback or export."

@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import count
 from pathlib import Path
 
-from labkit.interpreter.atomic_file import open_atomic
+from labkit.support.interpreter.atomic_file import open_atomic
 
 
 def keep_backup(path: Path, content: bytes) -> Path:

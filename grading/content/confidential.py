@@ -14,7 +14,7 @@ from pathlib import Path
 from grading.content.lint import MARKERS
 from grading.content.solution_stubs import BEGIN, END
 from grading.content.source import numbered_lines
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 MISTYPED_MARKER = re.compile(
     r"#[ \t]*(begin|end)[ \t_-]*(solutions?|hidden[ \t_-]*tests?|mark[ \t_-]*scheme)\W*$", re.IGNORECASE

@@ -35,7 +35,6 @@ from labkit.loading.sections import REFERENCE, Section
 from labkit.notebook.course.cell_kinds import Cell, kind_of
 from labkit.notebook.course.cells import program_cells
 from labkit.notebook.course.check_modules import checks_in, load_modules
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import is_course
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.course.lab_contents import Lab
@@ -43,6 +42,7 @@ from labkit.notebook.course.lab_files import files_of, ignored_checks
 from labkit.notebook.course.location import PACKED
 from labkit.notebook.program.answers import earlier_labs
 from labkit.notebook.program.projects.project import Project
+from labkit.support.errors import CourseError
 
 GRADING = Path(__file__).resolve().parents[1]
 ROOT = GRADING.parent if is_course(GRADING.parent) else PACKED

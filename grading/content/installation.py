@@ -5,8 +5,8 @@ from __future__ import annotations
 from importlib import metadata
 
 from grading.content.course import ROOT
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.location import PACKED
+from labkit.support.errors import CourseError
 
 
 def require_matching_kit() -> None:

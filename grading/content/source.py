@@ -27,9 +27,9 @@ from itertools import pairwise
 from pathlib import Path
 
 from grading.content.source_cells import Claim, Part, SourceCell, milestone_ids
-from labkit.interpreter.decoding import NotUnicode, read_text
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.program.reference_solutions import REFERENCE_PROGRAM
+from labkit.support.errors import CourseError
+from labkit.support.interpreter.decoding import NotUnicode, read_text
 
 CELL_MARKER = "# %%"
 LOOSE_MARKER = re.compile(r"\s*#+\s*%%+(?P<head>.*)")

@@ -28,8 +28,8 @@ from grading.exams.reuse import QuestionOptions, reconcile_with_earlier, select_
 from grading.questions.kind import Kind
 from grading.teaching.handouts.handout_labs import selected_labs
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.study.question_format import Question
+from labkit.support.errors import CourseError
 
 DEFAULT_TITLE = "Distributed Systems Exam"
 MAX_VERSIONS = 26

@@ -19,9 +19,9 @@ from pathlib import Path
 
 from grading.classroom.records.safe_output import replacing
 from grading.exams.provenance import Provenance
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import HANDOUT, is_course
 from labkit.notebook.course.location import KIT_FOLDER
+from labkit.support.errors import CourseError
 
 RECORD = "used-questions.json"
 """The file that lists question fingerprints (hashes that identify a question) in each exam's folder.

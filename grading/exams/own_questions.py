@@ -8,9 +8,9 @@ from pathlib import Path
 from typing import Any
 
 from grading.questions.drafting import choice, subset
-from labkit.interpreter.decoding import read_text
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.study.question_format import Block, Listing, Part, Question
+from labkit.support.errors import CourseError
+from labkit.support.interpreter.decoding import read_text
 
 MAX_PARTS = 8
 MAX_NUMBER = 600

@@ -24,8 +24,8 @@ from grading.questions.catalog import KINDS, variants
 from grading.questions.drafting import Draw, RuleParagraph
 from grading.questions.kind import Kind
 from grading.questions.practice_files import practice_fingerprints
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.study.question_format import Part, Question
+from labkit.support.errors import CourseError
 
 SeedFunction = Callable[..., str]
 """Derives a random seed from the course's secret and any strings. The same strings give the same seed."""

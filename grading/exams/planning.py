@@ -23,7 +23,7 @@ from typing import NamedTuple
 from grading.questions.catalog import KINDS
 from grading.questions.drafting import Draw
 from grading.questions.kind import Kind, QuestionCase
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 WORKING_PERCENT = 90
 """The percentage of exam time available for questions. The rest is for review and reading instructions."""

@@ -17,8 +17,8 @@ from grading.exams.paper import Version
 from grading.questions.catalog import KINDS
 from grading.questions.kind import has_half_credit
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.study.question_format import Block, Figure, Part, Question, Table
+from labkit.support.errors import CourseError
 
 MAX_SHEET_ROWS = 36
 """The number of questions that fit on the answer sheet."""

@@ -8,7 +8,7 @@ from typing import Any
 
 from grading.exams.planning import Slot
 from labkit.command.update.folder import installed_version
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 GENERATOR = 2
 """The version of the question generators. Increase it when a reprint would draw other questions."""

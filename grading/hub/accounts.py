@@ -8,7 +8,7 @@ import subprocess
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 GROUP = "labkit-students"
 """Only members of this Unix group can log in."""

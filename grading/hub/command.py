@@ -24,7 +24,7 @@ from grading.teaching.handouts.handout import hand_out
 from grading.teaching.handouts.handout_conflicts import HandoutConflict
 from grading.teaching.handouts.handout_labs import FIRST_LAB
 from grading.teaching.handouts.withheld_hints import stored_policy
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 PREFIX = Path("/srv/labkit")
 INTERNAL_PORTS = (8001, 8081)

@@ -30,7 +30,7 @@ from grading.lms.rosters.times import moment
 from grading.untrusted import sandbox, unprivileged
 from grading.untrusted.judge import UNPRIVILEGED
 from grading.untrusted.limits import Limits
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 STUDENT = "submission"
 """The placeholder for the student's name. Each run grades only one submission."""

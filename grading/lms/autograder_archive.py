@@ -27,12 +27,12 @@ from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.records.safe_output import require_replaceable
 from grading.content.course import GRADING, CourseLab, open_lab
 from labkit.command.update.course_files import learners_files
-from labkit.interpreter.decoding import read_text
 from labkit.loading.environment import sandbox_rules
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.location import PACKED
 from labkit.notebook.program.answers import earlier_labs
 from labkit.notebook.program.reference_solutions import REFERENCE_PROGRAM
+from labkit.support.errors import CourseError
+from labkit.support.interpreter.decoding import read_text
 
 PACKAGES = (*sandbox_rules.PACKAGES.values(), "markdown-it-py", "nbformat", "psutil", "pyyaml", "tzdata")
 """The packages that a program may import, and those that only the grader needs."""

@@ -30,7 +30,7 @@ from grading.lms.exporting.gradescope import is_results_file, write_results
 from grading.lms.exporting.similarity import write_code
 from grading.lms.rosters.roster import Roster
 from labkit.judging.verdicts.trials import BUDGETS
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 
 def add_to(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:

@@ -24,8 +24,8 @@ from grading.nbval.selection import Selection
 from grading.nbval.submissions import LabWork
 from grading.untrusted import sandbox
 from grading.untrusted.launch import require_fork
-from labkit.interpreter import breakpoints
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
+from labkit.support.interpreter import breakpoints
 
 
 @dataclass(frozen=True)

@@ -34,7 +34,7 @@ from grading.nbval.submissions import COURSE_ADVICE
 from grading.untrusted.judge import HOSTS
 from labkit.command.nbval_plugin import PARALLEL_PLUGIN, set_cell_timeout
 from labkit.judging.verdicts.trials import BUDGETS
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 
 class Scoreboard:

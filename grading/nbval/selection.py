@@ -9,7 +9,7 @@ from string import ascii_lowercase
 
 from grading.classroom.configuration.adaptation import Adaptation
 from grading.content.course import CourseLab, open_lab
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 NOTEBOOK = re.compile(r"(?P<lab>\d+)(?P<letter>[a-z])(_.*)?")
 """Matches a notebook's short name, such as "09a", or its file name."""

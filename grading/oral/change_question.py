@@ -23,7 +23,7 @@ from grading.oral.changes.source_diff import DiffLine
 from grading.oral.explaining.contrast import Contrast
 from grading.oral.explaining.story_rows import TimelineRow
 from grading.oral.findings import Finding
-from labkit.state.text import brief
+from labkit.support.state.text import brief
 
 
 class ChangeQuestion(TypedDict):

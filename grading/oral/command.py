@@ -33,7 +33,7 @@ from grading.untrusted import sandbox
 from grading.untrusted.process_pool import DEFAULT_JOBS_HELP, WorkerLost, default_jobs, map_in_processes
 from grading.untrusted.sandbox_advice import advice, read_system
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 
 def add_to(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:

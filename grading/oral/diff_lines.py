@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from grading.oral.changes.source_diff import DiffLine
-from labkit.state.text import cut
+from labkit.support.state.text import cut
 
 CODE_WIDTH = 80
 """The number of characters of code that fit in a printed line."""

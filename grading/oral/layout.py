@@ -22,7 +22,7 @@ from grading.oral.changes.source_diff import CONTEXT_LINES
 from grading.oral.diff_lines import CODE_WIDTH, CodeLine, excerpt
 from grading.oral.explaining.story_rows import TimelineRow
 from grading.oral.explaining.wording import joined
-from labkit.state.text import cut
+from labkit.support.state.text import cut
 
 # -- Selecting the printed parts -------------------------------------------------------------------
 

@@ -27,8 +27,8 @@ from grading.untrusted.judge import judging
 from labkit.judging.verdicts.check_types import Check
 from labkit.loading.bundle import Bundle
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.notebook.course.errors import CourseError
-from labkit.state.text import cut
+from labkit.support.errors import CourseError
+from labkit.support.state.text import cut
 
 PROBLEM_MAX = 200
 """The most characters to quote from the message of a failed check."""

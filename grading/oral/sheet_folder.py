@@ -17,7 +17,7 @@ from grading.oral.changes.bank import Bank, BankQuestion
 from grading.oral.changes.candidates import FunctionLine
 from grading.oral.preparation import Prepared, Task, attempt_names
 from grading.oral.sheets import sheet_paths
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 SEARCHES = Path("examiner", ".searches")
 """Where the results are saved. They contain the answers."""

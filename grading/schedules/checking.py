@@ -24,7 +24,6 @@ from contextlib import closing
 from functools import cache
 
 from grading.schedules.bank import load
-from labkit.interpreter.garbage_collection import gc_disabled
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.notebook.study.practice_model import ProtocolModel
 from labkit.notebook.study.practice_schedule import Move, Schedule
@@ -33,6 +32,7 @@ from labkit.runs.model_checker.frozen import thaw
 from labkit.runs.model_checker.member_graph import Edge, LocalState
 from labkit.runs.model_checker.search import Goal
 from labkit.runs.model_checker.states import GlobalState, Space
+from labkit.support.interpreter.garbage_collection import gc_disabled
 
 STATES_MAX = 100_000
 """A model whose search is still unfinished at this many states is rejected as too large."""

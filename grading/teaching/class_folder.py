@@ -21,9 +21,9 @@ from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.configuration.settings import named_secret, read_settings, settings_file
 from grading.classroom.records.store import STORE
 from grading.content.course import GRADING, sources_of
-from labkit.interpreter.decoding import read_text
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.location import PACKED
+from labkit.support.errors import CourseError
+from labkit.support.interpreter.decoding import read_text
 
 SECRET_LINE = re.compile(r"(?m)^([ \t]*(?:grading\.)?secret[ \t]*=).*$")
 """Matches a line such as ``secret = "../old-secret"``, and captures it up to the equals sign."""

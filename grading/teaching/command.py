@@ -39,7 +39,7 @@ from grading.teaching.marking import add_sheets
 from grading.teaching.sample import write_sample
 from grading.teaching.sample_project import sample_project_for
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 SAMPLE_STEPS = """\
 Created a sample class of {students} students. Try:

@@ -26,7 +26,7 @@ from grading.classroom.people.names import word_characters
 from grading.classroom.records.record import Record
 from grading.classroom.records.safe_output import replacing
 from grading.classroom.results import students_of
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 INDEX = "index.html"
 Listing = dict[Path, dict[str, str]]

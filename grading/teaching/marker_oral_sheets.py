@@ -25,9 +25,9 @@ from grading.teaching.marker_listing import (
     write_html,
 )
 from grading.teaching.pages import render
-from labkit.interpreter.atomic_file import open_atomic
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
+from labkit.support.interpreter.atomic_file import open_atomic
 
 ORAL = "oral"
 AUDIENCES = ("student", "examiner")

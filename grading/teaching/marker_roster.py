@@ -20,7 +20,7 @@ from grading.classroom.records.tables import heading_key
 from grading.lms.exporting.gradebook_rows import match_class
 from grading.lms.rosters.roster import Roster
 from grading.teaching.marker_listing import name_key, sanitized_name
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 NO_MARKER = re.compile(rf"(?i)#?N/A|#NV|{FORMULA_ERROR.pattern}")
 """The error values that a spreadsheet's lookup leaves if it finds no marker, such as "#N/A"."""

@@ -33,7 +33,7 @@ from grading.teaching.marker_listing import (
     shared_student_warnings,
 )
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 BYTE_ORDER_MARK = "\ufeff"
 """Excel reads a CSV file as UTF-8 only if it starts with this character."""

@@ -23,7 +23,7 @@ from grading.classroom.records.tables import write_table
 from grading.content.course import CourseLab
 from grading.teaching import sample_project
 from grading.teaching.class_folder import initialise
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 DUE = datetime(2027, 2, 1, 23, 59)
 STUDENTS = range(6, 1001)

@@ -23,11 +23,11 @@ import msgpack
 
 from grading.untrusted.class_descriptions import describe_member
 from grading.untrusted.enum_stand_ins import StandInEnumType, add_member
-from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.message import member_key, member_of
 from labkit.nodes.plain_data.classes import name_of
 from labkit.nodes.plain_data.message_class import Message
 from labkit.nodes.plain_data.plain import INT_BITS_MAX, NotPlainData, refusal
+from labkit.support.interpreter.frozen_dict import FrozenDict
 
 MESSAGE = 1  # the name of the class, then the values of the fields
 ENUM = 2  # the name of the class, then the member's name or its description (``describe_member``)

@@ -25,9 +25,9 @@ from typing import Any
 import msgpack
 
 from grading.untrusted.base_codec import CACHE_BYTES_MAX, CACHE_ENTRY_BYTES, MESSAGE, BaseCodec
-from labkit.interpreter.frozen_dict import IS_BUILT_IN, from_keys_and_values
 from labkit.nodes.plain_data.message_class import restore_unchecked
 from labkit.nodes.plain_data.plain import DECODED_NESTING_MAX, TAGGED_LEVELS, size_estimate
+from labkit.support.interpreter.frozen_dict import IS_BUILT_IN, from_keys_and_values
 
 _OPEN_EXTENSIONS_MAX = DECODED_NESTING_MAX // TAGGED_LEVELS
 """How many extension values may be inside each other.

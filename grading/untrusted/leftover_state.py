@@ -34,13 +34,13 @@ from collections.abc import Mapping
 from enum import Enum
 from typing import Any, NamedTuple
 
-from labkit.interpreter.frozen_dict import FrozenDict
-from labkit.interpreter.namespaces import namespaces_of
 from labkit.mistakes.references import References
 from labkit.mistakes.snapshots import SCALARS, CachedFunction, is_in_program, is_logging
 from labkit.nodes.capture.print_capture import StepStream
 from labkit.nodes.message import canonical
 from labkit.nodes.plain_data.plain import is_message
+from labkit.support.interpreter.frozen_dict import FrozenDict
+from labkit.support.interpreter.namespaces import namespaces_of
 
 # -- Classifying objects ---------------------------------------------------------------------------
 

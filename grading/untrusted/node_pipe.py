@@ -12,7 +12,7 @@ import time
 
 from grading.untrusted import wire
 from grading.untrusted.limits import RUNNING, Meter, usage_of
-from labkit.interpreter.simulated_time import jumps_of
+from labkit.support.interpreter.simulated_time import jumps_of
 
 CALL_S = 10.0
 """The wall-clock limit for one reply. It applies if a process's state is unknown, as on macOS."""

@@ -25,7 +25,7 @@ from labkit.nodes.events import Effect
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.program import ProgramError
-from labkit.state.declaration import Snapshot
+from labkit.support.state.declaration import Snapshot
 
 OPEN_MAX = 32
 """The maximum number of processes that are kept for later checks, or for the incarnations of one node."""

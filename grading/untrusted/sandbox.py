@@ -26,8 +26,8 @@ from typing import IO
 import labkit
 from grading.untrusted.sandbox_advice import NO_PYTHON, ON_WINDOWS, advice, read_system
 from grading.untrusted.seccomp import FORBIDDEN, MACHINES, filter_for
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.location import SOLUTIONS
+from labkit.support.errors import CourseError
 
 ROOT = Path(__file__).resolve().parents[2]
 """The checkout, or the site-packages folder of an installed grader."""

@@ -19,9 +19,9 @@ from itertools import chain, islice
 from typing import Any
 
 from labkit.nodes.views import view
-from labkit.state.declaration import FIELDS_MAX, NAME_MAX, Field, Show, Snapshot
-from labkit.state.text import cut, printable, readable
-from labkit.state.values import DEPTH_MAX, Extended, Instance, Text, contents, extended, fields_of
+from labkit.support.state.declaration import FIELDS_MAX, NAME_MAX, Field, Show, Snapshot
+from labkit.support.state.text import cut, printable, readable
+from labkit.support.state.values import DEPTH_MAX, Extended, Instance, Text, contents, extended, fields_of
 
 VALUES_MAX = 100_000
 """The maximum number of values in a snapshot."""

@@ -18,7 +18,7 @@ from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 
 from grading.untrusted import seccomp
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 NOBODY = 65534
 """The user id and the group id of the submission's processes."""

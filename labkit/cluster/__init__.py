@@ -21,7 +21,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from labkit.interpreter.lazy_exports import export_lazily
+from labkit.support.interpreter.lazy_exports import export_lazily
 
 if TYPE_CHECKING:
     from labkit.cluster.cluster import Cluster as Cluster

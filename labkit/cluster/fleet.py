@@ -53,12 +53,12 @@ from labkit.cluster.processes.process import (
     wait_in_halves,
 )
 from labkit.cluster.processes.session import session
-from labkit.interpreter.loading_guard import refuse_while_loading
 from labkit.loading.bundle import Bundle
 from labkit.nodes.message import NodeId
 from labkit.nodes.system import Members, System
 from labkit.nodes.trace import KIND
 from labkit.runs.network import Link, Network
+from labkit.support.interpreter.loading_guard import refuse_while_loading
 
 BOOT_TIMEOUT_S = 60
 ON_START_TIMEOUT_S = 20

@@ -17,7 +17,6 @@ from typing import Any, NamedTuple
 from labkit.cluster.host.unpickling import set_modules
 from labkit.cluster.pickling import DataPickler, ProgramPickler, own_modules, registry_restored
 from labkit.cluster.processes.process import ClusterError
-from labkit.interpreter.loading_guard import refuse_while_loading
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.nodes.message import classes_of
@@ -26,6 +25,7 @@ from labkit.nodes.plain_data.classes import mark_searched, registered, set_name
 from labkit.nodes.program import LocalProgram, ProgramError
 from labkit.nodes.system import System
 from labkit.nodes.tracebacks import explain, is_given
+from labkit.support.interpreter.loading_guard import refuse_while_loading
 
 
 class ClusterProgram(NamedTuple):

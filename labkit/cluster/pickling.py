@@ -33,15 +33,15 @@ from typing import Any, NewType, TypeAliasType, TypeVar
 import cloudpickle
 
 from labkit.cluster.host import unpickling
-from labkit.interpreter.code_objects import instructions_in
-from labkit.interpreter.frozen_dict import FrozenDict
-from labkit.interpreter.lazy_imports import PLACEHOLDER, resolved
-from labkit.interpreter.namespaces import FILES
-from labkit.interpreter.source_files import set_source
 from labkit.loading.environment.substitutes import SHARED_SUBSTITUTES
 from labkit.nodes.plain_data.classes import is_value_class
 from labkit.nodes.plain_data.message_class import Message, install_real_init
 from labkit.nodes.tracebacks import NON_LEARNER_PREFIXES, is_given, report_label
+from labkit.support.interpreter.code_objects import instructions_in
+from labkit.support.interpreter.frozen_dict import FrozenDict
+from labkit.support.interpreter.lazy_imports import PLACEHOLDER, resolved
+from labkit.support.interpreter.namespaces import FILES
+from labkit.support.interpreter.source_files import set_source
 
 READS_ANY_GLOBAL = {"globals", "eval", "exec"}
 CACHE_TYPE = type(functools.cache(len))

@@ -17,7 +17,6 @@ from typing import Any
 
 from labkit.cluster.invariants import check_invariants
 from labkit.cluster.merge import ClientEvent, history_of
-from labkit.interpreter.decoding import read_text
 from labkit.loading.bundle import Bundle
 from labkit.loading.renamed import with_current_imports
 from labkit.nodes import stops
@@ -30,6 +29,7 @@ from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.nodes.trace import Trace
 from labkit.runs.derived_facts import Derive
+from labkit.support.interpreter.decoding import read_text
 
 
 @dataclass(slots=True)

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from pathlib import Path
 from types import FrameType
 
-from labkit.interpreter.interrupts import Interrupt, interrupt_later
+from labkit.support.interpreter.interrupts import Interrupt, interrupt_later
 
 INTERRUPTED = 130
 """The exit status that shells use for a command that SIGINT has ended."""

@@ -23,8 +23,8 @@ import pytest
 from labkit.command.pytest_labs import enter_first_project
 from labkit.command.pytest_labs import pytest_collectstart as pytest_collectstart
 from labkit.command.pytest_labs import pytest_runtest_setup as pytest_runtest_setup
-from labkit.interpreter import breakpoints
-from labkit.interpreter.interrupts import Interrupt
+from labkit.support.interpreter import breakpoints
+from labkit.support.interpreter.interrupts import Interrupt
 
 GRADER_PLUGIN = "grading.nbval.plugin"
 KIT_PLUGIN = "labkit.command.nbval_plugin"

@@ -16,12 +16,12 @@ from tempfile import TemporaryFile
 from typing import Any
 from urllib.parse import quote
 
-from labkit.interpreter.atomic_file import open_atomic
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import HOME_PAGE
 from labkit.notebook.course.minimum_kit import KitMismatch
 from labkit.notebook.study.home_page import write_home_page
 from labkit.notebook.study.overview import labs_in, read_overview
+from labkit.support.errors import CourseError
+from labkit.support.interpreter.atomic_file import open_atomic
 
 ENVIRONMENT = {
     "PYTHONHASHSEED": "0",  # the same set iteration order in every kernel, so runs can be replayed

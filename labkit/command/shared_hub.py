@@ -22,9 +22,9 @@ from tornado.web import authenticated
 
 from labkit.command.singleuser import COURSE_URL, first_page, shorten_runtime_folder, update_course
 from labkit.command.update.notices import Notice
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import has_record
 from labkit.notebook.course.location import COURSE
+from labkit.support.errors import CourseError
 
 START_WORKSPACE = f"{COURSE}-start"
 

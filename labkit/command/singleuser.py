@@ -28,9 +28,9 @@ from labkit.command.server import (
 )
 from labkit.command.update import files
 from labkit.command.update.notices import Notice
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import has_record
 from labkit.notebook.course.location import COURSE
+from labkit.support.errors import CourseError
 
 HUB_SETTINGS = Path(__file__).with_name("hub_settings")
 """A Jupyter config directory for every hub. It turns off JupyterLab's debugger, for which a kernel would open

@@ -30,7 +30,7 @@ Reading order:
 
 from typing import TYPE_CHECKING
 
-from labkit.interpreter.lazy_exports import export_lazily
+from labkit.support.interpreter.lazy_exports import export_lazily
 
 # ruff: noqa: I001
 if TYPE_CHECKING:

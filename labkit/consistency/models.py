@@ -20,8 +20,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final
 
-from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.history import Operation
+from labkit.support.interpreter.frozen_dict import FrozenDict
 
 
 class _Mark:

@@ -13,12 +13,12 @@ from contextlib import ExitStack, contextmanager, suppress
 from types import FunctionType, MethodType, SimpleNamespace
 from typing import Any, cast
 
-from labkit.interpreter import running
-from labkit.interpreter.class_caches import class_cache
-from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.node import Node, own_attributes
 from labkit.nodes.tracebacks import is_library
-from labkit.state.values.copying import DEPTH_MAX, SCALARS, attributes_of, is_frozen
+from labkit.support.interpreter import running
+from labkit.support.interpreter.class_caches import class_cache
+from labkit.support.interpreter.frozen_dict import FrozenDict
+from labkit.support.state.values.copying import DEPTH_MAX, SCALARS, attributes_of, is_frozen
 
 VALUES_PER_STEP = 20
 """The average number of values that a ``SetSearch`` visits for each step of a node."""

@@ -19,7 +19,7 @@ from labkit.nodes.events import Kind
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import Event
 from labkit.runs.disk import Damage
-from labkit.state.text import brief, text
+from labkit.support.state.text import brief, text
 
 MAX_RUN_STEPS = 30_000
 REQUIRED_STATUSES = {"crash": ("up", "paused"), "restart": ("down",), "resume": ("paused",)}

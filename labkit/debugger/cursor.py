@@ -14,10 +14,10 @@ from labkit.nodes.facts import Violation
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import Event, Trace
-from labkit.state.replica_rows import Replica
-from labkit.state.tables import ValueOrigin
-from labkit.state.text import text
-from labkit.state.values import snapshot
+from labkit.support.state.replica_rows import Replica
+from labkit.support.state.tables import ValueOrigin
+from labkit.support.state.text import text
+from labkit.support.state.values import snapshot
 
 Number = int | str
 """A step's number, such as 120, or "120a" for a fault between steps 120 and 121."""

@@ -22,7 +22,7 @@ from labkit.figures.svg import rect
 from labkit.figures.theme import HIGHLIGHT
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import ENDS, Event
-from labkit.state.text import brief
+from labkit.support.state.text import brief
 
 TOP = 70
 HEADROOM = 42

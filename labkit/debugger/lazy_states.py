@@ -15,13 +15,13 @@ from typing import Any, NamedTuple
 
 from labkit.debugger.saved_definitions import SavedDefinitions
 from labkit.debugger.steps import NodeState
-from labkit.interpreter.garbage_collection import gc_disabled
 from labkit.nodes import stops
 from labkit.nodes.capture.node_state import snapshot_of
 from labkit.nodes.events import Effect
 from labkit.nodes.handle import LocalHandle
 from labkit.nodes.node import Node
-from labkit.state.declaration import Snapshot
+from labkit.support.interpreter.garbage_collection import gc_disabled
+from labkit.support.state.declaration import Snapshot
 
 Guard = Callable[[], AbstractContextManager[Any]]
 """Returns a context that interrupts handlers that never return."""

@@ -21,7 +21,6 @@ from labkit.debugger.stepper import Stepper
 from labkit.debugger.steps import LazyState, Step
 from labkit.debugger.timeline import Timeline, numbered_sends
 from labkit.debugger.trace_steps import split, with_logged_states
-from labkit.interpreter.garbage_collection import gc_disabled
 from labkit.nodes import stops
 from labkit.nodes.capture.node_state import snapshot_of
 from labkit.nodes.facts import Violation
@@ -32,7 +31,8 @@ from labkit.nodes.network_change import LinkEnds
 from labkit.nodes.trace import Event, Trace
 from labkit.runs.runtime import Runtime
 from labkit.runs.schedules.experiment import Judge
-from labkit.state.values import LastChange
+from labkit.support.interpreter.garbage_collection import gc_disabled
+from labkit.support.state.values import LastChange
 
 READ_ONLY = "This trace is read-only. It records messages, storage and output, but not the nodes' attributes."
 DIVERGED = (

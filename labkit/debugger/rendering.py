@@ -40,11 +40,11 @@ from labkit.nodes.plain_data.plain_text import counted
 from labkit.nodes.trace import Event
 from labkit.nodes.wording import background_left_out
 from labkit.shrinking.replica_state import protocol_tables
-from labkit.state.conflicts import ConflictEvidence
-from labkit.state.node_table import Table
-from labkit.state.replicas import titled_comparison
-from labkit.state.text import cut, cut_message, text
-from labkit.state.values import Path, is_private
+from labkit.support.state.conflicts import ConflictEvidence
+from labkit.support.state.node_table import Table
+from labkit.support.state.replicas import titled_comparison
+from labkit.support.state.text import cut, cut_message, text
+from labkit.support.state.values import Path, is_private
 
 MAX_OPTIONS = 80
 """About how many messages get what-if buttons."""

@@ -16,11 +16,11 @@ from labkit.debugger.run_setup import Setup
 from labkit.debugger.stepper import Stepper
 from labkit.debugger.steps import DebuggerError, Step
 from labkit.debugger.timeline import Timeline, numbered_sends
-from labkit.interpreter.garbage_collection import gc_disabled
 from labkit.nodes.history import judging_first_steps
 from labkit.nodes.trace import Event
-from labkit.state.text import UNLIMITED, text
-from labkit.state.values import is_same
+from labkit.support.interpreter.garbage_collection import gc_disabled
+from labkit.support.state.text import UNLIMITED, text
+from labkit.support.state.values import is_same
 
 NOT_REPEATABLE = (
     "Step {} behaves differently when it is executed again. Either the code has changed since the run, "

@@ -33,11 +33,11 @@ from types import (
 )
 from typing import Any, NamedTuple
 
-from labkit.interpreter.code_objects import instructions_in
-from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.capture.given_code import is_given_code
 from labkit.nodes.tracebacks import NON_LEARNER_PREFIXES, is_library
-from labkit.state.values.copying import SCALARS, attributes_of, is_frozen, plain_dict
+from labkit.support.interpreter.code_objects import instructions_in
+from labkit.support.interpreter.frozen_dict import FrozenDict
+from labkit.support.state.values.copying import SCALARS, attributes_of, is_frozen, plain_dict
 
 _WRAPPERS = (tuple, frozenset, FrozenDict, property, staticmethod, classmethod, partial, MethodType)
 """Immutable objects that may refer to definitions."""

@@ -21,13 +21,13 @@ from labkit.debugger.run_setup import Setup
 from labkit.debugger.stepper import Stepper
 from labkit.debugger.steps import DebuggerError, Step
 from labkit.debugger.timeline import Timeline, numbered_sends
-from labkit.interpreter.garbage_collection import gc_disabled
 from labkit.nodes import stops
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
 from labkit.runs.disk import Damage
-from labkit.state.text import UNLIMITED, cut, cut_message, text
-from labkit.state.values import public
+from labkit.support.interpreter.garbage_collection import gc_disabled
+from labkit.support.state.text import UNLIMITED, cut, cut_message, text
+from labkit.support.state.values import public
 
 Reload = Callable[[Setup, tuple[type[Node], ...]], tuple[Setup, str]]
 """A callback for ``rerun``. It returns a ``Setup`` that uses the edited code, and a note for the user."""

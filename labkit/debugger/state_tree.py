@@ -15,10 +15,10 @@ from labkit.debugger.cursor import Cursor
 from labkit.debugger.view_data import CallbackId, TreeRow
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.state.declaration import LOG
-from labkit.state.diff import subscript
-from labkit.state.text import text
-from labkit.state.values import Path, parts_of
+from labkit.support.state.declaration import LOG
+from labkit.support.state.diff import subscript
+from labkit.support.state.text import text
+from labkit.support.state.values import Path, parts_of
 
 MAX_ENTRIES = 100
 """An expanded value shows only its last *parts*: a container's items, or an object's fields."""

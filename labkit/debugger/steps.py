@@ -23,10 +23,10 @@ from labkit.nodes.trace import FAULTS, Event
 from labkit.nodes.wording import CRASHES_IN_HANDLER, Wording, background_left_out
 from labkit.reports.background import Background, Foreground, without_repeated_input
 from labkit.runs.disk import Damage
-from labkit.state.declaration import Display, Snapshot
-from labkit.state.diff import differences
-from labkit.state.state_change import StateChange
-from labkit.state.text import UNLIMITED, brief, text
+from labkit.support.state.declaration import Display, Snapshot
+from labkit.support.state.diff import differences
+from labkit.support.state.state_change import StateChange
+from labkit.support.state.text import UNLIMITED, brief, text
 
 NetworkSettings = tuple[frozenset[LinkEnds], Mapping[NodeId, tuple[int, int]]]
 """The links that are cut, and the (skew, drift) of each node's clock."""

@@ -23,8 +23,8 @@ from labkit.recording.given_log import hide_given_log
 from labkit.recording.linking import linked_steps, mark_late
 from labkit.recording.step_notes import timing_notes
 from labkit.reports.background import Background, background_of
-from labkit.state.conflicts import ConflictEvidence, LazyMoment, evidence_for
-from labkit.state.values import MISSING, Path, is_unchanged, lookup
+from labkit.support.state.conflicts import ConflictEvidence, LazyMoment, evidence_for
+from labkit.support.state.values import MISSING, Path, is_unchanged, lookup
 
 MessageKey = tuple[NodeId | None, int]
 """A message's sender and number. In a real cluster, each sender numbers its own messages."""

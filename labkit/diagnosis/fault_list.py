@@ -25,9 +25,9 @@ from labkit.runs.simulator.injections import FAULTS, MESSAGE_FAULTS, Injected
 from labkit.runs.simulator.interception import INTERCEPTION, Rule
 from labkit.runs.simulator.scripted import ScriptedSimulation
 from labkit.runs.simulator.simulation import LATE_COPY
-from labkit.state.text import brief, listed
-from labkit.state.text import cut as truncate
-from labkit.state.values import Text
+from labkit.support.state.text import brief, listed
+from labkit.support.state.text import cut as truncate
+from labkit.support.state.values import Text
 
 LINES_MAX = 6
 DESCRIPTION_MAX = 170  # characters

@@ -18,7 +18,7 @@ from labkit.nodes.plain_data.plain import is_message
 from labkit.nodes.trace import Trace
 from labkit.recording.linking import linked_steps
 from labkit.recording.run_step import RunStep
-from labkit.state.values import fields_of
+from labkit.support.state.values import fields_of
 
 LAST_STEPS = 300
 """The number of steps at the end of the run whose causes are examined."""

@@ -16,9 +16,9 @@ from itertools import chain
 
 from labkit.diagnosis.ranking.excerpt import Excerpt
 from labkit.recording.run_step import RunStep, State
-from labkit.state.declaration import Snapshot
-from labkit.state.text import SHORT_MAX, brief
-from labkit.state.values import is_same, public
+from labkit.support.state.declaration import Snapshot
+from labkit.support.state.text import SHORT_MAX, brief
+from labkit.support.state.values import is_same, public
 
 NODES_SHOWN = 3
 """The number of nodes whose state is shown for a message storm."""

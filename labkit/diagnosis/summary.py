@@ -16,8 +16,8 @@ from labkit.nodes.plain_data.plain_text import counted
 from labkit.nodes.views import view
 from labkit.recording.run_step import State
 from labkit.runs.simulator.scripted import ScriptedSimulation
-from labkit.state.declaration import Snapshot
-from labkit.state.text import brief
+from labkit.support.state.declaration import Snapshot
+from labkit.support.state.text import brief
 
 NODES_NAMED_MAX = 6
 """A longer list of nodes is only counted."""

@@ -20,7 +20,7 @@ libraries on first use.
 
 from typing import TYPE_CHECKING
 
-from labkit.interpreter.lazy_exports import export_lazily
+from labkit.support.interpreter.lazy_exports import export_lazily
 
 # ruff: noqa: I001
 if TYPE_CHECKING:

@@ -12,8 +12,8 @@ from typing import Any
 from labkit.nodes.capture.node_state import RULES, snapshot_of
 from labkit.nodes.capture.observed_state import observed_snapshot
 from labkit.nodes.message import NodeId
-from labkit.state.replica_rows import Replica
-from labkit.state.values import snapshot
+from labkit.support.state.replica_rows import Replica
+from labkit.support.state.values import snapshot
 
 
 def replicas_in(source: Any) -> Mapping[NodeId, Replica]:

@@ -20,12 +20,12 @@ from labkit.figures.assets import NO_MATH, stylesheet
 from labkit.figures.html_tree import Element, element, markup
 from labkit.figures.replica_sources import replicas_in
 from labkit.nodes.message import NodeId
-from labkit.state.cell_notation import Cell
-from labkit.state.node_table import Table
-from labkit.state.replica_fields import unknown_declarations
-from labkit.state.replica_rows import Replica
-from labkit.state.replicas import compare
-from labkit.state.tables import Comparison
+from labkit.support.state.cell_notation import Cell
+from labkit.support.state.node_table import Table
+from labkit.support.state.replica_fields import unknown_declarations
+from labkit.support.state.replica_rows import Replica
+from labkit.support.state.replicas import compare
+from labkit.support.state.tables import Comparison
 
 COLOURS = ("#E6B800", "#56B4E9", "#009E73", "#A080FF", "#A0C060", "#0072B2", "#8C96A0")
 """The colours of successive terms. None is close to red, which marks a violation."""

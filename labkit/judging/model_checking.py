@@ -14,7 +14,6 @@ from contextlib import closing, suppress
 from dataclasses import replace
 from math import inf
 
-from labkit.interpreter import simulated_time
 from labkit.judging.seeded_runs.experiments import begin_experiment, seeds_to_run
 from labkit.judging.seeded_runs.schedule_failure import fail, replay_budget
 from labkit.judging.seeded_runs.search_fallback import try_random_schedules
@@ -46,6 +45,7 @@ from labkit.runs.schedules.experiment import Experiment, Judge
 from labkit.runs.schedules.explorer import Walk, random_walk
 from labkit.runs.schedules.world import saved_duplicates
 from labkit.shrinking.shrink import counterexample
+from labkit.support.interpreter import simulated_time
 
 SKIPPED_IN_GRADER = search_skipped(NotComparable("the grader runs each node in a separate process"))
 SEED = "all orders"

@@ -16,7 +16,6 @@ from collections.abc import Iterable, Mapping, Sequence
 from itertools import chain
 from typing import Any
 
-from labkit.interpreter.simulated_time import JumpedTime, jumps_of
 from labkit.judging.verdicts.cases import HarnessIdentity, RecordedCall
 from labkit.judging.verdicts.check_types import CheckViolation, Requirement
 from labkit.judging.verdicts.trials import trial
@@ -29,6 +28,7 @@ from labkit.nodes.program import LocalProgram, Program, Unwritten
 from labkit.nodes.trace import ENDS, Trace, event_of
 from labkit.recording.recorder import RecordingProgram
 from labkit.recording.run_step import RunStep
+from labkit.support.interpreter.simulated_time import JumpedTime, jumps_of
 
 
 def node_harness(

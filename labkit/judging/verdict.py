@@ -16,7 +16,6 @@ from __future__ import annotations
 from dataclasses import replace
 from weakref import WeakKeyDictionary
 
-from labkit.interpreter import breakpoints
 from labkit.judging.classification import run_and_classify
 from labkit.judging.verdicts.assertions import monitored as monitored
 from labkit.judging.verdicts.causes import explained
@@ -33,6 +32,7 @@ from labkit.nodes.capture import printing
 from labkit.nodes.capture.print_capture import output_by_step
 from labkit.nodes.program import LocalProgram, Program
 from labkit.reports.counterexample import Counterexample
+from labkit.support.interpreter import breakpoints
 
 
 def run_check(

@@ -20,8 +20,6 @@ from collections.abc import Iterator, Mapping, Set
 from functools import lru_cache
 from typing import Any, NamedTuple
 
-from labkit.interpreter.loading_guard import StartedExperiment, experiments_forbidden
-from labkit.interpreter.source_files import label_of
 from labkit.loading.analysis.cell_text import lines_of
 from labkit.loading.analysis.def_use import TopLevelStatement
 from labkit.loading.analysis.effects import effects_of
@@ -33,6 +31,8 @@ from labkit.loading.analysis.syntax import find_nodes, package_of
 from labkit.loading.analysis.unrunnable_assignments import missing_input
 from labkit.loading.guarded_execution import CPU_S, OutOfTime, prepare_undo, time_limit
 from labkit.loading.sections import compile_statements
+from labkit.support.interpreter.loading_guard import StartedExperiment, experiments_forbidden
+from labkit.support.interpreter.source_files import label_of
 
 QUOTE_CHARS_MAX = 60
 UNDEFINED = "which the program does not define"

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from labkit.interpreter.breakpoints import is_paused
+from labkit.support.interpreter.breakpoints import is_paused
 
 CPU_S = 2.0
 """The CPU time limit for one statement, in seconds. The grader applies it to the entire program load."""

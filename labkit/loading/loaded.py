@@ -13,7 +13,6 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import Any
 
-from labkit.interpreter.namespaces import file_of, namespaces_of
 from labkit.loading.analysis.selection import Choice, select, top_level_breakpoints
 from labkit.loading.analysis.statements import parsed
 from labkit.loading.analysis.unrunnable_assignments import without_unrunnable_assignments
@@ -34,6 +33,7 @@ from labkit.nodes.capture.print_capture import output_by_step
 from labkit.nodes.message import classes_of
 from labkit.nodes.node import Node
 from labkit.nodes.tracebacks import explain
+from labkit.support.interpreter.namespaces import file_of, namespaces_of
 
 CLASH = "__class_name_clash__"
 """If two classes of a program have the same name, this global holds the error message."""

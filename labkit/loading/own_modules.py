@@ -13,8 +13,6 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from labkit.interpreter.loading_guard import StartedExperiment, experiments_forbidden
-from labkit.interpreter.namespaces import FILES
 from labkit.loading.analysis.statement_kinds import IMPORTS, imported_names
 from labkit.loading.analysis.statements import statements_in
 from labkit.loading.analysis.syntax import package_of
@@ -22,6 +20,8 @@ from labkit.loading.environment.modules import fresh_module, module_of
 from labkit.loading.guarded_execution import CPU_S, OutOfTime, time_limit
 from labkit.nodes.message import classes_of
 from labkit.nodes.tracebacks import explain, is_given
+from labkit.support.interpreter.loading_guard import StartedExperiment, experiments_forbidden
+from labkit.support.interpreter.namespaces import FILES
 
 ADVICE = 'Move that code into a function, or under if __name__ == "__main__":'
 

@@ -13,9 +13,9 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Any
 
-from labkit.interpreter.source_files import file_name, label_of
 from labkit.loading.analysis.statements import parsed, statements
 from labkit.loading.renamed import with_current_imports
+from labkit.support.interpreter.source_files import file_name, label_of
 
 REFERENCE = "reference solution"
 """The name prefix of sections whose source lines must never appear in a traceback."""

@@ -9,8 +9,8 @@ import types
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
-from labkit.interpreter.standard_builtins import BUILTIN_NAMES
 from labkit.loading.analysis.def_use import global_names
+from labkit.support.interpreter.standard_builtins import BUILTIN_NAMES
 
 
 def undefined_names(namespace: Mapping[str, Any], answers: Iterable[str]) -> Iterator[tuple[str, str]]:

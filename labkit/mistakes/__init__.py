@@ -3,5 +3,5 @@
 Start with ``lint`` and ``class_mistakes``, which inspect node classes without running them.
 ``nondeterminism``, ``blocking`` and ``shared`` watch a lab's program while it runs, and ``own_nodes`` watches
 the classes of a learner's own test. ``snapshots`` and ``references`` detect changes to objects. Unlike the
-snapshots of ``labkit.state``, these are only compared, never shown.
+snapshots of ``labkit.support.state``, these are only compared, never shown.
 """

@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Any
 
-from labkit.interpreter import breakpoints, running
+from labkit.support.interpreter import breakpoints, running
 
 _is_forbidden: ContextVar[bool] = ContextVar("is_forbidden", default=False)
 

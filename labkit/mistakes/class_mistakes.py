@@ -17,12 +17,12 @@ from collections.abc import Iterator, Mapping
 from types import FunctionType, MemberDescriptorType
 from typing import Any, NamedTuple
 
-from labkit.interpreter.frozen_dataclass import functions_in
-from labkit.interpreter.namespaces import is_learners, namespaces_of
-from labkit.interpreter.source_files import label_of
 from labkit.mistakes.lint import syntax_tree
 from labkit.nodes.node import Client, Node
 from labkit.nodes.node_class_rules import why_it_never_runs
+from labkit.support.interpreter.frozen_dataclass import functions_in
+from labkit.support.interpreter.namespaces import is_learners, namespaces_of
+from labkit.support.interpreter.source_files import label_of
 
 ACTIONS = ("send", "broadcast", "set_timer", "cancel_timer", "complete", "fail", "give_up")
 """The kit's methods that a node calls."""

@@ -26,7 +26,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Any
 
-from labkit.interpreter.namespaces import file_of, namespaces_of
+from labkit.support.interpreter.namespaces import file_of, namespaces_of
 
 RANDOM_MODULES = ("random", "secrets")
 CONCURRENCY_MODULES = (

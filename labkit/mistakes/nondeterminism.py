@@ -12,9 +12,9 @@ from functools import wraps
 from types import FrameType
 from typing import Any
 
-from labkit.interpreter import running
-from labkit.interpreter.namespaces import is_learners
-from labkit.interpreter.source_files import label_of
+from labkit.support.interpreter import running
+from labkit.support.interpreter.namespaces import is_learners
+from labkit.support.interpreter.source_files import label_of
 
 # The kinds of nondeterminism.
 RANDOM = "random"

@@ -18,14 +18,14 @@ from dataclasses import dataclass
 from inspect import isfunction
 from typing import Any
 
-from labkit.interpreter import running
-from labkit.interpreter.signatures import signature
 from labkit.mistakes.shared import is_memo
 from labkit.mistakes.snapshots import snapshot
 from labkit.nodes.node import Client
 from labkit.nodes.node_class_rules import HANDLERS
 from labkit.nodes.node_code import NodeCode, ProgramVariable, code_of
 from labkit.nodes.tracebacks import is_given, similar_name
+from labkit.support.interpreter import running
+from labkit.support.interpreter.signatures import signature
 
 COMPARISON_GROWTH = 1.2
 """After a comparison at handler call n, the next one is at call 1.2 n."""

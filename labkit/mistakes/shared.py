@@ -23,15 +23,15 @@ from itertools import chain
 from types import CellType, FunctionType, ModuleType
 from typing import Any, NamedTuple
 
-from labkit.interpreter.code_objects import names_in
-from labkit.interpreter.frozen_dataclass import functions_in
-from labkit.interpreter.lazy_imports import PLACEHOLDER, resolved
-from labkit.interpreter.namespaces import FILES, file_of, is_learners, namespaces_of
 from labkit.mistakes.lint import syntax_tree
 from labkit.mistakes.references import References
 from labkit.mistakes.snapshots import SCALARS, CachedFunction, is_in_program, snapshot
 from labkit.nodes.node_code import ProgramVariable, defaults_and_closure
 from labkit.nodes.plain_data.plain import surely_plain
+from labkit.support.interpreter.code_objects import names_in
+from labkit.support.interpreter.frozen_dataclass import functions_in
+from labkit.support.interpreter.lazy_imports import PLACEHOLDER, resolved
+from labkit.support.interpreter.namespaces import FILES, file_of, is_learners, namespaces_of
 
 _ATOMIC = frozenset({*SCALARS, FunctionType, ModuleType, EnumType, type, property})
 """The types whose instances need no snapshot. The scan finds the variables inside them separately."""

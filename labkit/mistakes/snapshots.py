@@ -36,10 +36,10 @@ from types import (
 )
 from typing import Any, Generic
 
-from labkit.interpreter.frozen_dict import FrozenDict
-from labkit.interpreter.object_groups import Visited, by_type
 from labkit.nodes.plain_data.plain import is_message
 from labkit.nodes.tracebacks import is_library
+from labkit.support.interpreter.frozen_dict import FrozenDict
+from labkit.support.interpreter.object_groups import Visited, by_type
 
 SCALARS = frozenset({type(None), bool, int, float, complex, str, bytes})
 _COLLECTIONS = frozenset({list, set, deque, frozenset})

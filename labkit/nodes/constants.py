@@ -12,14 +12,14 @@ from itertools import chain
 from types import FunctionType, ModuleType, SimpleNamespace
 from typing import Any
 
-from labkit.interpreter.code_objects import names_in
-from labkit.interpreter.frozen_dataclass import functions_in
-from labkit.interpreter.lazy_imports import resolved
-from labkit.interpreter.namespaces import namespaces_of
-from labkit.interpreter.object_groups import by_type
 from labkit.nodes.node import Node
 from labkit.nodes.plain_data.classes import SCALARS
 from labkit.nodes.tracebacks import NON_LEARNER_PREFIXES, is_library
+from labkit.support.interpreter.code_objects import names_in
+from labkit.support.interpreter.frozen_dataclass import functions_in
+from labkit.support.interpreter.lazy_imports import resolved
+from labkit.support.interpreter.namespaces import namespaces_of
+from labkit.support.interpreter.object_groups import by_type
 
 
 class Constants(dict[type, dict[int, Any]]):

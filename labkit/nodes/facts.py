@@ -17,8 +17,8 @@ from typing import Any, NamedTuple
 from labkit.nodes.exception_text import exercise_id_in_stub_error, read_exception
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain_text import words
-from labkit.state.conflicts import Mark
-from labkit.state.text import brief
+from labkit.support.state.conflicts import Mark
+from labkit.support.state.text import brief
 
 
 @dataclass(frozen=True, slots=True)

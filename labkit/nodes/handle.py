@@ -20,7 +20,6 @@ from dataclasses import replace
 from functools import lru_cache
 from typing import Any, Protocol
 
-from labkit.interpreter import running, simulated_time
 from labkit.nodes import stops
 from labkit.nodes.attribute_reads import AttributeReads
 from labkit.nodes.clock_dependence import ClockDependence, UntimedEvent, still_us
@@ -37,6 +36,7 @@ from labkit.nodes.tracebacks import explain
 from labkit.nodes.tracebacks import is_given as is_given
 from labkit.nodes.tracebacks import origin as origin
 from labkit.nodes.views import view, within_size_limit
+from labkit.support.interpreter import running, simulated_time
 
 MEASURE_EVERY = 128
 """The number of events between two size checks of a node's effects. Checking all would be too slow."""

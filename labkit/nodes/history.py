@@ -21,10 +21,10 @@ from dataclasses import dataclass, field, fields, replace
 from enum import Enum
 from typing import Any, Literal
 
-from labkit.interpreter.fast_init import fast_init
-from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.plain_data.plain import is_message
 from labkit.nodes.plain_data.plain_text import counted, words
+from labkit.support.interpreter.fast_init import fast_init
+from labkit.support.interpreter.frozen_dict import FrozenDict
 
 Outcome = Literal["ok", "fail", "info"]
 SHOWN_MAX = 10

@@ -19,7 +19,6 @@ from dataclasses import field
 from enum import Enum
 from typing import Any, dataclass_transform, overload
 
-from labkit.interpreter.frozen_dict import FrozenDict, from_keys_and_values, keys_and_values
 from labkit.nodes.plain_data.classes import is_value_class, name_of
 from labkit.nodes.plain_data.message_class import message_class
 from labkit.nodes.plain_data.plain import (
@@ -31,6 +30,7 @@ from labkit.nodes.plain_data.plain import (
 )
 from labkit.nodes.plain_data.plain import is_message as is_message
 from labkit.nodes.plain_data.plain import plain as plain
+from labkit.support.interpreter.frozen_dict import FrozenDict, from_keys_and_values, keys_and_values
 
 NodeId = str
 """The id of a node or client, such as ``"n1"``."""

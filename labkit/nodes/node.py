@@ -21,15 +21,15 @@ from functools import lru_cache
 from types import MemberDescriptorType
 from typing import Any, ClassVar
 
-from labkit.interpreter import iterators  # noqa: F401 - makes them copyable wherever a node runs
-from labkit.interpreter.class_caches import class_cache, class_set
-from labkit.interpreter.portable_random import portable
 from labkit.nodes.events import Effect
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node_class_rules import refuse_unusable_members
 from labkit.nodes.plain_data.plain import SENDABLE, NotPlainData, is_message, is_sendable, plain, surely_plain
-from labkit.state.declaration import Show
+from labkit.support.interpreter import iterators  # noqa: F401 - makes them copyable wherever a node runs
+from labkit.support.interpreter.class_caches import class_cache, class_set
+from labkit.support.interpreter.portable_random import portable
+from labkit.support.state.declaration import Show
 
 LOG_MIN = 8
 """The length from which a saved tuple is treated as a log, of which only the new entries are validated."""

@@ -14,15 +14,15 @@ from itertools import chain
 from types import CodeType, FunctionType, MappingProxyType, MethodType, ModuleType, SimpleNamespace
 from typing import Any, NamedTuple
 
-from labkit.interpreter.class_caches import class_cache
-from labkit.interpreter.code_objects import names_in
-from labkit.interpreter.frozen_dataclass import functions_in
-from labkit.interpreter.frozen_dict import FrozenDict
-from labkit.interpreter.lazy_imports import resolved
-from labkit.interpreter.object_groups import Visited, by_type
 from labkit.nodes.node import Client
 from labkit.nodes.plain_data.classes import SCALARS
 from labkit.nodes.tracebacks import NON_LEARNER_PREFIXES, is_library
+from labkit.support.interpreter.class_caches import class_cache
+from labkit.support.interpreter.code_objects import names_in
+from labkit.support.interpreter.frozen_dataclass import functions_in
+from labkit.support.interpreter.frozen_dict import FrozenDict
+from labkit.support.interpreter.lazy_imports import resolved
+from labkit.support.interpreter.object_groups import Visited, by_type
 
 _UNDEFINED = object()
 _TABLES = (dict, list, tuple, MappingProxyType, FrozenDict, SimpleNamespace)

@@ -9,11 +9,11 @@ from collections.abc import Callable, Iterator
 from types import MemberDescriptorType
 from typing import Any
 
-from labkit.interpreter import simulated_time
 from labkit.nodes.attribute_reads import AttributeReads
 from labkit.nodes.clock_references import ClockReferences
 from labkit.nodes.node import Node, own_attributes
 from labkit.nodes.node_copy import SHARED_TYPES, Copier, copy_of_node
+from labkit.support.interpreter import simulated_time
 
 _MISSING: Any = object()
 

@@ -14,9 +14,6 @@ from contextvars import ContextVar
 from copy import copy
 from typing import Any, Protocol, Self, TypeGuard
 
-from labkit.interpreter.class_caches import clear_class_caches
-from labkit.interpreter.namespaces import is_learners
-from labkit.interpreter.simulated_time import settings
 from labkit.nodes.attribute_reads import AttributeReads
 from labkit.nodes.clock_references import ClockReferences
 from labkit.nodes.exception_text import exercise_id_in_stub_error
@@ -27,6 +24,9 @@ from labkit.nodes.plain_data.classes import program_classes
 from labkit.nodes.plain_data.copying import copied, unchanged
 from labkit.nodes.tracebacks import explain, is_given
 from labkit.nodes.views import view
+from labkit.support.interpreter.class_caches import clear_class_caches
+from labkit.support.interpreter.namespaces import is_learners
+from labkit.support.interpreter.simulated_time import settings
 
 unwritten_exercises: ContextVar[set[str]] = ContextVar("unwritten_exercises")
 """Collects the exercise of each ``Unwritten`` during a check, which may catch it to skip a case."""

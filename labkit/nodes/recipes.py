@@ -21,8 +21,8 @@ from itertools import chain
 from types import BuiltinFunctionType
 from typing import Any
 
-from labkit.interpreter.iterators import recipe_of, restore_state
 from labkit.nodes.tracebacks import is_library
+from labkit.support.interpreter.iterators import recipe_of, restore_state
 
 type Recipe = tuple[Any, tuple[Any, ...], tuple[Any, ...]]
 """The built-in base class (None for ``pickle``'s way), and the parts for ``create`` and for ``fill``."""

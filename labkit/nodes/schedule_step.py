@@ -9,15 +9,15 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from labkit.interpreter.fast_init import fast_init
 from labkit.nodes import wording
 from labkit.nodes.events import Kind
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain_text import words
 from labkit.nodes.trace import Event
 from labkit.nodes.wording import Wording
-from labkit.state.text import MESSAGE_MAX, brief, short_form_of
-from labkit.state.text import cut as truncate
+from labkit.support.interpreter.fast_init import fast_init
+from labkit.support.state.text import MESSAGE_MAX, brief, short_form_of
+from labkit.support.state.text import cut as truncate
 
 ARGUMENT_MAX = 100
 INPUT = Wording(

@@ -19,10 +19,10 @@ from difflib import get_close_matches
 from pathlib import Path
 from types import FrameType
 
-from labkit.interpreter.source_files import label_of
 from labkit.nodes.exception_text import read_exception
 from labkit.nodes.object_text import without_module_numbers
-from labkit.state.text import readable
+from labkit.support.interpreter.source_files import label_of
+from labkit.support.state.text import readable
 
 _INSTALL_FOLDER = Path(__file__).parents[2]
 KIT = tuple(f"{_INSTALL_FOLDER / package}{os.sep}" for package in ("labkit", "grading"))

@@ -19,7 +19,6 @@ from enum import Enum
 from json.encoder import encode_basestring_ascii
 from typing import Any
 
-from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.history import Operation
 from labkit.nodes.message import JSON_INT_LIMIT, canonical, encode
 from labkit.nodes.object_text import (
@@ -41,6 +40,7 @@ from labkit.nodes.plain_data.plain import (
     surely_plain,
 )
 from labkit.nodes.plain_data.plain_text import words
+from labkit.support.interpreter.frozen_dict import FrozenDict
 
 RECURSION_MAX = 120
 """Anything deeper than this becomes "...". Python's own limit would make a view depend on the free stack."""

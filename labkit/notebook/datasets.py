@@ -13,8 +13,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.location import course_root, installed_course
+from labkit.support.errors import CourseError
 
 
 def dataset(name: str) -> Any:

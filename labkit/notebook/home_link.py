@@ -14,11 +14,11 @@ from functools import wraps
 from pathlib import Path
 from typing import Any
 
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import HOME_PAGE, lab_folders
 from labkit.notebook.course.lab_files import notebooks_of
 from labkit.notebook.course.links import HOME_LINK, LINKS, LINKS_ID, MAP_LINK, SEPARATOR
 from labkit.notebook.course.prerequisites import GROUPS, read_listing
+from labkit.support.errors import CourseError
 
 Model = dict[str, Any]
 """A file in Jupyter's contents API."""

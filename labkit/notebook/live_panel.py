@@ -7,8 +7,8 @@ from contextlib import contextmanager
 from typing import Any
 
 from labkit.figures.cluster_panel.panel import Panel
-from labkit.interpreter import breakpoints
 from labkit.judging.verdicts.watchdog import watched
+from labkit.support.interpreter import breakpoints
 
 
 def panel(cluster: Any, *, speed: float = 0.1, tick_s: float = 0.2) -> Panel:

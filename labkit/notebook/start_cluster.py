@@ -20,11 +20,11 @@ from labkit.loading.bundle import Bundle
 from labkit.nodes.node import Client, Node
 from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.program import running_cluster
 from labkit.notebook.program.running_cluster import close_cluster, has_processes, on_next_cluster
 from labkit.notebook.recorded_cluster import Recorded
 from labkit.notebook.simulate import assemble, link_of, node_and_nodes, schedule_faults
+from labkit.support.errors import CourseError
 
 if TYPE_CHECKING:
     from labkit.cluster import Cluster

@@ -18,8 +18,8 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.trace import Event
 from labkit.recording.run_step import Applied, RunStep, State
 from labkit.reports.background import Background
-from labkit.state.state_change import changed_keys
-from labkit.state.values import Instance
+from labkit.support.state.state_change import changed_keys
+from labkit.support.state.values import Instance
 
 DEPTH_MAX = 3
 """How deep in a node's objects the log is looked for."""

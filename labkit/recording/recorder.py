@@ -26,7 +26,7 @@ from labkit.nodes.program import Program
 from labkit.nodes.trace import Event
 from labkit.recording.run_step import UNKNOWN_STATE, RunStep
 from labkit.reports.background import BACKGROUND_ATTRIBUTE
-from labkit.state.declaration import Snapshot
+from labkit.support.state.declaration import Snapshot
 
 
 class RecordingProgram:

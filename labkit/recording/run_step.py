@@ -17,10 +17,10 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain import is_message
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.trace import Event
-from labkit.state.declaration import Snapshot
-from labkit.state.diff import differences
-from labkit.state.state_change import changed_keys
-from labkit.state.values import fields_of
+from labkit.support.state.declaration import Snapshot
+from labkit.support.state.diff import differences
+from labkit.support.state.state_change import changed_keys
+from labkit.support.state.values import fields_of
 
 State = Mapping[str, Any]
 """A node's attributes, by name."""

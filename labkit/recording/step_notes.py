@@ -16,8 +16,8 @@ from collections.abc import Iterator
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.recording.run_step import Applied, RunStep
 from labkit.reports.effect_lines import skipped_note
-from labkit.state.text import brief, listed
-from labkit.state.values import Text
+from labkit.support.state.text import brief, listed
+from labkit.support.state.values import Text
 
 LOSSES_SHOWN = 2
 ENTRY_NOTES_SHOWN = 2

@@ -25,7 +25,7 @@ from typing import Any, NamedTuple
 
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import Event
-from labkit.state.values import Instance, Path, lookup
+from labkit.support.state.values import Instance, Path, lookup
 
 BACKGROUND_ATTRIBUTE = "__background__"
 """The attribute of the log's message classes that holds its ``Background``."""

@@ -25,7 +25,6 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
-from labkit.interpreter.atomic_file import open_atomic
 from labkit.nodes.message import canonical
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.nodes.schedule_step import ScheduleStep
@@ -33,7 +32,8 @@ from labkit.reports import step_listing
 from labkit.reports.formatted_step import FormattedStep, Results
 from labkit.reports.run_summary import RunSummary
 from labkit.reports.step_listing import STATE_LINES_MAX, key_numbers, select_steps
-from labkit.state.tables import Comparison
+from labkit.support.interpreter.atomic_file import open_atomic
+from labkit.support.state.tables import Comparison
 
 # The labels of the rows in `Counterexample.evidence`, which `labkit.diagnosis` writes.
 LEFT_OVER = "left over"

@@ -30,8 +30,8 @@ from labkit.nodes.plain_data.plain import is_message
 from labkit.nodes.trace import ENDS, Event, events_of
 from labkit.nodes.wording import Wording
 from labkit.reports.message_labels import message_label
-from labkit.state.text import MESSAGE_MAX, VALUE_MAX, brief, readable
-from labkit.state.values import is_unchanged
+from labkit.support.state.text import MESSAGE_MAX, VALUE_MAX, brief, readable
+from labkit.support.state.values import is_unchanged
 
 BRIEF = Wording(
     message=lambda value: brief(value) if is_message(value) else readable(value, MESSAGE_MAX),

@@ -26,15 +26,15 @@ from typing import Any, NamedTuple
 
 from labkit.nodes.plain_data.plain import is_message
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.state import diff, state_change
-from labkit.state.declaration import Snapshot
-from labkit.state.text import MESSAGE_MAX, SHORT_MAX, VALUE_MAX, fits, readable, short_form_of
-from labkit.state.text import brief as brief
-from labkit.state.text import cut as cut
-from labkit.state.text import (
+from labkit.support.state import diff, state_change
+from labkit.support.state.declaration import Snapshot
+from labkit.support.state.text import MESSAGE_MAX, SHORT_MAX, VALUE_MAX, fits, readable, short_form_of
+from labkit.support.state.text import brief as brief
+from labkit.support.state.text import cut as cut
+from labkit.support.state.text import (
     listed as comma_separated,
 )
-from labkit.state.values import MISSING, Text, fields_of, is_private, is_unchanged
+from labkit.support.state.values import MISSING, Text, fields_of, is_private, is_unchanged
 
 PATHS_MAX = 3
 """How many changes are listed for an attribute that has many."""

@@ -18,7 +18,7 @@ from labkit.nodes import wording
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain import is_message
 from labkit.reports.effect_lines import EffectLine
-from labkit.state.text import (
+from labkit.support.state.text import (
     readable,
     short_form_of,
 )

@@ -10,15 +10,15 @@ from typing import Any
 
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.reports.formatting import as_words, changes
-from labkit.state.declaration import Snapshot
-from labkit.state.replica_fields import is_saved
-from labkit.state.text import (
+from labkit.support.state.declaration import Snapshot
+from labkit.support.state.replica_fields import is_saved
+from labkit.support.state.text import (
     VALUE_MAX,
     fits,
     listed,
     readable,
 )
-from labkit.state.values import MISSING, Text, is_unchanged
+from labkit.support.state.values import MISSING, Text, is_unchanged
 
 FIELDS_MAX = 4
 """How many fields of one save are listed."""

@@ -20,7 +20,7 @@ from labkit.nodes import wording
 from labkit.reports.effect_lines import EFFECTS_MAX, EffectLine, shortened
 from labkit.reports.formatted_step import FormattedStep
 from labkit.reports.formatting import difference, is_long
-from labkit.state.text import VALUE_MAX, brief, cut
+from labkit.support.state.text import VALUE_MAX, brief, cut
 
 SIDE_BY_SIDE_WIDTH = 109
 """A step's results go beside its head if they fit in this width."""

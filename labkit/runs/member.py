@@ -6,11 +6,11 @@ from collections.abc import Callable
 from math import inf
 from typing import Any
 
-from labkit.interpreter.simulated_time import JumpedTime
 from labkit.nodes.handle import Handle
 from labkit.nodes.message import NodeId
 from labkit.nodes.system import Call
 from labkit.runs.disk import Disk
+from labkit.support.interpreter.simulated_time import JumpedTime
 
 MILLION = 1_000_000
 """Clock drift is measured in parts per million (ppm)."""

@@ -25,11 +25,11 @@ from itertools import permutations, product
 from numbers import Real
 from typing import Any
 
-from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain import is_message
 from labkit.runs.random_stream import DRAW_BITS, DRAW_RANGE
 from labkit.runs.random_stream import Stream as Stream
+from labkit.support.interpreter.frozen_dict import FrozenDict
 
 
 class Network:

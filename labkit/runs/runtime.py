@@ -20,7 +20,6 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import Any
 
-from labkit.interpreter.loading_guard import refuse_while_loading
 from labkit.nodes import stops
 from labkit.nodes.capture.node_display import display_of
 from labkit.nodes.events import Effect, Kind, row_of
@@ -41,6 +40,7 @@ from labkit.runs.derived_facts import Derive, by_kind
 from labkit.runs.disk import Damage
 from labkit.runs.member import Member
 from labkit.runs.random_stream import Stream
+from labkit.support.interpreter.loading_guard import refuse_while_loading
 
 Condition = Callable[[Any], Violation | None]
 """A test of the current state of a run, such as an invariant across nodes."""

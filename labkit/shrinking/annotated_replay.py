@@ -24,11 +24,11 @@ from labkit.reports.formatting import state_changes
 from labkit.runs.crashes import before_crash
 from labkit.runs.schedules.experiment import Experiment
 from labkit.shrinking.replica_state import FailingStep, final_comparison
-from labkit.state.conflicts import Moment
-from labkit.state.declaration import Snapshot
-from labkit.state.state_change import StateChange
-from labkit.state.tables import Comparison
-from labkit.state.values import MISSING
+from labkit.support.state.conflicts import Moment
+from labkit.support.state.declaration import Snapshot
+from labkit.support.state.state_change import StateChange
+from labkit.support.state.tables import Comparison
+from labkit.support.state.values import MISSING
 
 
 class AnnotatedReplay(NamedTuple):

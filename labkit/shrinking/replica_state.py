@@ -23,12 +23,12 @@ from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.system import System
 from labkit.runs.runtime import Runtime
 from labkit.runs.schedules.experiment import Judge
-from labkit.state.conflicts import Moment, evidence_for
-from labkit.state.declaration import Snapshot
-from labkit.state.node_table import Table
-from labkit.state.replica_rows import Replica
-from labkit.state.replicas import ProtocolView, titled_comparison
-from labkit.state.tables import Comparison
+from labkit.support.state.conflicts import Moment, evidence_for
+from labkit.support.state.declaration import Snapshot
+from labkit.support.state.node_table import Table
+from labkit.support.state.replica_rows import Replica
+from labkit.support.state.replicas import ProtocolView, titled_comparison
+from labkit.support.state.tables import Comparison
 
 
 class FailingStep(NamedTuple):

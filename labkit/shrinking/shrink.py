@@ -26,7 +26,6 @@ from functools import partial
 from math import inf
 from typing import Any
 
-from labkit.interpreter.garbage_collection import gc_disabled
 from labkit.nodes.facts import Violation
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.trace import DATA, KIND, NODE, PEER
@@ -38,6 +37,7 @@ from labkit.runs.schedules.experiment import Experiment
 from labkit.runs.schedules.timing_feasibility import fits
 from labkit.runs.schedules.world import duplicates_of
 from labkit.shrinking.delta_debugging import ReplayBudget, delete_crashes_in_handlers, delete_steps
+from labkit.support.interpreter.garbage_collection import gc_disabled
 
 STEPS_MAX = 5_000
 """The maximum number of steps to shrink. Longer schedules, usually from endless runs, would take hours."""

@@ -13,11 +13,11 @@ from grading.authoring.course_map import (
     hours,
     write_map,
 )
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.course.notebook_file import read_notebook
 from labkit.notebook.course.prerequisites import ancestors, read_listing
 from labkit.notebook.program.answers import earlier_labs
+from labkit.support.errors import CourseError
 from tests.labs.routes import PAGE, ROOT, description
 
 FOLDERS = {path.name[:2]: path for path in sorted(ROOT.glob("labs/[0-9][0-9]_*"))}

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.datasets import dataset, dataset_path
+from labkit.support.errors import CourseError
 
 ROOT = Path(__file__).resolve().parents[2]
 NAMES = sorted(path.parent.name for path in (ROOT / "datasets").glob("*/README.md"))

@@ -6,8 +6,8 @@ import math
 
 import pytest
 
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.datasets import dataset, one_way_ms
+from labkit.support.errors import CourseError
 
 FIBRE_KM_PER_MS = 200
 

@@ -107,7 +107,7 @@ def test_a_passing_check_does_not_load_what_explains_failures(lab_id, tmp_path):
 @pytest.mark.slow
 def test_a_failure_imports_no_module_that_a_learners_file_could_shadow():
     before = "from labkit import check; import unicodedata"  # only the labels of a diagram need it
-    late = [*LOADED_BY_FAILURE, "labkit.reports.saved_fields", "labkit.state.mismatch"]
+    late = [*LOADED_BY_FAILURE, "labkit.reports.saved_fields", "labkit.support.state.mismatch"]
     added = modules_after(f"{before}; import {', '.join(late)}") - modules_after(before)
     assert {name.partition(".")[0] for name in added} == {"labkit"}
 
@@ -122,9 +122,9 @@ def test_a_public_module_imports_none_of_its_names_before_use():
     assert within(modules, "labkit.") == [
         "labkit.consistency",
         "labkit.figures",
-        "labkit.interpreter",
-        "labkit.interpreter.garbage_collection",
-        "labkit.interpreter.lazy_exports",
+        "labkit.support.interpreter",
+        "labkit.support.interpreter.garbage_collection",
+        "labkit.support.interpreter.lazy_exports",
         "labkit.testing",
     ]
 

@@ -7,7 +7,7 @@ from typing import Any
 
 from labkit.nodes.message import NodeId
 from labkit.reports.legacy_text import Sending
-from labkit.state.text import brief
+from labkit.support.state.text import brief
 
 
 def sendings(sent: Iterable[tuple[NodeId, Any]]) -> tuple[Sending, ...]:

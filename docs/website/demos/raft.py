@@ -17,8 +17,8 @@ from labkit.debugger.view import ViewState
 from labkit.figures.theme import node_colour
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.state.text import text as text_of
-from labkit.state.values import entries as entries_of
+from labkit.support.state.text import text as text_of
+from labkit.support.state.values import entries as entries_of
 
 CAPTIONS = HERE / "raft_captions.toml"
 TITLE_LENGTH = 300

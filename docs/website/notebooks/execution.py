@@ -18,7 +18,7 @@ from nbformat import NotebookNode
 from grading.authoring.execute import Executed, execute, executed_path
 from grading.authoring.kernel_setup import KIT
 from grading.content.course import CourseLab, open_lab
-from labkit.interpreter.atomic_file import open_atomic
+from labkit.support.interpreter.atomic_file import open_atomic
 
 USES_LAB = re.compile(r'\b(?:earlier_lab|lab_package|load_lab)\("(\d\d)"')
 NOT_INPUTS = ("*.ipynb", "*.md", "*.pyc", "answers.json", "hints.json")

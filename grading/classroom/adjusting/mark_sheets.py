@@ -15,7 +15,7 @@ from pathlib import Path
 
 from grading.classroom.reading.fingerprints import digest
 from grading.classroom.records.tables import SEPARATORS, Table, heading_key, read_table
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 STUDENT = "student_id"
 NAME = "name"

@@ -25,7 +25,7 @@ from grading.classroom.configuration.course_settings import Adjustment, Settings
 from grading.classroom.people.identity import Directory
 from grading.classroom.people.names import keys
 from grading.classroom.records.record import Record, lab_of
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 EXTENSIONS = "extensions"
 ADJUSTMENTS = "adjustments"

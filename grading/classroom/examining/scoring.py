@@ -19,7 +19,7 @@ from grading.content.course import CourseLab
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.explanation import look_at, problem, reference
 from labkit.judging.verdicts.storm_ordering import safety_first
-from labkit.state.text import brief
+from labkit.support.state.text import brief
 
 
 @dataclass(frozen=True)

@@ -18,9 +18,9 @@ from grading.classroom.reading.submitted_notebook import Notebook
 from grading.classroom.reading.timestamps import submission_time
 from grading.classroom.reading.unread_files import NAMES_SHOWN, unread_flag
 from grading.content.course import FORK_ADVICE, CourseLab
-from labkit.interpreter.decoding import NOT_UTF8
 from labkit.notebook.course.cell_kinds import Cell
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
+from labkit.support.interpreter.decoding import NOT_UTF8
 
 
 @dataclass(frozen=True, slots=True)

@@ -18,7 +18,7 @@ from functools import lru_cache
 from pathlib import Path
 from zoneinfo import ZoneInfo
 
-from labkit.interpreter.decoding import NotUnicode, decode
+from labkit.support.interpreter.decoding import NotUnicode, decode
 
 SUMMER_HOURS = {"WEST": 1, "CEST": 2, "EEST": 3, "EDT": -4, "CDT": -5, "MDT": -6, "PDT": -7, "PST": -8}
 """UTC offsets in hours for abbreviations that ``zoneinfo`` lacks. Despite the name, this includes PST."""

@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import IO, Any
 from zipfile import BadZipFile
 
-from labkit.interpreter.atomic_file import open_atomic
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
+from labkit.support.interpreter.atomic_file import open_atomic
 
 FORMULA = ("=", "+", "-", "@", "\t", "\r")
 """The first characters that make a spreadsheet run a cell as a formula."""

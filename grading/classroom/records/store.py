@@ -21,7 +21,7 @@ from typing import IO
 
 from grading.classroom.people.identity import Origin, identifiers
 from grading.classroom.records.record import Record, versions_of
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 Key = tuple[str, str]
 """A student and an assignment."""

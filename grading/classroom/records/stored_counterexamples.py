@@ -9,7 +9,7 @@ from grading.classroom.records.record import CheckResult
 from grading.untrusted.stand_ins import read_classes
 from labkit.nodes.plain_data.plain import is_message
 from labkit.reports.counterexample import Counterexample
-from labkit.state.text import MESSAGE_MAX, UNNAMED, readable
+from labkit.support.state.text import MESSAGE_MAX, UNNAMED, readable
 
 
 def counterexample_of(check: CheckResult) -> Counterexample | None:

@@ -19,7 +19,7 @@ from typing import IO, Any
 import yaml
 
 from grading.lms.downloads.files import File
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 BYTES_MAX = 1_000_000_000
 KEPT_BYTES_MAX = 20_000_000

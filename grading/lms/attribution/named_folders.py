@@ -23,7 +23,7 @@ from grading.lms.attribution.submitted_folder import Parts, SubmittedFolder, fol
 from grading.lms.attribution.uploads import Upload, has_copies, listed
 from grading.lms.downloads.archives import ARCHIVE_SUFFIX
 from grading.lms.downloads.files import File
-from labkit.interpreter.decoding import decode
+from labkit.support.interpreter.decoding import decode
 
 LAYOUT = "files and folders named after students"
 """The name of this naming scheme in the output of ``collect``."""

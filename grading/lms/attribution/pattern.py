@@ -19,7 +19,7 @@ from collections.abc import Sequence
 from grading.classroom.people.identity import Origin
 from grading.lms.attribution.uploads import Upload
 from grading.lms.downloads.files import File, normal
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 IDENTITIES = ("id", "email", "login", "student", "name", "group")
 """The placeholders that identify a student, in order of preference for naming the student's folder."""

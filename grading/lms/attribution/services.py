@@ -25,7 +25,7 @@ from grading.lms.attribution.submitted_folder import Parts
 from grading.lms.attribution.uploads import Upload
 from grading.lms.downloads.archives import ARCHIVE_SUFFIX
 from grading.lms.downloads.files import File, is_folder_at
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 MOODLE = re.compile(
     r"(?P<name>.*?)_(?P<id>\d+)_assignsubmission_(?:file|onlinetext)(?:_(?P<rest>.*))?", re.DOTALL

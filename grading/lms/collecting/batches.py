@@ -17,7 +17,7 @@ from grading.lms.collecting.strays import is_in_course_copy
 from grading.lms.collecting.upload_details import content, is_from_service
 from grading.lms.downloads.contents import Examiner
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 
 class UploadBatch(NamedTuple):

@@ -21,7 +21,7 @@ from grading.classroom.reading.timestamps import timestamp_text
 from grading.classroom.records.safe_output import replacing
 from grading.content.course import CourseLab
 from grading.lms.collecting.resubmission import changed_notebooks, uploaded_files
-from labkit.interpreter.decoding import NotUnicode
+from labkit.support.interpreter.decoding import NotUnicode
 
 PREVIOUS = ".previous"
 """The subfolder of a student's folder that holds the backups."""

@@ -22,7 +22,7 @@ from grading.classroom.reading import fingerprints
 from grading.classroom.reading.notebooks import notebook_files
 from grading.classroom.records.safe_output import replacing
 from grading.lms.downloads.files import Download
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 LOG = ".homes.json"
 

@@ -26,7 +26,7 @@ from grading.lms.collecting.ledger import Fate, Ledger
 from grading.lms.collecting.student_folders import StudentFolders
 from grading.lms.collecting.upload_details import content, is_from_service
 from grading.lms.rosters.roster import Roster
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 UNOWNED = "its path does not identify a student; collect it separately with --student NAME"
 

@@ -34,11 +34,11 @@ from grading.lms.downloads.archives import (
 from grading.lms.downloads.files import Content, File
 from labkit.notebook.course.cell_answers import answered_in
 from labkit.notebook.course.cell_kinds import exercise_of, lab_in
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.notebook_file import read_notebook
 from labkit.notebook.program.hand_in_file import MANIFEST, is_manifest
 from labkit.notebook.program.projects.missing_program import may_be_program
 from labkit.notebook.program.projects.student_files import FILE_BYTES_MAX
+from labkit.support.errors import CourseError
 
 NOTEBOOK_SUFFIX = re.compile(r"(?i)\.ipynb(?:\.json|\.txt)?$")
 NOTEBOOK_KEY = re.compile(rb'"(?:cell_type|nbformat)"\s*:')

@@ -28,7 +28,7 @@ from grading.lms.downloads.homes import (
     unreadable_folders,
 )
 from grading.lms.downloads.safe_reading import open_regular_file, read_regular_file
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 FILES_MAX = 20_000
 """The limit on a download's files. Those in home directories have a limit per home instead."""

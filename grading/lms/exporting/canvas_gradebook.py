@@ -17,7 +17,7 @@ from grading.classroom.records.record import EXCUSED, Record, lab_of, subject_of
 from grading.classroom.records.tables import Table, heading_key, number, points_text
 from grading.lms.exporting.export import Column, Export, is_same_grade, parse_maximum
 from grading.lms.rosters.roster import Roster
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 SPLIT_NAME = ("LastName", "FirstName")
 """The headings that replace "Student" if Canvas exports names in two columns (lib/gradebook_importer.rb)."""

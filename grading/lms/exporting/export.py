@@ -31,7 +31,7 @@ from grading.classroom.records.tables import Table, number, points_text
 from grading.classroom.staleness import differing
 from grading.lms.exporting.gradebook_rows import RowMatcher
 from grading.lms.rosters.roster import Roster
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 THOUSANDS_SEPARATOR = re.compile(r"(?<=\d)[., ](?=\d{3}[.,]\d)")
 """Matches the first separator in "1,000.00" or "1.000,00"."""

@@ -13,7 +13,7 @@ from grading.classroom.reading.fingerprints import digest
 from grading.classroom.records.safe_output import replacing
 from grading.classroom.records.tables import heading_key
 from grading.lms.exporting.export import Column, Export
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 LOG = ".exports.json"
 

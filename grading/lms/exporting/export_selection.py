@@ -8,7 +8,7 @@ from __future__ import annotations
 from grading.classroom.last_run import RunDetails
 from grading.classroom.records.record import Record, has_grade, item_record, lab_of
 from grading.lms.exporting.export import Export
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 _UNKNOWN_ITEM = ""
 """The item id of marks that could not be attributed to an item."""

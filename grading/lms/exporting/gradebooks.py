@@ -17,7 +17,7 @@ from grading.lms.exporting.canvas_gradebook import CANVAS_COLUMNS, SPLIT_NAME, C
 from grading.lms.exporting.export import Export
 from grading.lms.exporting.moodle_worksheet import MoodleWorksheet
 from grading.lms.rosters.roster import Roster
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 
 def canvas(

@@ -19,7 +19,7 @@ from grading.classroom.records.tables import Verbatim, number, points_text
 from grading.lms.exporting.export import THOUSANDS_SEPARATOR, Column, Export, is_same_grade, parse_maximum
 from grading.lms.rosters.roster import Roster
 from grading.lms.rosters.times import due_in, moment
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 MOODLE_COMMENT = re.compile(
     r"feedback|comment|kommentar|comentari|komentarz|отзыв|コメント|反馈|피드백", re.IGNORECASE

@@ -15,7 +15,7 @@ from grading.classroom.records.safe_output import replacing
 from grading.content.course import CourseLab
 from labkit.loading.analysis.cell_text import as_python
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 REFERENCE = "_reference"
 """The name of the reference solution's file, which the detector compares like a submission."""

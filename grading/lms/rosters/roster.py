@@ -18,7 +18,7 @@ from grading.classroom.people.matching import Match, match
 from grading.classroom.people.names import words
 from grading.classroom.people.person import Person
 from grading.classroom.records.tables import Table, heading_key, read_table
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 NAMES = (
     "Student",

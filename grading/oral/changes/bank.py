@@ -24,8 +24,8 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from grading.content.course import CourseLab
-from labkit.interpreter.decoding import read_text
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
+from labkit.support.interpreter.decoding import read_text
 
 FILE = "oral.toml"
 SHEET_QUESTIONS = 5

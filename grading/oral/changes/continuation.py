@@ -26,7 +26,7 @@ from labkit.nodes.trace import Trace
 from labkit.runs.schedules.experiment import Experiment
 from labkit.runs.simulator.script import link_of
 from labkit.runs.simulator.scripted import ScriptedSimulation
-from labkit.state.text import cut
+from labkit.support.state.text import cut
 
 EVENTS_MAX = 20_000
 """The limit for one run, including its continuation."""

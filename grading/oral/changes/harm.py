@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from labkit.nodes.history import Operation
-from labkit.state.text import cut, readable
+from labkit.support.state.text import cut, readable
 
 # The kinds of harm. Each completes the sentence "A client sees ...".
 LOST_WRITE = "a lost write"

@@ -16,14 +16,14 @@ from typing import NamedTuple
 from grading.authoring.mutant_records import Mutant
 from grading.oral.changes.syntax_edits import parse_expression, replace_expression, replace_statements
 from labkit.nodes.trace import Event
-from labkit.state.text import readable
+from labkit.support.state.text import readable
 
 ARGUMENTS_MAX = 2_000
 """The most characters for the text that identifies a handler call."""
 
 # Source code for the node whose handler is running, and for the function ``readable``.
-_NODE_SOURCE = "__import__('labkit.interpreter.running', fromlist=['node']).node"
-READABLE_SOURCE = "__import__('labkit.state.text', fromlist=['readable']).readable"
+_NODE_SOURCE = "__import__('labkit.support.interpreter.running', fromlist=['node']).node"
+READABLE_SOURCE = "__import__('labkit.support.state.text', fromlist=['readable']).readable"
 
 
 class SwitchOff(NamedTuple):

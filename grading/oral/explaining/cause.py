@@ -29,8 +29,8 @@ from grading.oral.explaining.contrast import CallComparison, Contrast
 from grading.oral.explaining.wording import SheetWording
 from labkit.loading.bundle import Bundle
 from labkit.recording.run_step import RunStep
-from labkit.state.declaration import Snapshot
-from labkit.state.text import readable
+from labkit.support.state.declaration import Snapshot
+from labkit.support.state.text import readable
 
 STATES_BEFORE = 150
 """States are recorded for this many calls before the decisive step, and before the end of the run."""

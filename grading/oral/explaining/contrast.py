@@ -27,9 +27,9 @@ from labkit.recording.run_step import RunStep
 from labkit.reports.background import Background, Foreground, without_repeated_input
 from labkit.reports.effect_lines import shortened
 from labkit.reports.formatting import as_words, changes
-from labkit.state.declaration import Snapshot
-from labkit.state.state_change import StateChange
-from labkit.state.values import MISSING, fields_of, is_same
+from labkit.support.state.declaration import Snapshot
+from labkit.support.state.state_change import StateChange
+from labkit.support.state.values import MISSING, fields_of, is_same
 
 
 class Contrast(TypedDict):

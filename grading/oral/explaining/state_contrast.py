@@ -17,11 +17,11 @@ from grading.oral.explaining.wording import SheetWording
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.recording.run_step import RunStep
 from labkit.reports.background import Background
-from labkit.state.declaration import Snapshot
-from labkit.state.diff import differences
-from labkit.state.state_change import StateChange
-from labkit.state.text import brief
-from labkit.state.values import MISSING, is_private, is_same
+from labkit.support.state.declaration import Snapshot
+from labkit.support.state.diff import differences
+from labkit.support.state.state_change import StateChange
+from labkit.support.state.text import brief
+from labkit.support.state.values import MISSING, is_private, is_same
 
 DIFFERENCES_MAX = 3
 """A sheet lists this many differences in state, and counts the rest."""

@@ -21,7 +21,7 @@ from labkit.nodes.plain_data.plain_text import counted
 from labkit.nodes.trace import Event
 from labkit.nodes.wording import Wording, is_report
 from labkit.reports.background import Background
-from labkit.state.text import readable
+from labkit.support.state.text import readable
 
 MESSAGE_MAX = 90
 """The number of characters for a message or a log entry."""

@@ -34,13 +34,13 @@ from grading.teaching.handouts.handout_writing import HandoutPlan, write_handout
 from labkit.command.update.course_files import learners_files
 from labkit.command.update.notes import lab_of_notes, notes_for
 from labkit.command.update.unreleased import lab_of
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import HANDOUT, lab_folders
 from labkit.notebook.course.lab_files import files_of
 from labkit.notebook.course.minimum_kit import missing_import_in
 from labkit.notebook.course.prerequisites import read_listing
 from labkit.notebook.program.answers import earlier_labs
 from labkit.notebook.program.earlier_cells import used_answers
+from labkit.support.errors import CourseError
 
 NEEDS_FILE = "needs.toml"
 """For each notebook of a lab, it lists the notebooks of earlier labs whose answers the checks run::

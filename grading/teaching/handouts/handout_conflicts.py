@@ -16,10 +16,10 @@ from grading.teaching.handouts.handout_source import CLONE, PACKAGE_FILE, Handou
 from grading.teaching.handouts.withheld_hints import PLACEHOLDER
 from labkit.command.update.history import read_history
 from labkit.command.update.record import is_newer, read_record
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import lab_folders
 from labkit.notebook.course.lab_contents import HINTS_FILE
 from labkit.notebook.course.minimum_kit import has_old_labs
+from labkit.support.errors import CourseError
 
 PUBLISHED = Path(__file__).with_name("published_files.txt")
 """Early releases recorded no source. This lists the digests of their files, to recognize unedited ones."""

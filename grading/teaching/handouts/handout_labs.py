@@ -12,8 +12,8 @@ from typing import NamedTuple
 
 from grading.content.course import CourseLab, all_labs, open_lab
 from grading.teaching.handouts.handout_changes import lab_ids
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.program.answers import earlier_labs
+from labkit.support.errors import CourseError
 
 FIRST_LAB = "00"
 """The lab that every handout includes. It has no exercises and comes first on the start page."""

@@ -23,8 +23,8 @@ from grading.classroom.configuration.weights import DIGITS, questions_in
 from grading.content.course import CourseLab, open_lab
 from grading.teaching.handouts.handout_setting_notes import points_text
 from labkit.command.update import files
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.settings import SETTINGS_FILE, CourseSettings
+from labkit.support.errors import CourseError
 
 CHANGED_NOTICE = (
     "The title, optional notebooks or points have changed. Students get them with their next update."

@@ -13,7 +13,7 @@ from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 
 from grading.content.course import CourseLab, open_lab
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 
 def solved_by(root: Path, name: str) -> tuple[CourseLab, set[str]]:

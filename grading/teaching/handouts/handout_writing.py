@@ -25,7 +25,6 @@ from grading.teaching.handouts.handout_setting_notes import add_setting_notes
 from grading.teaching.handouts.handout_solutions import write_solutions
 from grading.teaching.handouts.handout_source import HandoutSource, source_of, store_source, stored_source
 from labkit.command.update.folder import installed_version, update
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import HANDOUT, lab_folders
 from labkit.notebook.course.minimum_kit import (
     DECLARATION,
@@ -34,6 +33,7 @@ from labkit.notebook.course.minimum_kit import (
     declaration_text,
     minimum_kit,
 )
+from labkit.support.errors import CourseError
 
 MARKER_TEXT = "This course comes from an instructor's handout, and only a newer handout updates it.\n"
 """The content of the file ``HANDOUT``, whose presence identifies a folder as a handout."""

@@ -33,13 +33,13 @@ from labkit.cluster.host.machine import machine_name, start_time
 from labkit.cluster.host.unpickling import unpickled_program
 from labkit.cluster.host.untraced import UntracedServer
 from labkit.cluster.host.wire import Incoming
-from labkit.interpreter import simulated_time
 from labkit.loading.bundle import Bundle
 from labkit.nodes.containers import flatten_state
 from labkit.nodes.message import NodeId
 from labkit.nodes.program import HostedProgram, ProgramError
 from labkit.nodes.system import System
 from labkit.runs.network import Link, Network
+from labkit.support.interpreter import simulated_time
 
 GC_ALLOCATIONS = 20_000
 """The number of allocations between two garbage collections."""

@@ -16,11 +16,11 @@ from math import inf
 from threading import get_ident
 from typing import Any
 
-from labkit.interpreter.class_caches import class_cache
-from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.message import canonical, decode, encode
 from labkit.nodes.plain_data.classes import name_of
 from labkit.nodes.plain_data.plain import is_message
+from labkit.support.interpreter.class_caches import class_cache
+from labkit.support.interpreter.frozen_dict import FrozenDict
 
 UNICODE_ERROR_HANDLER = "surrogatepass"
 """The error handler that lets strings with lone surrogates through."""

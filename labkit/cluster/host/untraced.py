@@ -27,7 +27,6 @@ from labkit.cluster.host.log_writer import EventLogger, IncarnationLog
 from labkit.cluster.host.machine import TaggedOutput
 from labkit.cluster.host.record import MEGABYTE, log_name, parse
 from labkit.cluster.host.wire import FRAME_BYTES_MAX, Frame, Outgoing
-from labkit.interpreter import running
 from labkit.nodes.events import Effect
 from labkit.nodes.handle import LocalHandle
 from labkit.nodes.message import NodeId
@@ -36,6 +35,7 @@ from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.nodes.tracebacks import NON_LEARNER_PREFIXES, explain
 from labkit.runs.network import Network
+from labkit.support.interpreter import running
 
 GATEWAY = "gateway"
 CLIENT_IDS = 10_000

@@ -12,12 +12,12 @@ from labkit.command.saved_work import own_raft
 from labkit.command.saved_work.check_run import run_targets, workers_for
 from labkit.command.saved_work.check_targets import targets_of
 from labkit.command.saved_work.file_targets import Target
-from labkit.interpreter import breakpoints
-from labkit.interpreter.source_files import located_in
 from labkit.judging.verdicts.check_types import Check
 from labkit.notebook.checking import failures
 from labkit.notebook.checking.replay_executor import replaying
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
+from labkit.support.interpreter import breakpoints
+from labkit.support.interpreter.source_files import located_in
 
 SEEDS_MAX = 100_000
 JOBS_MAX = 256

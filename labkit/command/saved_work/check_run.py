@@ -27,11 +27,11 @@ from labkit.notebook.checking import failures, workers
 from labkit.notebook.checking.attempts import settle
 from labkit.notebook.checking.explainer import with_broken_rules
 from labkit.notebook.checking.runner import Executor, every_check, failed_first, in_workers
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.display.outline import NOT_STARTED, PROVISIONAL
 from labkit.notebook.display.report import Report, skipped_milestones
 from labkit.notebook.program.projects.project import project_of
 from labkit.notebook.study.home_page import update_after_check
+from labkit.support.errors import CourseError
 
 
 def workers_for(targets: Sequence[Target], options: argparse.Namespace) -> AbstractContextManager[None]:

@@ -22,13 +22,13 @@ from labkit.command.saved_work.file_targets import (
 )
 from labkit.command.saved_work.hand_in_notebooks import LabNotebooks
 from labkit.command.saved_work.work_folder import NoWork, WorkFolder, lab_of_notebook, work_folder
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import lab_folders
 from labkit.notebook.course.lab import current_lab_id, lab_around, load_lab
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.location import installed_course
 from labkit.notebook.course.notebook_file import MergeConflict, read_notebook
 from labkit.notebook.program.projects.project import project_of
+from labkit.support.errors import CourseError
 
 LAB_OR_EXERCISE = re.compile(r"(?:lab)?(?P<lab>\d{1,2})(?:\.(?P<exercise>\d+|[A-Za-z]))?")
 """Matches a lab ("9", "lab09"), or a group of checks in it ("9.1", "9.E")."""

@@ -29,12 +29,10 @@ from labkit.command.saved_work.hand_in_notebooks import LabNotebooks
 from labkit.command.saved_work.notebook_file import NotebookFile
 from labkit.command.saved_work.work_folder import WorkFolder, lab_of_notebook, work_folder
 from labkit.command.update.files import write
-from labkit.interpreter import breakpoints
 from labkit.loading.analysis.statements import parsed
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.notebook.course.cell_answers import answered_in
 from labkit.notebook.course.cell_kinds import Cell, lab_in
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import current_lab_id, lab_at
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.location import is_in_package
@@ -48,6 +46,8 @@ from labkit.notebook.program.current import current_program
 from labkit.notebook.program.executed_cells import ExecutedCell, unsaved
 from labkit.notebook.program.hand_in_file import ARCHIVE_BYTES_MAX, ArchivedFile, Results, packed
 from labkit.notebook.program.projects.project import project_of
+from labkit.support.errors import CourseError
+from labkit.support.interpreter import breakpoints
 
 LAB_ARGUMENT = re.compile(r"(?:lab ?)?(?P<number>\d\d?)[a-z]?(?:_\w+)?", re.IGNORECASE)
 """A way to name a lab, such as "9", "lab 09", "09b" or "09_raft"."""

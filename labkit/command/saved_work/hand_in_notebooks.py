@@ -20,7 +20,6 @@ from labkit.notebook.course.cell_answers import written_in
 from labkit.notebook.course.cell_digests import cell_digest
 from labkit.notebook.course.cell_kinds import OWN, Cell, exercise_of, kind_of, lab_in
 from labkit.notebook.course.document import Document
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.location import course_around, installed_course
@@ -30,6 +29,7 @@ from labkit.notebook.course.settings import CourseSettings, is_settings_note, re
 from labkit.notebook.program.projects.embedding import is_embedded, with_embedded
 from labkit.notebook.program.projects.project import project_of
 from labkit.notebook.program.projects.project_file import saved_code
+from labkit.support.errors import CourseError
 
 
 class LabNotebooks:

@@ -21,7 +21,6 @@ from typing import NamedTuple
 
 from labkit.notebook.course.cell_answers import written_in
 from labkit.notebook.course.cell_kinds import lab_in
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import lab_at, lab_containing, load_lab
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.lab_files import notebooks_of
@@ -29,6 +28,7 @@ from labkit.notebook.course.location import course_around, installed_course, is_
 from labkit.notebook.course.notebook_file import MergeConflict, read_notebook
 from labkit.notebook.program.projects.project import project_of
 from labkit.notebook.program.projects.project_file import saved_code
+from labkit.support.errors import CourseError
 
 
 class NoWork(CourseError):

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from labkit.cluster.processes.process import LOOPBACK
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 
 class Endpoint(NamedTuple):

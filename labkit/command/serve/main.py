@@ -28,8 +28,8 @@ from labkit.command.serve.store import LIMITS, RecordedStore
 from labkit.command.serve.supervisor import Supervisor
 from labkit.loading.bundle import module_from
 from labkit.nodes.system import System
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab_contents import Lab
+from labkit.support.errors import CourseError
 
 DECLARATIONS = ("support/serving.py", "serving.py")
 BENCHMARK = "-t set,get -n 10000 -c 16 -r 100 -q"

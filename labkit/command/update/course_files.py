@@ -12,11 +12,11 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from labkit.command.update.record import TREES
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import HANDOUT, HOME_IGNORE, HOME_PAGE, lab_folders
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.program.projects.project import project_of
 from labkit.notebook.program.projects.project_file import saved_files
+from labkit.support.errors import CourseError
 
 UNWANTED = {"__pycache__", ".ipynb_checkpoints", "answers.json"}
 SYSTEM_FILES = re.compile(r"(?i)(^|/)(\._[^/]*|\.DS_Store|__MACOSX|Thumbs\.db|desktop\.ini)(/|$)")

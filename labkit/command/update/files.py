@@ -9,7 +9,7 @@ from glob import escape
 from itertools import count
 from pathlib import Path
 
-from labkit.interpreter.atomic_file import TEMPORARY, open_atomic
+from labkit.support.interpreter.atomic_file import TEMPORARY, open_atomic
 
 
 def write(path: Path, content: bytes, *, like: Path | None = None) -> None:

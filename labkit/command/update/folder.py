@@ -25,11 +25,11 @@ from labkit.command.update.notebooks import write_changes
 from labkit.command.update.notices import Notice
 from labkit.command.update.record import read_record
 from labkit.command.update.unreleased import files_to_restore, lab_of
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import RECORD
 from labkit.notebook.course.location import installed_course
 from labkit.notebook.course.minimum_kit import has_old_labs, kit_problem
 from labkit.notebook.program.progress_file import locked
+from labkit.support.errors import CourseError
 
 
 def installed_version() -> str:

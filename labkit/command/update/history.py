@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from labkit.notebook.course.cell_digests import HISTORY_FILE
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 Digests = Mapping[str, Sequence[str]]
 """A mapping from each cell id to the digests of the cell's released versions, oldest first."""

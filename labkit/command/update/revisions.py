@@ -13,7 +13,7 @@ from pathlib import Path
 
 from labkit.notebook.course.cell_digests import cell_digest, digest_of
 from labkit.notebook.course.changes import CHANGED, KINDS, Change, matches_stub, requirements_in
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 REVISIONS_FILE = ".revisions.json"
 

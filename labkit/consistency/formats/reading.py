@@ -21,8 +21,8 @@ from labkit.consistency.formats.recording import HistoryBuilder
 from labkit.consistency.formats.spreadsheet import csv_events, find_header
 from labkit.consistency.formats.text import read_text
 from labkit.consistency.models import KeyValueWithLengths, Model
-from labkit.interpreter.garbage_collection import gc_disabled
 from labkit.nodes.history import History
+from labkit.support.interpreter.garbage_collection import gc_disabled
 
 ABSENT: Any = object()
 """Stands for an initial state that was not specified, since None is a valid state."""

@@ -18,9 +18,9 @@ from functools import cache, wraps
 from typing import Any, Literal, cast
 
 from labkit.consistency.linearizability.stalled import stalled_operation
-from labkit.interpreter.signatures import signature
 from labkit.nodes.history import History, Operation, judges_first_steps
 from labkit.nodes.plain_data.plain_text import counted
+from labkit.support.interpreter.signatures import signature
 
 MAX_VALUE_LENGTH = 40  # the maximum length, in characters, of a value in a message or timeline
 MAX_LISTED = 12  # the maximum number of operations to list in a message

@@ -33,8 +33,8 @@ from labkit.reports.formatting import (
     first_state,
     state_changes,
 )
-from labkit.state import state_change
-from labkit.state.text import brief
+from labkit.support.state import state_change
+from labkit.support.state.text import brief
 
 EFFECTS_SHOWN = 4
 

@@ -15,13 +15,13 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any
 
-from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.facts import Violation
 from labkit.nodes.history import Operation
 from labkit.nodes.plain_data.plain import is_message
 from labkit.reports.counterexample_summary import values_mentioned_in, whole_word_pattern
 from labkit.runs.runtime import Runtime
-from labkit.state.conflicts import Mark
+from labkit.support.interpreter.frozen_dict import FrozenDict
+from labkit.support.state.conflicts import Mark
 
 SAMPLED_ROWS = 2_000
 """How much of a trace is read to guess which message fields hold request numbers."""

@@ -26,10 +26,10 @@ from labkit.diagnosis.ranking.subjects import (
     quoted_values,
     strings_in,
 )
-from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.plain_data.plain import is_message
 from labkit.recording.run_step import RunStep, kind_of
-from labkit.state.text import readable
+from labkit.support.interpreter.frozen_dict import FrozenDict
+from labkit.support.state.text import readable
 
 # A step's score is the sum of the weights that apply, minus the logarithm of its form's frequency.
 # ``python -m grading.authoring.excerpt_quality`` measures the effect of changing them.

@@ -18,7 +18,7 @@ from typing import Any
 from labkit.diagnosis.stalls.conditions import Condition
 from labkit.nodes.wording import NO_EFFECT, Wording
 from labkit.recording.run_step import RunStep
-from labkit.state.text import cut, readable
+from labkit.support.state.text import cut, readable
 
 ConditionsByStep = Mapping[int, Sequence[Condition]]
 """The conditions that some steps evaluated, by step number."""

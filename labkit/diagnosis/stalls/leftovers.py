@@ -21,7 +21,7 @@ from labkit.diagnosis.stalls.state_entries import PathPattern, StateEntry, state
 from labkit.nodes.message import NodeId
 from labkit.recording.linking import median
 from labkit.recording.run_step import RunStep
-from labkit.state.values import is_unchanged
+from labkit.support.state.values import is_unchanged
 
 STALE_FACTOR = 4
 """An entry is left over once it has stayed this many times as long as the median entry that was removed."""

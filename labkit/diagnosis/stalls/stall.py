@@ -33,7 +33,7 @@ from labkit.nodes.wording import NO_EFFECT
 from labkit.recording.run_step import RunStep
 from labkit.reports.counterexample import IGNORED, LEFT_OVER
 from labkit.runs.simulator.scripted import ScriptedSimulation
-from labkit.state.text import readable
+from labkit.support.state.text import readable
 
 
 class Stall:

@@ -17,9 +17,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
-from labkit.state.diff import subscript
-from labkit.state.text import VALUE_MAX, ordered, readable
-from labkit.state.values import MISSING, Instance, Text, entries, public
+from labkit.support.state.diff import subscript
+from labkit.support.state.text import VALUE_MAX, ordered, readable
+from labkit.support.state.values import MISSING, Instance, Text, entries, public
 
 DEPTH_MAX = 5
 """Containers that are nested more deeply are not searched."""

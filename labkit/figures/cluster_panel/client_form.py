@@ -15,7 +15,7 @@ from labkit.figures.cluster_panel.form_rules import LABELS, FormRules
 from labkit.nodes.history import Operation
 from labkit.nodes.plain_data.plain import plain
 from labkit.nodes.system import Call
-from labkit.state.text import readable
+from labkit.support.state.text import readable
 
 LINES_MAX = 4
 """The number of lines in the list."""

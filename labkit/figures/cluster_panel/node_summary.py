@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from labkit.state.replica_rows import Replica
-from labkit.state.text import brief
+from labkit.support.state.replica_rows import Replica
+from labkit.support.state.text import brief
 
 TERM_ATTRIBUTES = ("current_term", "term", "view", "ballot")
 """The attributes whose number is shown in a node's circle."""

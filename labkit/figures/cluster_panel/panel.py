@@ -33,7 +33,7 @@ from labkit.nodes.facts import Violation
 from labkit.nodes.program import ProgramError
 from labkit.nodes.system import Call
 from labkit.nodes.trace import Event
-from labkit.state.replica_rows import Replica
+from labkit.support.state.replica_rows import Replica
 
 SILENCE_MAX = 40
 """Refreshing stops after this many ticks without a heartbeat from a visible widget."""

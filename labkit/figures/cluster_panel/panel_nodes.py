@@ -10,13 +10,13 @@ from typing import Any
 
 from labkit.figures.html_tree import Element
 from labkit.figures.replicas import elements
-from labkit.state.conflicts import Conflict, ConflictEvidence
-from labkit.state.declaration import VALUE
-from labkit.state.node_table import Table
-from labkit.state.replica_rows import Replica
-from labkit.state.replicas import titled_comparison
-from labkit.state.text import brief
-from labkit.state.values import Text
+from labkit.support.state.conflicts import Conflict, ConflictEvidence
+from labkit.support.state.declaration import VALUE
+from labkit.support.state.node_table import Table
+from labkit.support.state.replica_rows import Replica
+from labkit.support.state.replicas import titled_comparison
+from labkit.support.state.text import brief
+from labkit.support.state.values import Text
 
 
 def state_tables(

@@ -8,8 +8,8 @@ from typing import Any, TypedDict
 from labkit.figures.html_tree import Element
 from labkit.figures.theme import clip
 from labkit.nodes.trace import Event
-from labkit.state.text import readable
-from labkit.state.values import Text
+from labkit.support.state.text import readable
+from labkit.support.state.values import Text
 
 LINES_MAX = 30
 """The number of lines in the event log."""

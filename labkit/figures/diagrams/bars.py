@@ -26,7 +26,7 @@ from labkit.figures.theme import (
     clip,
 )
 from labkit.nodes.history import Annotation, Operation
-from labkit.state.text import cut
+from labkit.support.state.text import cut
 
 WIDTH = 760
 LEFT = 76.0

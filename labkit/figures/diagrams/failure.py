@@ -38,8 +38,8 @@ from labkit.reports.counterexample import Counterexample
 from labkit.reports.formatted_step import FormattedStep
 from labkit.reports.run_summary import FINAL_STATE
 from labkit.reports.step_listing import heads, key_numbers
-from labkit.state.replica_rows import SAVED
-from labkit.state.tables import Comparison
+from labkit.support.state.replica_rows import SAVED
+from labkit.support.state.tables import Comparison
 
 PAGE_ROOM = 300
 """The room for the first screen on a page, which has no window to fit."""

@@ -29,7 +29,7 @@ from labkit.figures.display import Figure, nothing_yet
 from labkit.figures.theme import NODE_COLOURS
 from labkit.nodes.history import Annotation, History, Operation
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.state.text import cut
+from labkit.support.state.text import cut
 
 BARS_MAX = 120
 """The maximum number of bars in the static image."""

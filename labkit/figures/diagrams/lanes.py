@@ -11,7 +11,7 @@ from labkit.figures.diagrams.causes import outage_of
 from labkit.figures.diagrams.scene import NETWORK, Arrow, MarkerCode, Scene, SceneEvent
 from labkit.figures.theme import clip
 from labkit.reports.formatting import as_words
-from labkit.state.text import cut
+from labkit.support.state.text import cut
 
 ROWS_MAX = 80
 ALL_LANES_WIDTH = 92

@@ -24,7 +24,7 @@ from labkit.figures.diagrams.scene import NETWORK, NO_MOMENT, Arrow, MarkerCode,
 from labkit.figures.diagrams.signs import SIGNS
 from labkit.figures.diagrams.text_boxes import Box, BoxLayout, Candidate, Point, along, near_point, on_arrows
 from labkit.figures.theme import BAND, FAINT, HIGHLIGHT, INK, PAPER, TIMER_BAR, VIOLATION, WASH, clip
-from labkit.state.text import cut
+from labkit.support.state.text import cut
 
 HEADING_HEIGHT = 30
 NOTE_MARGIN = 54

@@ -27,7 +27,7 @@ from labkit.figures.diagrams.signs import SIGN_NAMES, SIGNS
 from labkit.figures.diagrams.text_boxes import Box, BoxLayout, near_point
 from labkit.figures.svg import arrow_head, circle, cross, heading, line, path, picture, rect, tag, text_at
 from labkit.figures.theme import DASHES, FAINT, HIGHLIGHT, INK, PAPER, TINT, WASH, message_lines, node_colours
-from labkit.state.text import cut
+from labkit.support.state.text import cut
 
 THIN_ARROWS_FROM = 100
 """A diagram with at least this many messages has thinner arrows."""

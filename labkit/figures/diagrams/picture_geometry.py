@@ -11,7 +11,7 @@ from labkit.figures.diagrams.axis import Axis
 from labkit.figures.diagrams.labels import outward_direction
 from labkit.figures.diagrams.scene import Arrow, Scene, SceneEvent
 from labkit.figures.diagrams.signs import ON_LANE, ROUTINE, SIGNS
-from labkit.state.text import cut
+from labkit.support.state.text import cut
 
 WIDTH = 760
 TOP = 50

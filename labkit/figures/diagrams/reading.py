@@ -41,7 +41,7 @@ from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.trace import ENDS, HANDLERS, KIND, NODE, TIME, Event, Trace
 from labkit.nodes.wording import Wording
 from labkit.reports.counterexample import Counterexample
-from labkit.state.text import cut, readable
+from labkit.support.state.text import cut, readable
 
 LONG_FROM = 2_000
 """A trace of at least this many events is long."""

@@ -22,8 +22,8 @@ from labkit.nodes import wording
 from labkit.nodes.plain_data.plain import is_message
 from labkit.reports.effect_lines import EFFECTS_MAX, shortened
 from labkit.reports.formatted_step import FormattedStep
-from labkit.state.text import MESSAGE_MAX, brief, readable, short_form_of
-from labkit.state.values import fields_of
+from labkit.support.state.text import MESSAGE_MAX, brief, readable, short_form_of
+from labkit.support.state.values import fields_of
 
 COLUMNS = 94
 """The number of characters on a line of code."""

@@ -39,7 +39,7 @@ from labkit.reports.effect_lines import EffectLine
 from labkit.reports.formatted_step import FormattedStep
 from labkit.reports.formatting import change_phrase
 from labkit.reports.legacy_text import legacy_message_text
-from labkit.state.text import brief, readable
+from labkit.support.state.text import brief, readable
 
 DETAIL_MAX = 2_000
 """The maximum length of a message in the details of a counterexample's step."""

@@ -13,7 +13,7 @@ from typing import Any
 from labkit.figures.plots.chart_parts import instead, outline_if
 from labkit.figures.theme import BAND, CHARACTER_WIDTH, INK
 from labkit.figures.vega import chart_of, enable, finished, tooltip
-from labkit.state.text import cut
+from labkit.support.state.text import cut
 
 Views = Mapping[str, Mapping[str, Any]]
 """The attributes of each node, as ``observe`` returns them."""

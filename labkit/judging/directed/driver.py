@@ -55,8 +55,8 @@ from labkit.runs.schedules.experiment import Judge
 from labkit.runs.simulator.interception import Predicate, Rule
 from labkit.runs.simulator.simulation import Simulation
 from labkit.shrinking.replica_state import JudgeWithView
-from labkit.state.declaration import Display
-from labkit.state.replicas import ProtocolView
+from labkit.support.state.declaration import Display
+from labkit.support.state.replicas import ProtocolView
 
 Condition = Callable[[], object]
 """A function without arguments whose truth value says whether to stop waiting."""

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from labkit.interpreter.namespaces import namespaces_of
 from labkit.judging.verdicts.trials import trial
 from labkit.nodes.message import NodeId, classes_of
 from labkit.nodes.program import LocalProgram
 from labkit.runs.simulator.interception import Predicate
+from labkit.support.interpreter.namespaces import namespaces_of
 
 
 def message_classes(kinds: object) -> tuple[type, ...]:

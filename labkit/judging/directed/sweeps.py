@@ -36,7 +36,7 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.trace import DATA, ID, KIND, NODE, PEER, TIME
 from labkit.runs.random_stream import Stream
 from labkit.runs.runtime import Runtime
-from labkit.state.text import brief
+from labkit.support.state.text import brief
 
 VARIANTS_MAX = 23
 """The most variants of a case to run. A run's number is its case's index times this, plus its variant."""

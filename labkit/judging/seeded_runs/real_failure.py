@@ -26,7 +26,7 @@ from labkit.runs.schedules.timing_feasibility import Pace
 from labkit.runs.schedules.world import duplicates_of
 from labkit.shrinking.delta_debugging import ReplayBudget, delete_steps
 from labkit.shrinking.shrink import STEPS_MAX
-from labkit.state.text import cut
+from labkit.support.state.text import cut
 
 ANY_PACE = Pace(least_us=0, most_us=10**12, early_us=0, late_us=10**12)
 """Timing bounds that every schedule fits. They tell a replay that a FIFO link may have lost messages."""

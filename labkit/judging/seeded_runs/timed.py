@@ -12,7 +12,6 @@ from collections import Counter
 from contextlib import closing
 from typing import NamedTuple
 
-from labkit.interpreter.garbage_collection import gc_disabled
 from labkit.judging.seeded_runs.omission_policy import FinishedRun
 from labkit.judging.seeded_runs.schedule_failure import fail_early
 from labkit.judging.seeded_runs.timed_scenario import Play, TimedScenario
@@ -25,6 +24,7 @@ from labkit.runs.network import Link
 from labkit.runs.schedules.experiment import Experiment
 from labkit.runs.simulator.injections import FAULTS, OmittedPeriod, group_of
 from labkit.runs.simulator.simulation import Simulation
+from labkit.support.interpreter.garbage_collection import gc_disabled
 
 NO_EVENTS = "the scenario ran no events: advance time with run.run(until_ms)"
 

@@ -44,9 +44,9 @@ from labkit.reports.run_summary import AT_THE_END, STATE_THEN
 from labkit.runs.simulator.injections import FAULTS, OPERATIONS
 from labkit.runs.simulator.scripted import ScriptedSimulation
 from labkit.shrinking.replica_state import FailingStep, final_comparison
-from labkit.state.conflicts import Moment
-from labkit.state.declaration import Snapshot
-from labkit.state.tables import Comparison
+from labkit.support.state.conflicts import Moment
+from labkit.support.state.declaration import Snapshot
+from labkit.support.state.tables import Comparison
 
 SCRIPT_CALLS_MAX = 5_000
 """A scenario's calls to the simulator are saved for replay only if there are at most this many."""

@@ -98,7 +98,7 @@ def expect_equal(
     """
     if actual == expected:
         return
-    from labkit.state.mismatch import mismatch  # imported late: only a failure needs it
+    from labkit.support.state.mismatch import mismatch  # imported late: only a failure needs it
 
     expect(False, f"{what}\n{mismatch(actual, expected)}", look_at, rule=rule, about=about, safety=safety)
 

@@ -23,8 +23,8 @@ from labkit.recording.run_step import RunStep
 from labkit.reports.effect_lines import Describer, effect_lines
 from labkit.reports.formatted_step import FormattedStep
 from labkit.reports.formatting import ChangeSummary, as_words, changes, first_state, state_changes
-from labkit.state.declaration import Snapshot
-from labkit.state.tables import Comparison
+from labkit.support.state.declaration import Snapshot
+from labkit.support.state.tables import Comparison
 
 STEPS_MAX = 2_000
 """Only the last STEPS_MAX steps of a test case are reported."""
@@ -95,8 +95,8 @@ def last_case_state(taken: Sequence[RecordedCall], about: str = "") -> Compariso
 
     If not everything fits, the nodes, keys and indexes that the text `about` mentions are preferred.
     """
-    from labkit.state.replica_rows import Replica
-    from labkit.state.replicas import titled_comparison  # imported late: only a failure needs it
+    from labkit.support.state.replica_rows import Replica
+    from labkit.support.state.replicas import titled_comparison  # imported late: only a failure needs it
 
     steps = [call.step for call in last_case_calls(taken)]
     latest_by_node = {step.node: step for step in steps}

@@ -10,7 +10,7 @@ from typing import Any, Literal
 from labkit.judging.verdicts.evidence import Cause, EvidenceOutcome
 from labkit.nodes.program import Program
 from labkit.reports.counterexample import Counterexample
-from labkit.state.text import cut_message
+from labkit.support.state.text import cut_message
 
 Status = Literal["passed", "failed", "unwritten", "waits", "not exercised", "unknown"]
 """A check is "unwritten" if its own exercise has no answer, and "waits" if it needs another that has none.

@@ -15,7 +15,7 @@ from labkit.judging.verdicts.trials import trial
 from labkit.nodes.facts import Violation
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.runs.runtime import Condition
-from labkit.state.text import brief
+from labkit.support.state.text import brief
 
 UserCondition = Callable[[Any], bool | Violation]
 

@@ -12,9 +12,9 @@ from enum import Enum
 from pathlib import Path
 from types import BuiltinFunctionType, FunctionType, MethodType, ModuleType
 
-from labkit.interpreter.source_files import label_of
 from labkit.nodes.plain_data.plain import is_message
-from labkit.state.text import brief
+from labkit.support.interpreter.source_files import label_of
+from labkit.support.state.text import brief
 
 ODD_FORM = "your code produced a value that this check cannot interpret"
 COPY_NOTE = "the check sees a copy, in which lists and dicts are tuples, and sets are frozensets"

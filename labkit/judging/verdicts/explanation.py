@@ -18,7 +18,7 @@ from labkit.loading.sections import REFERENCE
 from labkit.nodes.exception_text import read_exception
 from labkit.nodes.plain_data.plain_text import listed
 from labkit.nodes.tracebacks import is_given
-from labkit.state.text import cut
+from labkit.support.state.text import cut
 
 STOPPED_BY = {
     Cause.NEVER_RETURNED: "your code did not return",

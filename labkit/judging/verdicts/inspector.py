@@ -10,12 +10,12 @@ from collections.abc import Mapping
 from functools import cached_property
 from typing import Any
 
-from labkit.interpreter import breakpoints
 from labkit.judging.verdicts.evidence import Cause
 from labkit.loading.loaded import CLASH
 from labkit.mistakes import nondeterminism
 from labkit.mistakes.class_mistakes import class_mistakes
 from labkit.mistakes.shared import SharedState
+from labkit.support.interpreter import breakpoints
 
 ALWAYS_FAIL = (Cause.REDEFINED_CLASS, Cause.SHARED_STATE)
 """The causes that fail a check whose properties all held."""

@@ -24,14 +24,14 @@ from enum import Enum, auto
 from types import FrameType
 from typing import Any
 
-from labkit.interpreter import breakpoints, running
-from labkit.interpreter.alarms import SignalAlarm, ThreadAlarm
-from labkit.interpreter.idleness import ThreadUsage, thread_usage
-from labkit.interpreter.source_files import label_of
 from labkit.mistakes import blocking
 from labkit.nodes import handle, tracebacks
 from labkit.nodes.node import Node
 from labkit.nodes.program import LocalProgram, ProgramError
+from labkit.support.interpreter import breakpoints, running
+from labkit.support.interpreter.alarms import SignalAlarm, ThreadAlarm
+from labkit.support.interpreter.idleness import ThreadUsage, thread_usage
+from labkit.support.interpreter.source_files import label_of
 
 HAS_SIGALRM = sys.platform != "win32"
 

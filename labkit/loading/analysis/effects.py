@@ -17,11 +17,11 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 from weakref import WeakKeyDictionary
 
-from labkit.interpreter.standard_builtins import BUILTIN_NAMES
 from labkit.loading.analysis.exercise_markers import marked_exercise
 from labkit.loading.analysis.roots import possible_roots, root_of
 from labkit.loading.analysis.statement_kinds import DEFINITIONS
 from labkit.loading.analysis.syntax import last_name, names_in
+from labkit.support.interpreter.standard_builtins import BUILTIN_NAMES
 
 ANSWER = "@exercise"
 """A pseudo-variable that counts as mutated when an answer is defined."""

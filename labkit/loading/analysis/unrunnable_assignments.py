@@ -11,10 +11,10 @@ from __future__ import annotations
 import ast
 from collections.abc import Container
 
-from labkit.interpreter.standard_builtins import BUILTIN_NAMES
 from labkit.loading.analysis.def_use import TopLevelStatement
 from labkit.loading.analysis.statement_kinds import ASSIGNMENTS
 from labkit.loading.analysis.statements import parsed, rewritten
+from labkit.support.interpreter.standard_builtins import BUILTIN_NAMES
 
 
 def without_unrunnable_assignments(source: str, names: Container[str]) -> tuple[str, dict[str, str]]:

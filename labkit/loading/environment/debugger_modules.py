@@ -16,7 +16,7 @@ from functools import cache, partial
 from types import ModuleType, SimpleNamespace
 from typing import Any
 
-from labkit.interpreter.breakpoints import Breakpoint, post_mortem
+from labkit.support.interpreter.breakpoints import Breakpoint, post_mortem
 
 SET_TRACE_FUNCTIONS = (
     "pdb.set_trace",

@@ -11,10 +11,10 @@ from collections.abc import Mapping
 from functools import partial
 from typing import Any
 
-from labkit.interpreter.breakpoints import Breakpoint
-from labkit.interpreter.standard_builtins import STANDARD_BUILTINS
 from labkit.nodes.capture.print_capture import capture_display, capture_print
 from labkit.nodes.tracebacks import is_given
+from labkit.support.interpreter.breakpoints import Breakpoint
+from labkit.support.interpreter.standard_builtins import STANDARD_BUILTINS
 
 _MODULE = "__loaded_module__"
 """The global in which a module refers to itself, so that it lives as long as any of its functions."""

@@ -21,8 +21,8 @@ from importlib.util import find_spec
 from types import CodeType, ModuleType
 from typing import Any
 
-from labkit.interpreter.stand_ins import copy_module
 from labkit.nodes.capture.print_capture import OTHER_LINES_MAX, StepStream
+from labkit.support.interpreter.stand_ins import copy_module
 
 LOGGING_MODULES = ("logging", "logging.config", "logging.handlers")
 PRIVATE_MODULES = (*LOGGING_MODULES, "warnings")

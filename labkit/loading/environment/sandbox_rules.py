@@ -18,10 +18,10 @@ from pathlib import Path
 from types import FrameType, ModuleType
 from typing import Any
 
-from labkit.interpreter.namespaces import is_learners
-from labkit.interpreter.stand_ins import copy_module
 from labkit.loading.analysis.syntax import package_of
 from labkit.nodes.tracebacks import is_given
+from labkit.support.interpreter.namespaces import is_learners
+from labkit.support.interpreter.stand_ins import copy_module
 
 PACKAGES = {
     "altair": "altair",

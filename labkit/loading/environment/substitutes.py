@@ -22,14 +22,14 @@ from importlib import import_module
 from types import MethodType, ModuleType
 from typing import Any
 
-from labkit.interpreter import running, simulated_time
-from labkit.interpreter.portable_random import METHODS, portable
-from labkit.interpreter.stand_ins import AcceptsOriginalInstances, copy_module
 from labkit.loading.environment import debugger_modules
 from labkit.loading.environment.private_logging import PRIVATE_MODULES, PrivateLogging
 from labkit.mistakes.blocking import guarded_sleep
 from labkit.mistakes.nondeterminism import note, watched_call
 from labkit.mistakes.snapshots import CachedFunction
+from labkit.support.interpreter import running, simulated_time
+from labkit.support.interpreter.portable_random import METHODS, portable
+from labkit.support.interpreter.stand_ins import AcceptsOriginalInstances, copy_module
 
 
 class Substitutes:

@@ -19,10 +19,10 @@ from collections.abc import Callable, Iterable
 from contextvars import ContextVar
 from typing import Any
 
-from labkit.interpreter import running
 from labkit.nodes.capture.scorecard import elapsed_ms as elapsed_ms
 from labkit.nodes.capture.scorecard import time_ms as time_ms
 from labkit.nodes.events import Effect
+from labkit.support.interpreter import running
 
 report_observer: ContextVar[Callable[[object], None] | None] = ContextVar("report_observer", default=None)
 """A callback for each report. While a failed run is repeated, it records the state after each log entry."""

@@ -14,11 +14,11 @@ from traceback import format_exception_only
 from types import FunctionType
 from typing import Any
 
-from labkit.interpreter.class_caches import class_cache
 from labkit.nodes.capture.given_code import is_given_code
 from labkit.nodes.node import Node, own_attributes
 from labkit.nodes.plain_data.plain import surely_plain
-from labkit.state.declaration import Display, Show
+from labkit.support.interpreter.class_caches import class_cache
+from labkit.support.state.declaration import Display, Show
 
 _METHODS = (FunctionType, property, cached_property)
 

@@ -23,9 +23,9 @@ from labkit.nodes.capture.given_code import private_names
 from labkit.nodes.capture.node_display import display_of
 from labkit.nodes.history import Operation
 from labkit.nodes.node import Node, Storage, own_attributes
-from labkit.state.declaration import Snapshot
-from labkit.state.text import readable
-from labkit.state.values import MISSING, Instance, LastChange, Rules, is_unchanged, snapshot
+from labkit.support.state.declaration import Snapshot
+from labkit.support.state.text import readable
+from labkit.support.state.values import MISSING, Instance, LastChange, Rules, is_unchanged, snapshot
 
 RULES = Rules(
     opaque=(Node, Storage), immutable=(Operation,), private_names=private_names, member_text=readable

@@ -18,8 +18,8 @@ from labkit.nodes.containers import flatten, rebuild
 from labkit.nodes.message import NodeId, decode, encode
 from labkit.nodes.node import Node, make_node
 from labkit.nodes.program import LocalProgram
-from labkit.state.declaration import Display, Snapshot
-from labkit.state.values import snapshot
+from labkit.support.state.declaration import Display, Snapshot
+from labkit.support.state.values import snapshot
 
 
 def observed_snapshot(

@@ -14,11 +14,11 @@ from functools import partial
 from types import FrameType
 from typing import Any
 
-from labkit.interpreter import running
 from labkit.nodes import handle
 from labkit.nodes.capture import printing
 from labkit.nodes.events import Effect
 from labkit.nodes.node import Node
+from labkit.support.interpreter import running
 
 JOINED_MAX = 4_000
 """The length up to which the writes of a handler are joined into one line."""

@@ -15,7 +15,7 @@ from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.nodes.schedule_step import ScheduleStep
-from labkit.state.text import cut
+from labkit.support.state.text import cut
 
 STEP_LINES_MAX = 5
 """The number of lines that are shown for one step, which is one call of a handler."""

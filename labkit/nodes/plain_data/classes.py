@@ -23,10 +23,10 @@ from types import FunctionType, MappingProxyType, ModuleType, SimpleNamespace
 from typing import Any, NamedTuple
 from weakref import ref
 
-from labkit.interpreter.code_objects import names_in
-from labkit.interpreter.frozen_dict import FrozenDict
-from labkit.interpreter.lazy_imports import PLACEHOLDER, resolved
-from labkit.interpreter.namespaces import namespaces_of
+from labkit.support.interpreter.code_objects import names_in
+from labkit.support.interpreter.frozen_dict import FrozenDict
+from labkit.support.interpreter.lazy_imports import PLACEHOLDER, resolved
+from labkit.support.interpreter.namespaces import namespaces_of
 
 CLASSES_MAX = 500  # a program's further classes are left out
 FIELDS_MAX = 500  # a message class with more fields is left out

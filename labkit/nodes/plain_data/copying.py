@@ -12,8 +12,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.plain_data.message_class import Message, replace_attributes
+from labkit.support.interpreter.frozen_dict import FrozenDict
 
 
 def copied(value: Any) -> Any:

@@ -11,9 +11,9 @@ import typing
 from enum import Enum
 from typing import Any
 
-from labkit.interpreter.class_caches import class_cache
-from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.plain_data.classes import SCALARS, is_value_class
+from labkit.support.interpreter.class_caches import class_cache
+from labkit.support.interpreter.frozen_dict import FrozenDict
 
 UNIONS = (typing.Union, types.UnionType)
 

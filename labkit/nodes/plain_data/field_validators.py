@@ -23,7 +23,6 @@ from functools import cached_property
 from types import GenericAlias
 from typing import Any, NamedTuple
 
-from labkit.interpreter.frozen_dict import FrozenDict
 from labkit.nodes.plain_data.classes import is_value_class
 from labkit.nodes.plain_data.field_annotations import UNIONS, field_types, has_item_types
 from labkit.nodes.plain_data.plain import (
@@ -39,6 +38,7 @@ from labkit.nodes.plain_data.plain import (
     surely_plain,
     too_deep_message,
 )
+from labkit.support.interpreter.frozen_dict import FrozenDict
 
 SMALL_INT_LIMIT = 1 << 62
 """An int of a smaller magnitude is accepted without counting its bits."""

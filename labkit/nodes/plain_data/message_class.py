@@ -29,8 +29,6 @@ from functools import lru_cache
 from types import CodeType, MemberDescriptorType, MethodType, MethodWrapperType
 from typing import Any, ClassVar
 
-from labkit.interpreter.frozen_dataclass import OPTIONS, Frozen, frozen_dataclass, is_generated, template_for
-from labkit.interpreter.signatures import signature
 from labkit.nodes.plain_data.field_validators import (
     SMALL_INT_LIMIT,
     FieldCheck,
@@ -41,6 +39,14 @@ from labkit.nodes.plain_data.field_validators import (
     options_of,
 )
 from labkit.nodes.plain_data.plain_text import words
+from labkit.support.interpreter.frozen_dataclass import (
+    OPTIONS,
+    Frozen,
+    frozen_dataclass,
+    is_generated,
+    template_for,
+)
+from labkit.support.interpreter.signatures import signature
 
 
 def message_class(cls: type, options: Mapping[str, bool]) -> type:

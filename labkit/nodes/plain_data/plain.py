@@ -27,9 +27,6 @@ from collections.abc import Iterable
 from dataclasses import is_dataclass
 from typing import Any
 
-from labkit.interpreter import running
-from labkit.interpreter.class_caches import class_set
-from labkit.interpreter.frozen_dict import IS_BUILT_IN, FrozenDict, keys_and_values
 from labkit.nodes.plain_data.classes import (
     CLASSES_MAX,
     FIELDS_MAX,
@@ -42,6 +39,9 @@ from labkit.nodes.plain_data.field_annotations import unbounded_fields
 from labkit.nodes.plain_data.plain_text import counted as counted
 from labkit.nodes.plain_data.plain_text import differences as differences
 from labkit.nodes.plain_data.plain_text import words as words
+from labkit.support.interpreter import running
+from labkit.support.interpreter.class_caches import class_set
+from labkit.support.interpreter.frozen_dict import IS_BUILT_IN, FrozenDict, keys_and_values
 
 ALWAYS_PLAIN = frozenset({type(None), bool, str, bytes})
 """The types of which every value is plain data."""

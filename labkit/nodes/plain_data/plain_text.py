@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable
 from enum import Enum
 from typing import Any
 
-from labkit.interpreter.frozen_dict import FrozenDict
+from labkit.support.interpreter.frozen_dict import FrozenDict
 
 _ALWAYS_REPR = frozenset({type(None), bool, str, bytes})
 

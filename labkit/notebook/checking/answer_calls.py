@@ -14,12 +14,12 @@ from functools import wraps
 from types import NoneType, SimpleNamespace, UnionType
 from typing import Any, Union, get_args, get_origin, get_type_hints
 
-from labkit.interpreter.signatures import signature
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.notebook.checking.reruns import passes
 from labkit.notebook.checking.suite import Job
 from labkit.notebook.program.decorator import answer_wrapper
-from labkit.state.text import readable
+from labkit.support.interpreter.signatures import signature
+from labkit.support.state.text import readable
 
 NUMBERS = (int, float)
 VALUE_MAX = 60

@@ -19,7 +19,6 @@ from io import StringIO
 from pathlib import Path
 from typing import TYPE_CHECKING, NoReturn
 
-from labkit.interpreter import breakpoints
 from labkit.judging.seeded_runs.simulation_testing import is_on_ray
 from labkit.judging.verdicts.watchdog import watched
 from labkit.loading.bundle import Bundle
@@ -51,6 +50,7 @@ from labkit.notebook.program.not_run import with_unwritten_advice
 from labkit.notebook.program.notebook_program import NotebookProgram
 from labkit.notebook.study.help import advice_when_stuck
 from labkit.notebook.study.home_page import update_after_check
+from labkit.support.interpreter import breakpoints
 
 if TYPE_CHECKING:
     from labkit.notebook.checking.debuggable_report import DebuggableReport

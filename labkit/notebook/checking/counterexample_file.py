@@ -4,10 +4,10 @@ import json
 from pathlib import Path
 from typing import Any
 
-from labkit.interpreter.decoding import NotUnicode, read_text
 from labkit.nodes.program import LocalProgram
-from labkit.notebook.course.errors import CourseError
 from labkit.reports.counterexample import Counterexample
+from labkit.support.errors import CourseError
+from labkit.support.interpreter.decoding import NotUnicode, read_text
 
 
 def read_counterexample(path: Path, program: LocalProgram) -> Counterexample:

@@ -38,12 +38,12 @@ from labkit.notebook.checking import failures
 from labkit.notebook.checking.counterexample_file import is_timed, read_counterexample
 from labkit.notebook.checking.own_debugging import DESCRIPTION_CHARS_MAX, UNCHECKED_WARNING
 from labkit.notebook.checking.project_module import latest_program
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.given_edits import as_graded, given_warnings
 from labkit.notebook.course.lab import lab_of
 from labkit.notebook.course.lab_contents import Lab
 from labkit.reports.counterexample import Counterexample
-from labkit.state.text import cut_message
+from labkit.support.errors import CourseError
+from labkit.support.state.text import cut_message
 
 HIDDEN_CHECK_NOTE = "This run is from a hidden check, so only your nodes' own invariants are checked here."
 MINIMIZED_NOTE = "This run has been minimized, so it differs from the one in the original report."

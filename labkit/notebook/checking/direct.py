@@ -8,7 +8,6 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cache, partial
 
-from labkit.interpreter.loading_guard import refuse_while_loading
 from labkit.judging.verdicts.causes import main_cause
 from labkit.judging.verdicts.check_types import CheckViolation, Undecided
 from labkit.judging.verdicts.explanation import broken_rule
@@ -22,6 +21,7 @@ from labkit.notebook.checking.reported_run import ReportedRun
 from labkit.notebook.display.report import Report
 from labkit.notebook.display.shell import notebook_shell
 from labkit.notebook.display.verdict_fields import ReportField
+from labkit.support.interpreter.loading_guard import refuse_while_loading
 
 DUPLICATE_WARNING = (
     "The network duplicated a message in this run. If your protocol assumes links like TCP, pass fifo=True."

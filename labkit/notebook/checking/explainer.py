@@ -13,8 +13,6 @@ from dataclasses import replace
 from itertools import islice
 from types import ModuleType
 
-from labkit.interpreter import breakpoints
-from labkit.interpreter.source_files import located_in
 from labkit.judging.verdict import run_trial
 from labkit.judging.verdicts.broken_rule import BrokenRule
 from labkit.judging.verdicts.causes import main_cause
@@ -26,6 +24,8 @@ from labkit.notebook.course.check_modules import Importer
 from labkit.notebook.course.given_edits import as_graded
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.display.report import Report
+from labkit.support.interpreter import breakpoints
+from labkit.support.interpreter.source_files import located_in
 
 PACKAGE = "support/explainer"
 RULES_MAX = 3

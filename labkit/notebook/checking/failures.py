@@ -25,9 +25,9 @@ from labkit.judging.verdicts.evidence import EvidenceOutcome
 from labkit.loading.loaded import Loaded
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.checking.counterexample_file import read_json
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab_contents import Lab
 from labkit.reports.counterexample import Counterexample
+from labkit.support.errors import CourseError
 
 
 def folder(lab: Lab) -> Path:

@@ -20,7 +20,7 @@ from typing import NamedTuple
 
 from labkit.loading.environment.modules import module_of
 from labkit.nodes.node import Node
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 ClassOrModule = type[Node] | ModuleType
 """A node class, or a module that defines node classes."""

@@ -24,10 +24,10 @@ from labkit.nodes.program import LocalProgram
 from labkit.notebook.checking.counterexample_file import is_timed
 from labkit.notebook.checking.debuggable_report import DebuggableReport
 from labkit.notebook.checking.reported_run import CHECKSUMS_KEY, ReportedRun
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.display.report import Report
 from labkit.notebook.display.shell import notebook_shell
-from labkit.state.text import cut_message
+from labkit.support.errors import CourseError
+from labkit.support.state.text import cut_message
 
 DESCRIPTION_CHARS_MAX = 400
 """The maximum length of a failure's description in a note."""

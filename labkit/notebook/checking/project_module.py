@@ -14,13 +14,10 @@ from functools import partial
 from importlib import import_module
 from pathlib import Path
 
-from labkit.interpreter.namespaces import namespaces_of
-from labkit.interpreter.source_files import located_in
 from labkit.loading.bundle import Bundle
 from labkit.loading.environment.modules import module_of
 from labkit.notebook.checking.import_source import FOLDER_ATTRIBUTE
 from labkit.notebook.course.cell_kinds import Cell, lab_in
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import lab_around
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.lab_files import notebooks_of
@@ -32,6 +29,9 @@ from labkit.notebook.program.notebook_program import NotebookProgram
 from labkit.notebook.program.projects.project import Project, project_of
 from labkit.notebook.program.projects.project_code import ProjectCode, ProjectError
 from labkit.notebook.program.projects.project_file import saved_code
+from labkit.support.errors import CourseError
+from labkit.support.interpreter.namespaces import namespaces_of
+from labkit.support.interpreter.source_files import located_in
 
 _SITE_FOLDERS = ("site-packages", "dist-packages")
 

@@ -5,10 +5,10 @@ from contextlib import contextmanager
 
 from labkit.cluster.scripted_cluster import ScriptedCluster
 from labkit.judging.seeded_runs import real_runs
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.display.shell import notebook_shell
 from labkit.notebook.display.ticker import Ticker
 from labkit.notebook.program.running_cluster import close_cluster, has_processes
+from labkit.support.errors import CourseError
 
 
 class RealTestDisplay:

@@ -26,7 +26,7 @@ from labkit.reports.counterexample import Counterexample
 from labkit.runs.runtime import Runtime
 from labkit.runs.schedules.experiment import Experiment
 from labkit.runs.simulator.scripted import ScriptedSimulation
-from labkit.state.text import UNLIMITED, text
+from labkit.support.state.text import UNLIMITED, text
 
 if TYPE_CHECKING:
     from labkit.debugger.saved_definitions import SavedDefinitions

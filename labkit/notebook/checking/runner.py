@@ -19,7 +19,6 @@ from dataclasses import replace
 from itertools import dropwhile
 from pathlib import Path
 
-from labkit.interpreter import breakpoints
 from labkit.judging import cluster_tests
 from labkit.judging.verdicts.causes import main_cause
 from labkit.judging.verdicts.check_types import Verdict
@@ -49,6 +48,7 @@ from labkit.notebook.display.report import Report
 from labkit.notebook.display.ticker import Ticker
 from labkit.notebook.program.check_history import awaited, failed_check, passed_exercises
 from labkit.notebook.program.projects.project import project_of
+from labkit.support.interpreter import breakpoints
 
 Executor = Callable[[Suite, Ticker], Report]
 """A function that runs a suite's checks, updates a progress display (the ticker), and returns a report."""

@@ -19,7 +19,6 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-from labkit.interpreter.atomic_file import write_gitignore
 from labkit.nodes.program import LocalProgram
 from labkit.notebook.checking.caller import calling_files
 from labkit.notebook.checking.counterexample_file import read_counterexample
@@ -32,8 +31,9 @@ from labkit.notebook.checking.import_source import (
     source_of,
 )
 from labkit.notebook.checking.reported_run import ReportedRun
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.display.shell import notebook_shell
+from labkit.support.errors import CourseError
+from labkit.support.interpreter.atomic_file import write_gitignore
 
 SOURCES_KEY = "sources"
 """The key of the sources in ``Counterexample.setup``."""

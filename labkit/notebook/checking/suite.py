@@ -9,7 +9,6 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from labkit.interpreter.source_files import located_in
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.loading.bundle import Bundle
@@ -18,6 +17,7 @@ from labkit.notebook.checking.failures import checks_of
 from labkit.notebook.course.given_edits import as_graded
 from labkit.notebook.course.lab_contents import Lab
 from labkit.reports.counterexample import Counterexample
+from labkit.support.interpreter.source_files import located_in
 
 RECURSION_LIMIT = 1_000
 """Python's default, as in the grader. A cell may have raised the kernel's limit, and tab completion does."""

@@ -27,7 +27,7 @@ from labkit.judging.seeded_runs import minimize
 from labkit.judging.verdicts.evidence import Cause
 from labkit.nodes.facts import STORM
 from labkit.notebook.checking.suite import Job
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 if TYPE_CHECKING:
     from subprocess import Popen

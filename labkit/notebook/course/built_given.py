@@ -10,7 +10,7 @@ import os
 import subprocess
 from pathlib import Path
 
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 GIVEN_RECORD = ".given.json"
 WORKING_COPY = "LABKIT_WORKING_COPY"

@@ -15,12 +15,12 @@ from pathlib import Path
 from labkit.loading.analysis.statement_kinds import IMPORTS
 from labkit.loading.bundle import Bundle
 from labkit.notebook.course.built_given import built_ids, from_git, object_id
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import delivered_digest, released_files
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.lab_files import CHECKS, files_of
 from labkit.notebook.course.location import installed_course
+from labkit.support.errors import CourseError
 
 STRAY_FILE_WARNING = (
     "{} did not come with the lab, so checks ignore it, as the grader does. Rename or delete it."

@@ -15,7 +15,6 @@ import os
 import re
 from pathlib import Path
 
-from labkit.notebook.course.errors import CourseError as CourseError
 from labkit.notebook.course.folder import (
     lab_folders,
     released_files,
@@ -25,6 +24,7 @@ from labkit.notebook.course.lab_contents import PROJECT_FILE
 from labkit.notebook.course.lab_contents import Lab as Lab
 from labkit.notebook.course.location import course_root, installed_course
 from labkit.notebook.course.strict import is_strict as is_strict
+from labkit.support.errors import CourseError as CourseError
 
 
 def load_lab(id: str | int, root: Path | None = None) -> Lab:

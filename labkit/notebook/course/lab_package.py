@@ -6,8 +6,8 @@ import importlib.util
 import sys
 from types import ModuleType
 
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import load_lab
+from labkit.support.errors import CourseError
 
 
 def lab_package(lab: str, name: str) -> ModuleType | None:

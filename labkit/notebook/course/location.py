@@ -9,12 +9,12 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import (
     copies_in,
     is_course,
     lab_folders,
 )
+from labkit.support.errors import CourseError
 
 COURSE = "distributed-systems"
 """The default name of the folder that ``labkit lab`` creates."""

@@ -20,12 +20,12 @@ from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
 
-from labkit.interpreter.decoding import read_text
 from labkit.loading.renamed import kit_imports, only_code
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import HANDOUT, has_record, lab_folders
 from labkit.notebook.course.lab_files import CHECKS, files_of
 from labkit.notebook.course.location import installed_course
+from labkit.support.errors import CourseError
+from labkit.support.interpreter.decoding import read_text
 
 INTERFACE_VERSION = "2027.01.09.1711"
 """The version of the interface that this kit offers to labs. docs/releasing.md says when to raise it.

@@ -11,12 +11,12 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from labkit.interpreter.decoding import NotUnicode, decode
 from labkit.notebook.course.cell_kinds import (
     RELEASED_ID,
     Cell,
 )
 from labkit.notebook.course.merge_conflicts import first_marker
+from labkit.support.interpreter.decoding import NotUnicode, decode
 
 NOTEBOOK_BYTES_MAX = 20_000_000
 HOW_TO_SHRINK = (

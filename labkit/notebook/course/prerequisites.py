@@ -7,8 +7,8 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from labkit.interpreter.decoding import read_text
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
+from labkit.support.interpreter.decoding import read_text
 
 LISTING_FILE = "lab.toml"
 GROUPS = ("core", "project", "elective")

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 SETTINGS_FILE = Path("labs", ".settings.json")
 """``handout`` writes this file from ``course.toml``. Updates deliver it like any other file of the course."""

@@ -6,10 +6,10 @@ import errno
 from pathlib import Path
 from tempfile import TemporaryFile
 
-from labkit.interpreter.atomic_file import write_gitignore
 from labkit.notebook.course.location import (
     folder_in_home,
 )
+from labkit.support.interpreter.atomic_file import write_gitignore
 
 
 def create_state_folder(root: Path, *, hide_from_git: bool) -> Path:

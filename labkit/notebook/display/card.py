@@ -33,7 +33,7 @@ from labkit.notebook.display.verdict_fields import (
     evidence_of,
     scenario_fields,
 )
-from labkit.state.text import cut_message
+from labkit.support.state.text import cut_message
 
 SIGN_CLASSES = {"✓": "lk-pass", "✗": "lk-fail", "?": "lk-warning", "○": "lk-hint", "◐": "lk-so-far"}
 """The CSS class for each sign of a result."""

@@ -43,7 +43,7 @@ from labkit.reports.counterexample import Counterexample
 from labkit.reports.counterexample_summary import SHOWN as DEFAULT_STEP_COUNT
 from labkit.reports.run_summary import FAULTS, FINAL_STATE, MINIMIZED
 from labkit.reports.step_listing import STATE_LINES_MAX, Numbered, brief_listing, listing
-from labkit.state.text import cut, cut_message
+from labkit.support.state.text import cut, cut_message
 
 TEXT_COLUMNS = 96
 LABEL_COLUMNS = 16

@@ -18,7 +18,6 @@ from typing import Any
 from labkit.judging.verdicts.causes import main_cause
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.loading.bundle import Bundle
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.settings import read_course_settings
 from labkit.notebook.display.report import Report
@@ -28,6 +27,7 @@ from labkit.notebook.program.fingerprint import (
     fingerprint,
 )
 from labkit.notebook.program.projects.project import project_of
+from labkit.support.errors import CourseError
 
 # Sections of the progress file, by exercise. The files of older releases may lack them.
 FAILED_CHECK = "failed_check"

@@ -12,12 +12,10 @@ from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from labkit.interpreter.loading_guard import refuse_while_loading
 from labkit.loading.bundle import Bundle
 from labkit.loading.loaded import loading
 from labkit.notebook.course.cell_digests import cell_digest, released_ids
 from labkit.notebook.course.cell_kinds import OWN, Cell, kind_of
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.strict import is_strict
 from labkit.notebook.display.front_end import NotSaved, save_notebook
@@ -30,6 +28,8 @@ from labkit.notebook.program.notebook_program import NotebookProgram
 from labkit.notebook.program.projects.embedding import is_embedded
 from labkit.notebook.program.projects.project import project_of
 from labkit.notebook.program.projects.project_file import saved_code
+from labkit.support.errors import CourseError
+from labkit.support.interpreter.loading_guard import refuse_while_loading
 
 SAVE_AND_CHECK = "Save it with Ctrl+S (Cmd+S on a Mac), and check again."
 

@@ -18,7 +18,6 @@ from typing import Any
 from labkit.loading.bundle import Bundle
 from labkit.nodes import stops
 from labkit.notebook.course.cell_kinds import Cell
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import current_lab_id, lab_of, load_lab
 from labkit.notebook.display.shell import cell_id, notebook_file, notebook_shell
 from labkit.notebook.program import answers, debug_magic, running_cluster
@@ -29,6 +28,7 @@ from labkit.notebook.program.editor_help import explain_self
 from labkit.notebook.program.given_finder import GivenFinder
 from labkit.notebook.program.not_run import advice_on_undefined, not_run
 from labkit.notebook.program.pending import Pending, replace_output
+from labkit.support.errors import CourseError
 
 
 def record_cells() -> None:

@@ -5,10 +5,10 @@ from typing import Any
 
 from labkit.nodes.tracebacks import is_given
 from labkit.notebook.course.cell_kinds import RELEASED_ID
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import lab_containing
 from labkit.notebook.course.location import course_root, is_in_package
 from labkit.notebook.display.shell import cell_id, notebook_file, notebook_shell, reported_path
+from labkit.support.errors import CourseError
 
 
 class GivenFinder:

@@ -12,7 +12,6 @@ from collections.abc import Container, Iterable, Sequence
 from functools import lru_cache
 from typing import Self
 
-from labkit.interpreter.standard_builtins import BUILTIN_NAMES
 from labkit.loading.bundle import Bundle
 from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.cells import program_cells
@@ -24,6 +23,7 @@ from labkit.notebook.program.earlier_cells import OtherNotebooks
 from labkit.notebook.program.projects.project import project_of
 from labkit.notebook.program.projects.project_code import ProjectCode, ProjectError
 from labkit.notebook.program.run_order import RunOrder
+from labkit.support.interpreter.standard_builtins import BUILTIN_NAMES
 
 QUESTION_CALL = re.compile(r"""(?m)^[^#\n]*\b(?:check|exercise)\(["'](\d{1,2}\.\w+)["'](.*should="fail")?""")
 """A ``check("9.1")`` or ``exercise("9.1")`` call outside a comment, with its optional ``should="fail"``."""

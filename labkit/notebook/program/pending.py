@@ -17,11 +17,11 @@ from typing import Any
 from labkit.nodes import stops
 from labkit.nodes.facts import Violation
 from labkit.notebook.course.cell_kinds import kind_of
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import lab_of
 from labkit.notebook.program.dataflow import Dataflow
 from labkit.notebook.program.not_run import RUN_ABOVE
 from labkit.runs.runtime import Runtime
+from labkit.support.errors import CourseError
 
 RESULT_KINDS = ("run", "chart", "cluster")
 """The kinds of cell that show results. The id of a cell that came with the notebook starts with its kind."""

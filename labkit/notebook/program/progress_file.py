@@ -19,12 +19,12 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from labkit.interpreter.atomic_file import open_atomic
-from labkit.interpreter.decoding import read_text
 from labkit.loading.renamed import with_current_imports
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.location import folder_in_home
 from labkit.notebook.course.strict import is_under_nbgrader
+from labkit.support.interpreter.atomic_file import open_atomic
+from labkit.support.interpreter.decoding import read_text
 
 try:
     import fcntl

@@ -9,11 +9,11 @@ import re
 from importlib.util import find_spec
 from pathlib import Path
 
-from labkit.interpreter.decoding import read_text
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.lab_files import files_of
 from labkit.notebook.course.location import SOLUTIONS, course_root
 from labkit.notebook.program.projects.project import project_of
+from labkit.support.interpreter.decoding import read_text
 
 REFERENCE_PROGRAM = "programs/reference.py"
 """The path of a project's reference solution, relative to the lab's solution folder."""

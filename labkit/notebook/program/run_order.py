@@ -20,7 +20,6 @@ from dataclasses import replace
 from functools import cached_property
 from typing import NamedTuple
 
-from labkit.interpreter.standard_builtins import BUILTIN_NAMES
 from labkit.loading.analysis.def_use import TopLevelStatement
 from labkit.loading.analysis.effects import ANSWER
 from labkit.loading.analysis.exercise_markers import answers_within, marked_exercise
@@ -35,6 +34,7 @@ from labkit.notebook.course.cell_kinds import Cell, exercise_of, is_part, kind_o
 from labkit.notebook.course.cells import is_in_program
 from labkit.notebook.program.scratch_code import QUOTES_MAX
 from labkit.notebook.program.ungraded_definitions import why_undefined
+from labkit.support.interpreter.standard_builtins import BUILTIN_NAMES
 
 
 class NameChange(NamedTuple):

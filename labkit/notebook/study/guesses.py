@@ -13,9 +13,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.program import progress_file
+from labkit.support.errors import CourseError
 
 REWORDED_FILE = "reworded_predictions.json"
 

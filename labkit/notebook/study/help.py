@@ -13,13 +13,13 @@ from textwrap import fill, indent
 from typing import NamedTuple
 
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import lab_of
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.strict import is_strict
 from labkit.notebook.program import progress_file, reference_solutions
 from labkit.notebook.program.projects.project import project_of
 from labkit.notebook.study.prediction_views import VerbatimText
+from labkit.support.errors import CourseError
 
 HINT_SUBTITLES = ("where to look", "the idea", "almost the solution")
 """The subtitles of an exercise's three hints. The hints of a project lab have none."""

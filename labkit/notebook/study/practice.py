@@ -11,7 +11,6 @@ from collections.abc import Mapping, Sequence
 from string import ascii_lowercase
 from typing import Any
 
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.strict import is_strict
@@ -26,6 +25,7 @@ from labkit.notebook.study.question_format import (
     is_correct,
     read_practice,
 )
+from labkit.support.errors import CourseError
 
 
 def practice(

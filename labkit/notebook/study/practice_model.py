@@ -28,7 +28,7 @@ from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.notebook.study.question_format import Block, Listing, Table
 from labkit.runs.schedules.experiment import Experiment
-from labkit.state.text import text
+from labkit.support.state.text import text
 
 RESTART = "restart"
 """The local event that stands for a crash and the restart after it. Its handler says what is lost."""

@@ -20,7 +20,6 @@ from dataclasses import asdict, dataclass
 from html import escape
 from typing import Any, Self
 
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.strict import is_strict
 from labkit.notebook.study.practice_display import WRAP_STYLE, block_text
@@ -28,7 +27,8 @@ from labkit.notebook.study.practice_history import QuestionSequence
 from labkit.notebook.study.practice_model import RESTART, ProtocolModel
 from labkit.notebook.study.practice_schedule import Move, Schedule
 from labkit.notebook.study.question_format import Block, Table, blocks_html, pack_json, unpack_json
-from labkit.state.text import text
+from labkit.support.errors import CourseError
+from labkit.support.state.text import text
 
 PUZZLE_FILE = "practice_schedules.json"
 ADVICE_FOR_PROJECTS = (

@@ -15,7 +15,7 @@ from labkit.debugger.steps import Step
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import Event
 from labkit.notebook.study.practice_model import RESTART, ProtocolModel
-from labkit.state.text import text
+from labkit.support.state.text import text
 
 Move = tuple[Any, ...]
 """One step: ("fire", node, event), ("deliver", message number) or ("drop", message number)."""

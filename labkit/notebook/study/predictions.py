@@ -13,11 +13,11 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from labkit.nodes import stops
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import lab_of
 from labkit.notebook.course.strict import is_strict
 from labkit.notebook.study.guesses import PosedQuestion
 from labkit.notebook.study.prediction_views import PredictionPrompt, RevealedOutcome, VerbatimText
+from labkit.support.errors import CourseError
 
 _asked: dict[str, PosedQuestion] = {}
 """The questions that this kernel has shown, by key, for ``reveal`` to look up."""

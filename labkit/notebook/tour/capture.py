@@ -20,8 +20,8 @@ from labkit.notebook.tour.panel import TourPanel
 from labkit.notebook.tour.run import Drawing, EventKey, event_key
 from labkit.notebook.tour.script import Script
 from labkit.notebook.tour.selection import Message, messages_in
-from labkit.state.conflicts import Mark
-from labkit.state.replica_rows import Replica
+from labkit.support.state.conflicts import Mark
+from labkit.support.state.replica_rows import Replica
 
 ROUTINE_US = 1_000_000
 """How far before a step to look for routine messages, at a time scale of 1."""

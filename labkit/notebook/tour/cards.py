@@ -12,13 +12,13 @@ from labkit.figures.theme import clip
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.notebook.tour.script import STATE_ERRORS, Script
-from labkit.state.cell_notation import Cell
-from labkit.state.cells import ReplicaRow
-from labkit.state.conflicts import Conflict
-from labkit.state.declaration import LOG, TABLE
-from labkit.state.keyed_table import entry_cell, sorted_keys
-from labkit.state.replica_rows import Replica, rows_of
-from labkit.state.text import brief
+from labkit.support.state.cell_notation import Cell
+from labkit.support.state.cells import ReplicaRow
+from labkit.support.state.conflicts import Conflict
+from labkit.support.state.declaration import LOG, TABLE
+from labkit.support.state.keyed_table import entry_cell, sorted_keys
+from labkit.support.state.replica_rows import Replica, rows_of
+from labkit.support.state.text import brief
 
 FIELDS_MAX = 3
 """Without ``Tour(card=...)``, a card shows this many of the declared fields."""

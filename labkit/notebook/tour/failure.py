@@ -6,8 +6,8 @@ from collections.abc import Iterable, Sequence
 
 from labkit.nodes.facts import RAISED, Violation
 from labkit.nodes.plain_data.plain_text import listed
-from labkit.state.conflicts import Mark
-from labkit.state.text import cut_message
+from labkit.support.state.conflicts import Mark
+from labkit.support.state.text import cut_message
 
 ERROR_LENGTH_MAX = 400
 NAMED_MAX = 4

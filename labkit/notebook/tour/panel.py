@@ -28,10 +28,10 @@ from labkit.nodes.message import NodeId
 from labkit.notebook.tour.failure import conflict_sides
 from labkit.notebook.tour.run import State
 from labkit.notebook.tour.script import STATE_ERRORS, Script
-from labkit.state.conflicts import Conflict, Mark, Moment, evidence_for
-from labkit.state.declaration import Show, Snapshot
-from labkit.state.replica_rows import Replica
-from labkit.state.values.copying import snapshot
+from labkit.support.state.conflicts import Conflict, Mark, Moment, evidence_for
+from labkit.support.state.declaration import Show, Snapshot
+from labkit.support.state.replica_rows import Replica
+from labkit.support.state.values.copying import snapshot
 
 
 class TourPanel(Panel):

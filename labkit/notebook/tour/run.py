@@ -26,7 +26,7 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.system import Call, System
 from labkit.nodes.trace import Event
 from labkit.notebook.tour.failure import StepFailed
-from labkit.state.conflicts import Mark
+from labkit.support.state.conflicts import Mark
 
 State = Mapping[str, Any]
 

@@ -20,7 +20,7 @@ from labkit.notebook.tour.failure import StepFailed
 from labkit.notebook.tour.run import Run, State
 from labkit.runs.derived_facts import Derive
 from labkit.runs.network import Link
-from labkit.state.declaration import Show
+from labkit.support.state.declaration import Show
 
 Action = Callable[[Run], Awaitable[str]]
 RequestTexts = tuple[str, str] | tuple[str, str, bool]

@@ -19,7 +19,6 @@ from labkit.loading.bundle import Bundle
 from labkit.nodes.plain_data.plain_text import listed
 from labkit.notebook.course.cell_answers import written_in
 from labkit.notebook.course.cell_kinds import Cell
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.given_edits import as_graded, given_warnings
 from labkit.notebook.course.lab import current_lab_id, lab_of, load_lab
 from labkit.notebook.course.lab_contents import Lab
@@ -35,6 +34,7 @@ from labkit.notebook.program.running_cluster import has_processes
 from labkit.notebook.tour.failure import NAMED_MAX
 from labkit.notebook.tour.recording import RecordedTour, load_tour, save_tour
 from labkit.notebook.tour.script import Script
+from labkit.support.errors import CourseError
 
 NO_PROCESSES = "Real processes are disabled or unavailable here."
 

@@ -12,7 +12,6 @@ from functools import partial
 from types import FunctionType
 from typing import Any, NamedTuple
 
-from labkit.interpreter.code_objects import names_in
 from labkit.nodes.constants import references_of
 from labkit.nodes.events import Effect
 from labkit.nodes.handle import LocalHandle
@@ -32,6 +31,7 @@ from labkit.nodes.system import System
 from labkit.nodes.trace import ENDS
 from labkit.runs.model_checker.equal_values import KindFinder, Kinds
 from labkit.runs.model_checker.frozen import Freezer, NotComparable, thaw
+from labkit.support.interpreter.code_objects import names_in
 
 NO_CLOCK = None
 """The time that is passed to a handler: the model checker orders events, but gives them no times."""

@@ -15,8 +15,8 @@ from collections.abc import Collection
 from enum import Enum
 from typing import Any
 
-from labkit.interpreter.frozen_dict import FrozenDict, keys_and_values
 from labkit.nodes.history import Operation
+from labkit.support.interpreter.frozen_dict import FrozenDict, keys_and_values
 
 UNAMBIGUOUS = frozenset({type(None), int, str, bytes, Operation})
 """Two equal values of these types are interchangeable."""

@@ -26,7 +26,6 @@ from functools import partial
 from math import inf
 from typing import Any
 
-from labkit.interpreter.garbage_collection import gc_disabled
 from labkit.nodes.facts import Violation
 from labkit.nodes.message import NodeId
 from labkit.nodes.phrases import COMPLETE, INCOMPLETE
@@ -40,6 +39,7 @@ from labkit.runs.model_checker.observed_state import HistoryNeeded
 from labkit.runs.model_checker.operation_ids import with_ids_of_run
 from labkit.runs.model_checker.states import GlobalState, Space, Within
 from labkit.runs.schedules.experiment import Experiment, Judge
+from labkit.support.interpreter.garbage_collection import gc_disabled
 
 Goal = StatePredicate
 """A predicate on a global state. It receives each node's and client's observable state, by id."""

@@ -21,7 +21,6 @@ from collections.abc import Callable, Iterable
 from heapq import heappop, heappush
 from typing import Any, Final, Self
 
-from labkit.interpreter.garbage_collection import gc_disabled
 from labkit.nodes.events import Row
 from labkit.nodes.message import NodeId
 from labkit.nodes.network_change import LinkEnds
@@ -34,6 +33,7 @@ from labkit.runs.member import MILLION, Member
 from labkit.runs.network import Link, Network
 from labkit.runs.random_stream import DRAW_BITS, Stream
 from labkit.runs.simulator.interception import Interception
+from labkit.support.interpreter.garbage_collection import gc_disabled
 
 # The kinds of pending event. Events with the same time are processed in this order.
 CONTROL = 0  # a boot, or a call scheduled with ``at``; the payload is (function, *arguments)

@@ -31,7 +31,6 @@ from functools import partial
 from heapq import heappop
 from typing import Any, Self
 
-from labkit.interpreter.garbage_collection import gc_disabled
 from labkit.nodes.events import Effect
 from labkit.nodes.facts import Violation
 from labkit.nodes.message import NodeId
@@ -55,6 +54,7 @@ from labkit.runs.simulator.script import (
     encode_script,
 )
 from labkit.runs.simulator.simulation import LATE_COPY, Simulation
+from labkit.support.interpreter.garbage_collection import gc_disabled
 
 POLL_COST = 5
 """The amount that each call of ``run`` adds to ``cost``, for the scenario's own work between calls."""

@@ -7,7 +7,7 @@ import pytest
 from grading.authoring.build import stale_files
 from grading.content.course import open_lab
 from labkit.command.update.revisions import read_revisions
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 from tests.testkit.instructor import instructor  # noqa: F401
 
 

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from grading.classroom import ray_workers
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 
 @pytest.mark.parametrize("mode", ["", "disabled"])

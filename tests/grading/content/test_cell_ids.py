@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from labkit.notebook.course.cell_digests import HISTORY_FILE
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 from tests.testkit.updates import LAB, NOTEBOOK, build_release, exercise_cells, run_cell, snapshot, text_cell
 
 TITLE, INTRO = text_cell("Clocks"), text_cell("Each node has its own clock, and no two agree.")

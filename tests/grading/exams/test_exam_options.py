@@ -12,7 +12,7 @@ from grading.exams import paper
 from grading.exams.own_questions import read_questions
 from grading.questions.catalog import KINDS, generate
 from grading.questions.drafting import RuleParagraph
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 from tests.grading.exams.exam_folders import EXAM, exam_command, files  # noqa: F401
 from tests.grading.questions.printed_page import Page
 from tests.grading.questions.question_oracles import oracle_for

@@ -14,7 +14,7 @@ from grading.content.course import ROOT
 from grading.hub import install
 from grading.hub.command import listening_options, memory_limit
 from grading.hub.wheel import write_wheel
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 from tests.grading.hub.certificates import certificate
 from tests.grading.hub.private_machine import HOMES, lacking, private_machine
 

@@ -18,7 +18,7 @@ from jupyter_core.paths import jupyter_runtime_dir
 from grading.hub.command import _lock
 from grading.hub.install import copy_configuration
 from labkit.command.singleuser import shorten_runtime_folder
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 from tests.testkit.pinned_installs import ROOT, install_tool
 
 LOAD = """

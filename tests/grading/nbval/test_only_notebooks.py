@@ -8,7 +8,7 @@ from grading.classroom.configuration.adaptation import Adaptation
 from grading.classroom.configuration.weights import Weights, questions_in
 from grading.content.course import ROOT, open_lab
 from grading.nbval.selection import Selection, parse_selection
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 from tests.grading.nbval.class_runs import run
 from tests.testkit.sample_class import prefixed, save, with_answers
 

@@ -3,7 +3,7 @@
 import pytest
 
 from grading.teaching.marker_listing import require_file_names
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 
 def test_only_an_existing_marker_may_exceed_the_length_limit():

@@ -9,9 +9,9 @@ from hypothesis import strategies as st
 
 from grading.untrusted import base_codec, codec
 from grading.untrusted.codec import Codec, NodeCodec
-from labkit.interpreter.frozen_dict import IS_BUILT_IN
 from labkit.nodes.message import encode
 from labkit.nodes.plain_data.plain import DECODED_NESTING_MAX, DEPTH_MAX, NotPlainData
+from labkit.support.interpreter.frozen_dict import IS_BUILT_IN
 from tests.grading.untrusted.codec_classes import CLASSES, Box, Count, Level, Role
 
 LEAVES = st.one_of(

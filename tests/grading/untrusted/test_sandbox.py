@@ -12,7 +12,7 @@ from grading.__main__ import main
 from grading.content.course import CourseLab
 from grading.untrusted import sandbox
 from grading.untrusted.sandbox_advice import APPARMOR, CLONE, MAXIMUM, UNREADABLE, System, advice, read_system
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 from tests.grading.classroom.graded_records import OURS, grade, points, still_running, what
 from tests.grading.untrusted.markers import needs_sandbox
 from tests.testkit.tiny import ADD, DOUBLE, copy_course, hand_in

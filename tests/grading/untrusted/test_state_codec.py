@@ -16,12 +16,12 @@ from labkit.figures.replicas import html
 from labkit.nodes.plain_data.plain import plain
 from labkit.nodes.program import ProgramError
 from labkit.reports.formatting import changes
-from labkit.state.declaration import Show, Snapshot
-from labkit.state.replica_rows import Replica
-from labkit.state.replicas import compare
-from labkit.state.tables import Comparison
-from labkit.state.text import readable
-from labkit.state.values import Instance, snapshot
+from labkit.support.state.declaration import Show, Snapshot
+from labkit.support.state.replica_rows import Replica
+from labkit.support.state.replicas import compare
+from labkit.support.state.tables import Comparison
+from labkit.support.state.text import readable
+from labkit.support.state.values import Instance, snapshot
 
 Point = namedtuple("Point", "x y")
 MARKUP = '"><script>\x1b[2J'

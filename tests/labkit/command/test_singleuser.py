@@ -11,7 +11,7 @@ from labkit.command import open as opening
 from labkit.command import singleuser
 from labkit.command.shared_hub import StudentCourse
 from labkit.command.singleuser import UPDATES_PAGE, prepare, root_for
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 LABS = Path(__file__).resolve().parents[3] / "labs"
 

@@ -13,10 +13,10 @@ from labkit.debugger.session import Session
 from labkit.debugger.steps import DebuggerError
 from labkit.debugger.view import ViewState
 from labkit.nodes.trace import Trace
-from labkit.state.declaration import Snapshot
-from labkit.state.diff import differences
-from labkit.state.text import text
-from labkit.state.values import snapshot
+from labkit.support.state.declaration import Snapshot
+from labkit.support.state.diff import differences
+from labkit.support.state.text import text
+from labkit.support.state.values import snapshot
 from tests.testkit.cluster_programs import Beat
 from tests.testkit.cluster_runs import heard, make, wait
 from tests.testkit.debugged import Ask, DurableVoter, Voter, election, faulty_run

@@ -11,7 +11,6 @@ import pytest
 from grading.untrusted.codec import Codec, NodeCodec
 from labkit import Client, Node, message, simulate
 from labkit.cluster.host.codec import pack, unpack
-from labkit.interpreter.frozen_dict import IS_BUILT_IN, FrozenDict
 from labkit.nodes.containers import flatten, rebuild
 from labkit.nodes.message import canonical, decode, encode
 from labkit.nodes.plain_data.copying import copied
@@ -19,8 +18,9 @@ from labkit.nodes.plain_data.plain import BYTES_MAX, NotPlainData, plain, size_e
 from labkit.nodes.views import view
 from labkit.runs.network import corrupted
 from labkit.runs.random_stream import Stream
-from labkit.state.text import readable
-from labkit.state.values import snapshot
+from labkit.support.interpreter.frozen_dict import IS_BUILT_IN, FrozenDict
+from labkit.support.state.text import readable
+from labkit.support.state.values import snapshot
 
 Counts = GenericAlias(FrozenDict, (str, int))
 

@@ -15,9 +15,9 @@ from labkit.cluster.processes import launchers
 from labkit.cluster.processes.launch_subprocess import SubprocessLauncher
 from labkit.cluster.processes.ray_refusals import WITHOUT
 from labkit.loading.bundle import Bundle
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.recorded_cluster import Recorded
 from labkit.notebook.start_cluster import start_cluster
+from labkit.support.errors import CourseError
 from tests.testkit import cluster_programs
 
 ROOT = Path(__file__).resolve().parents[3]

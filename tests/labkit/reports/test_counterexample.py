@@ -9,8 +9,8 @@ from labkit.nodes.schedule_step import ScheduleStep
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.formatted_step import FormattedStep
 from labkit.reports.formatting import as_words, changes
-from labkit.state.declaration import Snapshot
-from labkit.state.text import brief
+from labkit.support.state.declaration import Snapshot
+from labkit.support.state.text import brief
 from tests.testkit.legacy_steps import sendings
 
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from labkit import message
 from labkit.reports.formatting import changes
-from labkit.state.declaration import Snapshot
-from labkit.state.text import atoms as value_text
-from labkit.state.text import brief
+from labkit.support.state.declaration import Snapshot
+from labkit.support.state.text import atoms as value_text
+from labkit.support.state.text import brief
 
 DIGEST = "0123456789abcdef" * 4
 

@@ -10,7 +10,6 @@ import pytest
 from bugs.bank import PAXOS, RAFT
 from bugs.raft import Entry
 
-from labkit.interpreter.garbage_collection import gc_disabled
 from labkit.judging.node_harness import node_harness
 from labkit.judging.verdict import run_trial
 from labkit.judging.verdicts.assertions import expect
@@ -27,6 +26,7 @@ from labkit.runs.model_checker.search import Bounds, search
 from labkit.runs.random_stream import Stream
 from labkit.runs.schedules.experiment import Experiment
 from labkit.runs.schedules.explorer import DUPLICATE_RATE, RESTART_RATE, Walk, random_walk
+from labkit.support.interpreter.garbage_collection import gc_disabled
 
 LOG = tuple(Entry(term, "x") for term in range(20))
 

@@ -32,7 +32,6 @@ from labkit.nodes.tracebacks import is_given
 from labkit.notebook.course.cell_answers import is_stub
 from labkit.notebook.course.cell_kinds import Cell, kind_of
 from labkit.notebook.course.cells import is_in_program, program_cells
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab_contents import PROJECT_FILE, Lab
 from labkit.notebook.program.projects.cell_imports import modules_of_cells
 from labkit.notebook.program.projects.import_statements import imports_in
@@ -46,6 +45,7 @@ from labkit.notebook.program.projects.project_source import (
     syntax_error,
     without_main,
 )
+from labkit.support.errors import CourseError
 
 MARK_AS_ANSWER = '_marked = [exercise("{milestone}")({cls}) for exercise in [_labkit.exercise]]'
 """A code template that applies ``@exercise`` to a class.

@@ -9,7 +9,7 @@ from grading.classroom.configuration.settings import read_settings
 from grading.classroom.configuration.weights import Weights
 from grading.classroom.reading.notebooks import choose
 from grading.content.course import ROOT, open_lab
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 from tests.testkit.instructor import LAB, SOLVED, instructor, write_files  # noqa: F401
 from tests.testkit.sample_class import save, with_answers
 from tests.testkit.tiny import ADD, DOUBLE

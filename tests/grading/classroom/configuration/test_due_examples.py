@@ -10,7 +10,7 @@ import pytest
 from grading.classroom.configuration.settings import read_settings
 from grading.content.course import ROOT
 from grading.teaching.class_folder import default_settings
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 
 TIME = r"\d{4}-\d\d-\d\dT[\d:+Z-]*[\dZ]"
 DEADLINE = datetime(2027, 2, 1, 23, 59, tzinfo=ZoneInfo("America/Chicago"))

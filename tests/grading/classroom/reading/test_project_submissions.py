@@ -14,8 +14,8 @@ import pytest
 from grading.classroom.people.identity import read_origin
 from grading.untrusted.sandbox import require
 from labkit.__main__ import main as labkit
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.program.projects.student_files import FILE_BYTES_MAX
+from labkit.support.errors import CourseError
 from tests.grading.classroom.project_submissions import ARCHIVE, NOTEBOOK, embedded, submit, teacher  # noqa: F401
 from tests.grading.nbval.class_runs import run as run_nbval
 from tests.testkit.instructor import write_files, write_zip

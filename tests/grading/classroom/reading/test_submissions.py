@@ -11,7 +11,7 @@ from grading.__main__ import main
 from grading.classroom.configuration.settings import read_settings
 from grading.classroom.reading.notebooks import UNANSWERED
 from grading.content.course import CourseLab, open_lab
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 from tests.grading.classroom.graded_records import grade, lab, points  # noqa: F401
 from tests.testkit.grader_steps import find_submissions
 from tests.testkit.tiny import ADD, DOUBLE, hand_in

@@ -7,7 +7,7 @@ from labkit import message
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.formatted_step import FormattedStep
-from labkit.state.text import brief
+from labkit.support.state.text import brief
 
 
 @message

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from grading.lms.rosters.roster import Roster
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 from tests.testkit.instructor import SOLVED, instructor, write_files  # noqa: F401
 
 WORKSHEET = "ID,B,C,D,E,F\n{0}101,Ada,,,6,\n{0}102,Ben,,,6,\n"

@@ -6,7 +6,7 @@ import pytest
 
 from grading.content.course import open_lab
 from grading.oral.changes.bank import Bank, BankQuestion, read_bank
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 from tests.testkit.counter_project import CounterProject
 
 QUESTION = '[[question]]\nmilestone = "92.1"\ntext = "Why?"\nanswer = "Because."\n'

@@ -13,10 +13,10 @@ from grading.oral.changes.announcements import ENTERS, READS, RECEIVES, TAKES_EF
 from grading.oral.changes.candidates import candidates_in, with_probes
 from grading.oral.changes.probes import MARK
 from grading.oral.changes.switch import arguments_text
-from labkit.interpreter import running
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.nodes.trace import Event
+from labkit.support.interpreter import running
 
 SOURCE = """\
 def decide(term, own, voted):

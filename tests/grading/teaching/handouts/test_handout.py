@@ -16,7 +16,7 @@ from grading.classroom.configuration.settings import read_settings
 from grading.content.course import ROOT, open_lab
 from grading.teaching.handouts.handout import hand_out
 from labkit.command.update.folder import lay
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 from tests.grading.teaching.handout_folders import labs_in
 from tests.testkit.instructor import LAB, SOLVED, instructor, write_files  # noqa: F401
 

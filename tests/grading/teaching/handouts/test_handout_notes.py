@@ -10,7 +10,7 @@ import pytest
 from grading.content.course import ROOT
 from grading.teaching.handouts.handout import hand_out
 from labkit.command.update.folder import lay
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 from tests.grading.teaching.handout_folders import labs_in
 from tests.testkit.instructor import write_files
 from tests.testkit.tiny import copy_course

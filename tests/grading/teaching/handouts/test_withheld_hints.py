@@ -19,9 +19,9 @@ from grading.teaching.handouts.withheld_hints import files_with
 from labkit import hint
 from labkit.command.update.course_files import learners_files
 from labkit.command.update.folder import lay
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.study.help import advice_when_stuck
+from labkit.support.errors import CourseError
 from tests.testkit.instructor import LAB, instructor, write_files  # noqa: F401
 
 pytestmark = pytest.mark.slow

@@ -5,9 +5,9 @@ import shutil
 import pytest
 
 from labkit.command.saved_work.check_targets import targets_of
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.location import installed_course
 from labkit.notebook.course.notebook_file import NOTEBOOK_BYTES_MAX
+from labkit.support.errors import CourseError
 
 LAB = "labs/01_messages_and_failures"
 

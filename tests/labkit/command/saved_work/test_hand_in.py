@@ -15,9 +15,9 @@ from grading.classroom.reading.notebooks import choose
 from grading.content.course import all_labs, open_lab
 from labkit.command.saved_work.hand_in_notebooks import LabNotebooks
 from labkit.command.update.course_files import learners_files
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.program.hand_in_file import MANIFEST, ArchivedFile, is_manifest, notebooks_in, packed
+from labkit.support.errors import CourseError
 from tests.grading.classroom.graded_records import FULL, grade, points
 from tests.labkit.command.hand_in_folder import FILE, NOTEBOOK, folder, run, write  # noqa: F401
 from tests.labkit.notebook.tiny_kernel import kernel, tiny  # noqa: F401

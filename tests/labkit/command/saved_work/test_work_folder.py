@@ -19,13 +19,13 @@ from labkit.notebook.checking.check import check
 from labkit.notebook.course import lab as labs
 from labkit.notebook.course import location
 from labkit.notebook.course.cell_digests import digest_of
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import RECORD
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.datasets import dataset_path
 from labkit.notebook.program import answers, progress_file
 from labkit.notebook.program.cell_recorder import recorder
 from labkit.notebook.program.hand_in_file import notebooks_in
+from labkit.support.errors import CourseError
 from tests.testkit.course_files import ROOT
 from tests.testkit.mirror import FILE, FORGETFUL, NAME, REFERENCE, copy_project, notebook
 from tests.testkit.sample_class import save, with_answers

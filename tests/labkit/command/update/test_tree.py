@@ -13,8 +13,8 @@ import pytest
 from labkit.command import open as opening
 from labkit.command.update.course_files import learners_files
 from labkit.command.update.folder import lay, renew
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.notebook_file import read_notebook
+from labkit.support.errors import CourseError
 
 NOTEBOOK = "labs/01_letters/01_letters.ipynb"
 CHECKS = "labs/01_letters/checks.py"

@@ -10,9 +10,9 @@ from labkit.__main__ import main
 from labkit.command import open as opening
 from labkit.command import singleuser
 from labkit.command.update.folder import lay
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.course.minimum_kit import DECLARATION, declaration_text
+from labkit.support.errors import CourseError
 from tests.testkit.instructor import LAB, instructor, write_files  # noqa: F401
 from tests.testkit.updates import snapshot
 

@@ -21,9 +21,9 @@ from labkit.reports.counterexample import NODE_HARNESS, Counterexample
 from labkit.reports.effect_lines import Describer, effect_lines
 from labkit.reports.formatted_step import FormattedStep
 from labkit.reports.formatting import ChangeSummary
-from labkit.state.cell_notation import Cell
-from labkit.state.node_table import Table
-from labkit.state.tables import Comparison, ValueOrigin
+from labkit.support.state.cell_notation import Cell
+from labkit.support.state.node_table import Table
+from labkit.support.state.tables import Comparison, ValueOrigin
 from tests.testkit.cards import first_screen_of, text_of
 
 ROOM = 260

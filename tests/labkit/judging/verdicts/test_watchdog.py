@@ -10,7 +10,6 @@ from collections.abc import Iterator
 import pytest
 
 from labkit import simulate
-from labkit.interpreter import running
 from labkit.judging.node_harness import node_harness
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts import watchdog
@@ -18,6 +17,7 @@ from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.nodes.program import LocalProgram
+from labkit.support.interpreter import running
 
 WAITING = """
 import importlib, queue, signal, threading, time

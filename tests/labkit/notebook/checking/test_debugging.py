@@ -18,9 +18,9 @@ from labkit.notebook.checking.check import check, replay
 from labkit.notebook.checking.debugging import debug_failure
 from labkit.notebook.checking.failures import checks_of
 from labkit.notebook.checking.runner import check_bundle
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.display.report import Report
+from labkit.support.errors import CourseError
 from tests.labkit.notebook.first_lab import course, notebook, solutions, wrong  # noqa: F401
 
 

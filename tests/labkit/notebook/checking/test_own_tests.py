@@ -12,7 +12,7 @@ import pytest
 from grading.content.course import ROOT
 from labkit import Node, System, debug, drive, node_harness, scenarios, verify
 from labkit.notebook.checking import saved_tests
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 from tests.labkit.notebook.own_test_folder import PYTEST, lab  # noqa: F401
 from tests.testkit.mirror import BROKEN, FILE, FORGETFUL, NAME, REFERENCE, notebook
 

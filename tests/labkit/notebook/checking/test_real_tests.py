@@ -3,7 +3,7 @@
 import pytest
 
 from labkit.judging import cluster_tests
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 from tests.labkit.notebook.tiny_kernel import kernel, tiny  # noqa: F401
 from tests.testkit.tiny import ADD
 

@@ -6,7 +6,7 @@ import pytest
 
 from labkit import CheckViolation, Register, debug, linearizable, model_check, scenarios, walks
 from labkit.notebook.checking import saved_tests
-from labkit.notebook.course.errors import CourseError
+from labkit.support.errors import CourseError
 from tests.labkit.notebook import protocols
 from tests.labkit.notebook.first_lab import course as course
 from tests.labkit.notebook.protocols import counterexample_folder as counterexample_folder

@@ -10,8 +10,8 @@ import pytest
 from grading.authoring.stored import ProgramAnswer, answers_in
 from grading.content.course import open_lab
 from labkit.notebook.course.cell_kinds import exercise_of
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.notebook_file import read_notebook
+from labkit.support.errors import CourseError
 from tests.labkit.notebook.first_lab import LAB, ROOT, SETUP, course, solutions  # noqa: F401
 from tests.labkit.notebook.shells import shell  # noqa: F401
 from tests.testkit.repeats import last_of_each_lab, sampled

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.settings import SETTINGS_FILE, CourseSettings, read_course_settings
+from labkit.support.errors import CourseError
 
 STORED = {"title": "CS 425", "optional": {"05c_sloppy.ipynb": ["5.9", "5.10"]}, "points": {"5.1": 0}}
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from labkit import hint
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.program.answers import RELEASED, find
+from labkit.support.errors import CourseError
 
 
 @pytest.fixture

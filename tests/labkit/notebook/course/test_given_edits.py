@@ -15,10 +15,10 @@ from labkit.loading.bundle import Bundle
 from labkit.notebook.course import given_edits
 from labkit.notebook.course.built_given import GIVEN_RECORD, WORKING_COPY
 from labkit.notebook.course.cell_digests import digest_of
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import HANDOUT, RECORD
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.course.lab_contents import Lab
+from labkit.support.errors import CourseError
 from tests.testkit.instructor import LAB, SOLVED, instructor, write_files  # noqa: F401
 
 TOP = "import os\nfrom labkit import Node, message\n"

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from labkit.notebook.checking.runner import check_bundle
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.folder import RECORD
+from labkit.support.errors import CourseError
 from tests.testkit.museum import COUNT, REPLY, SAVE, make_lab, program
 
 

@@ -11,7 +11,7 @@ from labkit.nodes.program import LocalProgram
 from labkit.nodes.schedule_step import ScheduleStep
 from labkit.notebook.display.report import Report
 from labkit.runs.model_checker.search import Found
-from labkit.state.text import brief
+from labkit.support.state.text import brief
 
 
 @message

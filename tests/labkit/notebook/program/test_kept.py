@@ -16,12 +16,12 @@ from nbclient import NotebookClient
 
 from grading.content.course import open_lab
 from labkit.notebook.checking.check import check
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.program import progress_file
 from labkit.notebook.program.answers import OWN, find
 from labkit.notebook.program.progress_file import kept
 from labkit.notebook.study.help import progress, solution
+from labkit.support.errors import CourseError
 from tests.labkit.notebook.file_modes import file_modes_enforced
 from tests.labkit.notebook.first_lab import LAB, ROOT, course, notebook, solutions  # noqa: F401
 

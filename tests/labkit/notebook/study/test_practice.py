@@ -11,11 +11,11 @@ from pathlib import Path
 import pytest
 
 from labkit import practice
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.course.notebook_file import read_notebook
 from labkit.notebook.program import answers, progress_file
 from labkit.notebook.study.question_format import PRACTICE_FILE, Figure, Part, Question, Table, practice_text
+from labkit.support.errors import CourseError
 from tests.testkit.course_files import ROOT
 
 WIDGET = "application/vnd.jupyter.widget-view+json"

@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from labkit import practice
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.study.practice_model import ProtocolModel
 from labkit.notebook.study.practice_puzzles import PUZZLE_FILE, Puzzle, puzzle_text
+from labkit.support.errors import CourseError
 
 ROOT = Path(__file__).resolve().parents[4]
 CODE = """client on call:

@@ -15,12 +15,12 @@ import pytest
 from grading.content.lint import SourceError, read_checked
 from labkit import predict, reveal
 from labkit.notebook.course.cell_kinds import kind_of
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.notebook_file import read_notebook
 from labkit.notebook.study.guesses import REWORDED_FILE, read_guess, reworded
 from labkit.notebook.tour.recording import revealed
+from labkit.support.errors import CourseError
 from tests.testkit.released_data import RELEASED
 from tests.testkit.tiny import copy_course
 

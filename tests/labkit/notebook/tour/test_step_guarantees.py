@@ -32,7 +32,7 @@ from labkit.notebook.tour.drawing import draw_step
 from labkit.notebook.tour.picture import StepPicture
 from labkit.notebook.tour.run import Drawing, event_key, one_per_link
 from labkit.notebook.tour.selection import Message, with_requests
-from labkit.state.conflicts import Mark
+from labkit.support.state.conflicts import Mark
 from tests.browser.elections import cluster
 
 pytestmark = pytest.mark.slow

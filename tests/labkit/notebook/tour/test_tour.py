@@ -24,14 +24,14 @@ from labkit.figures.html_tree import markup
 from labkit.figures.theme import BAND, VIOLATION
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.notebook.course.errors import CourseError
 from labkit.notebook.tour import Run, StepFailed
 from labkit.notebook.tour import run as tour_run
 from labkit.notebook.tour.drawing import draw_step
 from labkit.notebook.tour.live import LiveTour
 from labkit.notebook.tour.picture import StepPicture
 from labkit.notebook.tour.recording import RecordedTour, load_tour, save_tour
-from labkit.state.conflicts import Mark
+from labkit.support.errors import CourseError
+from labkit.support.state.conflicts import Mark
 
 pytestmark = pytest.mark.slow
 
