@@ -24,13 +24,13 @@ if TYPE_CHECKING:
     from labkit.judging.verdicts.watchdog import watched as watched
 
     # Programs and nodes
-    from labkit.nodes.program import Program as Program
-    from labkit.nodes.program import LocalProgram as LocalProgram
-    from labkit.nodes.program import ProgramError as ProgramError
-    from labkit.nodes.program import Unwritten as Unwritten
-    from labkit.nodes.handle import Handle as Handle
-    from labkit.nodes.handle import LocalHandle as LocalHandle
-    from labkit.nodes.handle import hashed as hashed
+    from labkit.nodes.handles.program import Program as Program
+    from labkit.nodes.handles.program import LocalProgram as LocalProgram
+    from labkit.nodes.handles.program import ProgramError as ProgramError
+    from labkit.nodes.handles.program import Unwritten as Unwritten
+    from labkit.nodes.handles.handle import Handle as Handle
+    from labkit.nodes.handles.handle import LocalHandle as LocalHandle
+    from labkit.nodes.handles.handle import hashed as hashed
     from labkit.judging.node_harness import NodeHarness as NodeHarness
     from labkit.nodes.node import NodeRandom as NodeRandom
     from labkit.nodes.node import make_node as make_node
@@ -96,7 +96,7 @@ if TYPE_CHECKING:
     # Schedules and searches
     from labkit.runs.schedules.experiment import Experiment as Experiment
     from labkit.runs.schedules.world import World as World
-    from labkit.nodes.schedule_step import ScheduleStep as ScheduleStep
+    from labkit.nodes.handles.schedule_step import ScheduleStep as ScheduleStep
     from labkit.runs.schedules.explorer import random_walk as random_walk
     from labkit.runs.model_checker.search import search as search
     from labkit.runs.model_checker.search import stuck as stuck
@@ -149,7 +149,7 @@ if TYPE_CHECKING:
     from labkit.reports.effect_lines import effect_lines as effect_lines
     from labkit.reports.effect_lines import skipped_effects as skipped_effects
     from labkit.reports.effect_lines import skipped_note as skipped_note
-    from labkit.nodes.tracebacks import origin as origin
+    from labkit.nodes.inspection.tracebacks import origin as origin
 
     # Demonstrations
     from labkit.notebook.demonstrations import Outcome as Outcome
@@ -157,8 +157,8 @@ if TYPE_CHECKING:
     from labkit.notebook.scripted_runs import scripted as scripted
     from labkit.notebook.scripted_runs import Scripted as Scripted
     from labkit.notebook.scripted_runs import Step as Step
-    from labkit.nodes.stops import report as report
-    from labkit.nodes.stops import ignored as ignored
+    from labkit.nodes.handles.stops import report as report
+    from labkit.nodes.handles.stops import ignored as ignored
     from labkit.notebook.study.guesses import read_guess as read_guess
     from labkit.notebook.study.scorecard import Scorecard as Scorecard
     from labkit.notebook.study.scorecard import Figures as Figures
@@ -201,7 +201,7 @@ if TYPE_CHECKING:
     from labkit.loading.bundle import base_module as base_module
     from labkit.loading.loaded import loading as loading
     from labkit.loading.bundle import module_from as module_from
-    from labkit.nodes.tracebacks import is_given as is_given
+    from labkit.nodes.inspection.tracebacks import is_given as is_given
     from labkit.notebook.program.current import current_bundle as current_bundle
     from labkit.notebook.program.progress_file import kept as kept
     from labkit.notebook.program.answers import program as program

@@ -16,7 +16,7 @@ from labkit.judging.verdict import run_check, run_trial
 from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.judging.verdicts.trials import Trial
 from labkit.loading.bundle import Bundle
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 
 
 def stored_answers(lab: CourseLab, kind: str) -> list[Answer]:

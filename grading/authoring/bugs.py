@@ -25,7 +25,7 @@ from grading.authoring.edits import EditError, apply_edits, is_edit_list
 from grading.authoring.programs import Result, Runner, designs, milestones, public_checks, read_program
 from grading.content.course import CourseLab
 from labkit.loading.sections import Section
-from labkit.nodes.tracebacks import origin
+from labkit.nodes.inspection.tracebacks import origin
 
 MISTAKES = frozenset({"AttributeError", "ImportError", "ModuleNotFoundError", "NameError", "TypeError",
                       "UnboundLocalError"})  # fmt: skip

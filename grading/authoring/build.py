@@ -32,7 +32,7 @@ from grading.content.source_cells import SourceCell
 from labkit.command.update.history import history_text, read_history
 from labkit.command.update.revisions import REVISIONS_FILE
 from labkit.judging.verdicts.check_types import Check
-from labkit.nodes.phrases import NOT_WRITTEN, WAITS_FOR
+from labkit.nodes.text.phrases import NOT_WRITTEN, WAITS_FOR
 from labkit.notebook.course.built_given import GIVEN_RECORD, object_id
 from labkit.notebook.course.cell_digests import HISTORY_FILE, cell_digest
 from labkit.notebook.course.changes import Change

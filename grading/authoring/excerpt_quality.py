@@ -28,7 +28,7 @@ from grading.content.course import CourseLab
 from labkit.judging.reproduce import reproduce
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Check, Verdict
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.display.report import Report
 from labkit.reports.counterexample import IGNORED, Counterexample
 from labkit.reports.counterexample_summary import SHOWN

@@ -25,12 +25,12 @@ from typing import Any
 
 from labkit.nodes.capture.node_state import snapshot_of
 from labkit.nodes.events import Effect
-from labkit.nodes.handle import LocalHandle
+from labkit.nodes.handles.handle import LocalHandle
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import NodeRandom
 from labkit.nodes.plain_data.classes import SCALARS
-from labkit.nodes.program import LocalProgram
 from labkit.support.interpreter.iterators import recipe_of, restore_state
 
 _KIT_ATTRIBUTES = frozenset({"_effects", "_handler_args", "_system", "storage", "random"})

@@ -19,7 +19,7 @@ from grading.authoring.edits import EditError
 from grading.content.course import CourseLab, open_lab
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.support.errors import CourseError
 
 EXAMPLE = re.compile(r"^<!-- example: (?P<name>\w+) -->\n.*?^<!-- end -->$", re.MULTILINE | re.DOTALL)

@@ -24,7 +24,7 @@ from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.judging.verdicts.trials import Trial
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.course.lab import load_lab
 from labkit.notebook.program.projects.project import program_bundle
 from labkit.notebook.program.projects.project_code import ProjectError

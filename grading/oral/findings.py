@@ -14,7 +14,7 @@ from grading.oral.changes.sampling import DOUBLE_RUN_EVENTS_MAX
 from grading.oral.explaining.cause import DecisiveStep, find_cause
 from grading.oral.explaining.story import Story
 from labkit.loading.bundle import Bundle
-from labkit.nodes.program import ProgramError
+from labkit.nodes.handles.program import ProgramError
 
 STORY_MAX = 15
 """An explanation is long if it needs more steps and faults than this."""

@@ -37,7 +37,7 @@ from grading.oral.findings import Finding, explain
 from grading.untrusted.judge import LabJudge
 from labkit.judging.verdicts.check_types import Check
 from labkit.loading.bundle import Bundle
-from labkit.nodes.program import ProgramError
+from labkit.nodes.handles.program import ProgramError
 
 WANTED = 3
 """The number of changes that a student is asked about."""

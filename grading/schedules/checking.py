@@ -24,7 +24,7 @@ from contextlib import closing
 from functools import cache
 
 from grading.schedules.bank import load
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.notebook.study.practice_model import ProtocolModel
 from labkit.notebook.study.practice_schedule import Move, Schedule
 from labkit.runs.model_checker.breadth_first import Search

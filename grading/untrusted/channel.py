@@ -40,7 +40,7 @@ from grading.untrusted.launch import (
 from grading.untrusted.limits import NOT_LOADED, SAMPLE_S, STOPPED, usage_of
 from grading.untrusted.node_pipe import CALL_S, READ_S, Pipe, ProcessGone
 from labkit.loading.bundle import Bundle
-from labkit.nodes.program import ProgramError
+from labkit.nodes.handles.program import ProgramError
 
 START_S = 300.0
 """The wall-clock limit for the template to start. It is long because the machine may be very busy."""

@@ -13,8 +13,8 @@ from dataclasses import fields
 from enum import Enum
 from typing import Any, cast
 
+from labkit.nodes.inspection.object_text import without_module_numbers
 from labkit.nodes.message import member_key
-from labkit.nodes.object_text import without_module_numbers
 from labkit.nodes.plain_data.classes import is_value_class, name_of
 from labkit.nodes.plain_data.plain import is_sendable
 

@@ -15,7 +15,7 @@ from labkit.judging.verdicts.load_errors import with_load_error
 from labkit.loading.bundle import Bundle
 from labkit.loading.cell_loading import Omission
 from labkit.loading.loaded import is_in_file
-from labkit.nodes.program import Program
+from labkit.nodes.handles.program import Program
 
 
 class Judged(Program, Protocol):

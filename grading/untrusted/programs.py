@@ -13,8 +13,8 @@ from grading.untrusted.channel import Template
 from grading.untrusted.limits import Meter
 from grading.untrusted.remote import RemoteProgram
 from labkit.loading.bundle import Bundle
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.message import classes_of
-from labkit.nodes.program import LocalProgram
 
 
 class TrustedProgram(LocalProgram):

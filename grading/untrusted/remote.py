@@ -27,9 +27,9 @@ from labkit.judging.verdicts.evidence import Cause
 from labkit.judging.verdicts.inspector import INSPECTED
 from labkit.loading.bundle import Bundle
 from labkit.loading.cell_loading import Omission
-from labkit.nodes.handle import hashed
+from labkit.nodes.handles.handle import hashed
+from labkit.nodes.handles.program import ProgramError
 from labkit.nodes.message import NodeId
-from labkit.nodes.program import ProgramError
 
 LOST_MAX = 20
 """How many times nodes may kill their zygote in one check. This is only possible without a sandbox."""

@@ -22,9 +22,9 @@ from grading.untrusted.log_deltas import Logs, expanded
 from grading.untrusted.remote_node import NodeFailed, RemoteNode
 from grading.untrusted.reply_cache import UNCACHEABLE_KINDS, ReplyCaches
 from labkit.nodes.events import Effect
+from labkit.nodes.handles.program import ProgramError
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
-from labkit.nodes.program import ProgramError
 from labkit.support.state.declaration import Snapshot
 
 OPEN_MAX = 32

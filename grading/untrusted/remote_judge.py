@@ -26,7 +26,7 @@ from labkit.judging.verdicts.causes import explained
 from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.judging.verdicts.evidence import Cause
 from labkit.loading.bundle import Bundle
-from labkit.nodes.program import ProgramError
+from labkit.nodes.handles.program import ProgramError
 
 Seed = Callable[[Check], str]
 """A function that returns the seed for a check."""

@@ -18,7 +18,7 @@ from grading.untrusted import reply_validation
 from grading.untrusted.codec import Codec
 from grading.untrusted.limits import ENDED, LimitExceeded, Meter
 from grading.untrusted.node_pipe import Pipe, ProcessGone
-from labkit.nodes.program import ProgramError, Unwritten
+from labkit.nodes.handles.program import ProgramError, Unwritten
 
 
 class NodeFailed(Exception):

@@ -28,9 +28,9 @@ from labkit.judging.verdicts.inspector import Inspector
 from labkit.loading.loaded import Loaded
 from labkit.loading.sections import Section
 from labkit.mistakes import blocking
-from labkit.nodes import stops
+from labkit.nodes.handles import stops
+from labkit.nodes.handles.program import HostedProgram
 from labkit.nodes.history import judging_first_steps
-from labkit.nodes.program import HostedProgram
 from labkit.support.interpreter.simulated_time import JumpedTime
 
 CPU_S = 2.0

@@ -24,11 +24,11 @@ from labkit.judging.verdicts.inspector import Inspector
 from labkit.loading.cell_loading import Omission
 from labkit.nodes.capture.node_state import snapshot_of
 from labkit.nodes.events import Effect
-from labkit.nodes.handle import LocalHandle, unless_oversized
+from labkit.nodes.handles.handle import LocalHandle, unless_oversized
+from labkit.nodes.handles.program import LocalProgram, ProgramError, Unwritten
 from labkit.nodes.history import Operation
-from labkit.nodes.program import LocalProgram, ProgramError, Unwritten
-from labkit.nodes.tracebacks import explain
-from labkit.nodes.views import within_size_limit
+from labkit.nodes.inspection.tracebacks import explain
+from labkit.nodes.inspection.views import within_size_limit
 
 PROCESS_CPU_S = 120
 """The CPU seconds after which the OS kills a process. A process is not reused after half this time."""

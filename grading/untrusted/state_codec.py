@@ -18,7 +18,7 @@ from collections.abc import Iterable, Mapping
 from itertools import chain, islice
 from typing import Any
 
-from labkit.nodes.views import view
+from labkit.nodes.inspection.views import view
 from labkit.support.state.declaration import FIELDS_MAX, NAME_MAX, Field, Show, Snapshot
 from labkit.support.state.text import cut, printable, readable
 from labkit.support.state.values import DEPTH_MAX, Extended, Instance, Text, contents, extended, fields_of

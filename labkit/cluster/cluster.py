@@ -36,14 +36,15 @@ from labkit.cluster.recording import Recording
 from labkit.cluster.waiting import text_of, waiting
 from labkit.cluster.watch import Watch
 from labkit.loading.bundle import Bundle
-from labkit.nodes import network_change, stops
 from labkit.nodes.facts import RAISED, UNWRITTEN, Violation
-from labkit.nodes.fault_names import fault_counts
+from labkit.nodes.handles import stops
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import NetworkChange
 from labkit.nodes.node import Node
 from labkit.nodes.system import System, sides_of
+from labkit.nodes.text import network_change
+from labkit.nodes.text.fault_names import fault_counts
+from labkit.nodes.text.network_change import NetworkChange
 from labkit.nodes.trace import KIND, Event, Trace
 from labkit.runs.derived_facts import Derive
 from labkit.runs.network import Link

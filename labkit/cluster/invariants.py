@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from labkit.nodes import stops
 from labkit.nodes.facts import RAISED, STORM, UNWRITTEN, FactBook, Violation
+from labkit.nodes.handles import stops
 from labkit.nodes.trace import Event
 from labkit.runs.derived_facts import Derive
 

@@ -19,12 +19,12 @@ from labkit.cluster.pickling import DataPickler, ProgramPickler, own_modules, re
 from labkit.cluster.processes.process import ClusterError
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
+from labkit.nodes.handles.program import LocalProgram, ProgramError
+from labkit.nodes.inspection.tracebacks import explain, is_given
 from labkit.nodes.message import classes_of
 from labkit.nodes.node import Node
 from labkit.nodes.plain_data.classes import mark_searched, registered, set_name
-from labkit.nodes.program import LocalProgram, ProgramError
 from labkit.nodes.system import System
-from labkit.nodes.tracebacks import explain, is_given
 from labkit.support.interpreter.loading_guard import refuse_while_loading
 
 

@@ -13,7 +13,7 @@ from typing import Any
 from labkit.cluster.host.codec import pack, saved_names, unpack
 from labkit.cluster.host.record import EFFECT_COUNT, EFFECT_KINDS, READ_BYTES, Row, parse
 from labkit.cluster.processes.process import Process
-from labkit.nodes.containers import rebuild_state
+from labkit.nodes.inspection.containers import rebuild_state
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import DATA, KIND, TIME
 from labkit.support.interpreter.garbage_collection import gc_disabled

@@ -22,7 +22,7 @@ from labkit.cluster.host.record import ARRIVED_US, MACHINE_NS, TRACE_FIELDS, Row
 from labkit.cluster.invariants import FAILURE_KINDS
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import NetworkChange
+from labkit.nodes.text.network_change import NetworkChange
 from labkit.nodes.trace import ID, KIND, NODE, TIME, Trace
 
 ENDS = ("ok", "fail", "info")

@@ -34,9 +34,9 @@ import cloudpickle
 
 from labkit.cluster.host import unpickling
 from labkit.loading.environment.substitutes import SHARED_SUBSTITUTES
+from labkit.nodes.inspection.tracebacks import NON_LEARNER_PREFIXES, is_given, report_label
 from labkit.nodes.plain_data.classes import is_value_class
 from labkit.nodes.plain_data.message_class import Message, install_real_init
-from labkit.nodes.tracebacks import NON_LEARNER_PREFIXES, is_given, report_label
 from labkit.support.interpreter.code_objects import instructions_in
 from labkit.support.interpreter.frozen_dict import FrozenDict
 from labkit.support.interpreter.lazy_imports import PLACEHOLDER, resolved

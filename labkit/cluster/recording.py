@@ -19,14 +19,14 @@ from labkit.cluster.invariants import check_invariants
 from labkit.cluster.merge import ClientEvent, history_of
 from labkit.loading.bundle import Bundle
 from labkit.loading.renamed import with_current_imports
-from labkit.nodes import stops
-from labkit.nodes.containers import flatten_state, rebuild_state
 from labkit.nodes.facts import FactBook, Violation
+from labkit.nodes.handles import stops
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.history import History
+from labkit.nodes.inspection.containers import flatten_state, rebuild_state
 from labkit.nodes.message import NodeId, decode, encode
-from labkit.nodes.network_change import NetworkChange
-from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
+from labkit.nodes.text.network_change import NetworkChange
 from labkit.nodes.trace import Trace
 from labkit.runs.derived_facts import Derive
 from labkit.support.interpreter.decoding import read_text

@@ -19,9 +19,9 @@ from labkit.cluster.members import LiveMember
 from labkit.cluster.processes.process import KILLED, LOOPBACK, ClusterError
 from labkit.loading.bundle import Bundle
 from labkit.nodes.events import Effect
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
-from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.nodes.trace import DATA, KIND
 from labkit.runs.network import Link, Network

@@ -14,7 +14,7 @@ from labkit.cluster.processes.footprint import ray_task_count
 from labkit.cluster.processes.launchers import hold, is_local_ray, launcher_for
 from labkit.cluster.processes.process import ClusterError
 from labkit.loading.bundle import Bundle
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 
 PROGRESS_UPDATES_MAX = 20
 

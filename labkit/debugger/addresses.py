@@ -13,8 +13,8 @@ from contextlib import ExitStack, contextmanager, suppress
 from types import FunctionType, MethodType, SimpleNamespace
 from typing import Any, cast
 
+from labkit.nodes.inspection.tracebacks import is_library
 from labkit.nodes.node import Node, own_attributes
-from labkit.nodes.tracebacks import is_library
 from labkit.support.interpreter import running
 from labkit.support.interpreter.class_caches import class_cache
 from labkit.support.interpreter.frozen_dict import FrozenDict

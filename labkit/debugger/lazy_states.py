@@ -15,10 +15,10 @@ from typing import Any, NamedTuple
 
 from labkit.debugger.saved_definitions import SavedDefinitions
 from labkit.debugger.steps import NodeState
-from labkit.nodes import stops
 from labkit.nodes.capture.node_state import snapshot_of
 from labkit.nodes.events import Effect
-from labkit.nodes.handle import LocalHandle
+from labkit.nodes.handles import stops
+from labkit.nodes.handles.handle import LocalHandle
 from labkit.nodes.node import Node
 from labkit.support.interpreter.garbage_collection import gc_disabled
 from labkit.support.state.declaration import Snapshot

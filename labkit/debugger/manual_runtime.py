@@ -18,8 +18,8 @@ from labkit.debugger.steps import FaultDetail, NetworkSettings
 from labkit.nodes.events import Kind
 from labkit.nodes.facts import Violation
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import LinkEnds
 from labkit.nodes.system import Call
+from labkit.nodes.text.network_change import LinkEnds
 from labkit.nodes.trace import Event, event_of
 from labkit.runs.disk import Damage
 from labkit.runs.member import Member

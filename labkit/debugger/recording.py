@@ -21,13 +21,13 @@ from labkit.debugger.stepper import Stepper
 from labkit.debugger.steps import LazyState, Step
 from labkit.debugger.timeline import Timeline, numbered_sends
 from labkit.debugger.trace_steps import split, with_logged_states
-from labkit.nodes import stops
 from labkit.nodes.capture.node_state import snapshot_of
 from labkit.nodes.facts import Violation
-from labkit.nodes.handle import Handle, LocalHandle
+from labkit.nodes.handles import stops
+from labkit.nodes.handles.handle import Handle, LocalHandle
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import LinkEnds
+from labkit.nodes.text.network_change import LinkEnds
 from labkit.nodes.trace import Event, Trace
 from labkit.runs.runtime import Runtime
 from labkit.runs.schedules.experiment import Judge

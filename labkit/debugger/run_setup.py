@@ -7,10 +7,10 @@ from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from labkit.nodes.handles.program import Program
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import LinkEnds
-from labkit.nodes.program import Program
 from labkit.nodes.system import Call, System
+from labkit.nodes.text.network_change import LinkEnds
 from labkit.runs.derived_facts import Derive
 from labkit.runs.runtime import Condition
 from labkit.runs.schedules.experiment import Judge

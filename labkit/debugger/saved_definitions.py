@@ -34,7 +34,7 @@ from types import (
 from typing import Any, NamedTuple
 
 from labkit.nodes.capture.given_code import is_given_code
-from labkit.nodes.tracebacks import NON_LEARNER_PREFIXES, is_library
+from labkit.nodes.inspection.tracebacks import NON_LEARNER_PREFIXES, is_library
 from labkit.support.interpreter.code_objects import instructions_in
 from labkit.support.interpreter.frozen_dict import FrozenDict
 from labkit.support.state.values.copying import SCALARS, attributes_of, is_frozen, plain_dict

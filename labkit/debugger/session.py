@@ -21,7 +21,7 @@ from labkit.debugger.run_setup import Setup
 from labkit.debugger.stepper import Stepper
 from labkit.debugger.steps import DebuggerError, Step
 from labkit.debugger.timeline import Timeline, numbered_sends
-from labkit.nodes import stops
+from labkit.nodes.handles import stops
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
 from labkit.runs.disk import Damage

@@ -25,13 +25,13 @@ from labkit.debugger.manual_runtime import ManualRuntime
 from labkit.debugger.numbering import Numbering
 from labkit.debugger.run_setup import Setup
 from labkit.debugger.steps import FaultDetail, NetworkSettings, NodeState, Step
-from labkit.nodes import network_change
 from labkit.nodes.capture.node_state import snapshot_of
 from labkit.nodes.events import Kind
+from labkit.nodes.handles.program import Program
 from labkit.nodes.message import NodeId, decode, encode
-from labkit.nodes.network_change import LinkEnds
-from labkit.nodes.program import Program
 from labkit.nodes.system import Call
+from labkit.nodes.text import network_change
+from labkit.nodes.text.network_change import LinkEnds
 from labkit.nodes.trace import Event, event_of
 from labkit.runs.member import Member
 

@@ -17,10 +17,10 @@ from functools import cached_property, partial
 from typing import Any, NamedTuple
 
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import LinkEnds
 from labkit.nodes.system import Call
+from labkit.nodes.text.network_change import LinkEnds
+from labkit.nodes.text.wording import CRASHES_IN_HANDLER, Wording, background_left_out
 from labkit.nodes.trace import FAULTS, Event
-from labkit.nodes.wording import CRASHES_IN_HANDLER, Wording, background_left_out
 from labkit.reports.background import Background, Foreground, without_repeated_input
 from labkit.runs.disk import Damage
 from labkit.support.state.declaration import Display, Snapshot

@@ -17,7 +17,7 @@ from labkit.debugger.steps import DebuggerError, NodeState, Step
 from labkit.nodes.facts import Violation
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import LinkEnds
+from labkit.nodes.text.network_change import LinkEnds
 from labkit.nodes.trace import HANDLERS, Event, Trace
 from labkit.recording.given_log import hide_given_log
 from labkit.recording.linking import linked_steps, mark_late

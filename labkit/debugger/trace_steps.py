@@ -14,7 +14,7 @@ from typing import Any
 from labkit.debugger.numbering import Numbering
 from labkit.debugger.steps import NodeState, Step
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import LinkEnds, NetworkChange
+from labkit.nodes.text.network_change import LinkEnds, NetworkChange
 from labkit.nodes.trace import Event, Trace
 from labkit.reports.steps import steps_in
 

@@ -18,8 +18,8 @@ from typing import NamedTuple
 
 from labkit.diagnosis.ranking.excerpt import Excerpt
 from labkit.nodes.facts import STORM
-from labkit.nodes.fault_names import fault_counts
-from labkit.nodes.network_change import LinkEnds, NetworkChange
+from labkit.nodes.text.fault_names import fault_counts
+from labkit.nodes.text.network_change import LinkEnds, NetworkChange
 from labkit.nodes.trace import ID, KIND, NODE, TIME, Event
 from labkit.runs.simulator.injections import FAULTS, MESSAGE_FAULTS, Injected
 from labkit.runs.simulator.interception import INTERCEPTION, Rule

@@ -12,8 +12,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from labkit.diagnosis.ranking.excerpt import Excerpt
+from labkit.nodes.inspection.views import view
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.nodes.views import view
 from labkit.recording.run_step import State
 from labkit.runs.simulator.scripted import ScriptedSimulation
 from labkit.support.state.declaration import Snapshot

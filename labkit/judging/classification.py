@@ -29,8 +29,8 @@ from labkit.judging.verdicts.evidence import NO_LONGER_FAILS, Cause, EvidenceIte
 from labkit.judging.verdicts.goals import goals_line
 from labkit.judging.verdicts.trials import Trial, activated
 from labkit.judging.verdicts.watchdog import StillRunning, watched
-from labkit.nodes.phrases import NOT_WRITTEN, WAITS_FOR
-from labkit.nodes.program import MissingFunction, Program, ProgramError, Unwritten
+from labkit.nodes.handles.program import MissingFunction, Program, ProgramError, Unwritten
+from labkit.nodes.text.phrases import NOT_WRITTEN, WAITS_FOR
 from labkit.reports.counterexample import NODE_HARNESS, Counterexample
 from labkit.reports.counterexample_summary import condensed
 

@@ -13,9 +13,9 @@ from labkit.judging.verdicts.check_types import Check, Requirement
 from labkit.judging.verdicts.judges import checked_judge
 from labkit.judging.verdicts.trials import trial
 from labkit.loading.bundle import Bundle
+from labkit.nodes.handles.program import Program
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain_text import listed
-from labkit.nodes.program import Program
 from labkit.nodes.system import System
 from labkit.runs.derived_facts import Derive
 from labkit.runs.network import Link

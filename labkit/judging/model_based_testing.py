@@ -13,7 +13,7 @@ from typing import Any
 
 from labkit.judging.verdicts.check_types import CheckViolation
 from labkit.judging.verdicts.trials import seeded_random, trial
-from labkit.nodes.program import Program, Unwritten
+from labkit.nodes.handles.program import Program, Unwritten
 
 Actions = Sequence[tuple[str, int]]
 """A sequence of actions, each as (method name, seed for its random number generator)."""

@@ -30,9 +30,9 @@ from labkit.judging.verdicts.judges import checked_judge
 from labkit.judging.verdicts.replayed import Replayed
 from labkit.judging.verdicts.trials import trial
 from labkit.nodes.facts import Violation
+from labkit.nodes.handles.program import LocalProgram, Program, Unwritten
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.node import Node
-from labkit.nodes.program import LocalProgram, Program, Unwritten
-from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.system import System
 from labkit.reports.counterexample import Counterexample
 from labkit.runs.derived_facts import Derive

@@ -20,11 +20,11 @@ from labkit.judging.verdicts.cases import HarnessIdentity, RecordedCall
 from labkit.judging.verdicts.check_types import CheckViolation, Requirement
 from labkit.judging.verdicts.trials import trial
 from labkit.nodes.events import Effect, row_of
+from labkit.nodes.handles.program import LocalProgram, Program, Unwritten
 from labkit.nodes.history import History, Operation
+from labkit.nodes.inspection.observation import Observation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
-from labkit.nodes.observation import Observation
-from labkit.nodes.program import LocalProgram, Program, Unwritten
 from labkit.nodes.trace import ENDS, Trace, event_of
 from labkit.recording.recorder import RecordingProgram
 from labkit.recording.run_step import RunStep

@@ -28,11 +28,11 @@ from labkit.judging.verdicts.evidence import search_skipped, searched
 from labkit.judging.verdicts.judges import checked_judge
 from labkit.judging.verdicts.trials import Trial, trial
 from labkit.mistakes import nondeterminism
-from labkit.nodes.fault_names import plural
+from labkit.nodes.handles.program import LocalProgram, Program
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.nodes.program import LocalProgram, Program
 from labkit.nodes.system import System
+from labkit.nodes.text.fault_names import plural
 from labkit.runs.derived_facts import Derive
 from labkit.runs.model_checker.frozen import NotComparable
 from labkit.runs.model_checker.search import Bounds, Stage, search

@@ -24,9 +24,9 @@ from labkit.judging.verdicts.replayed import Replayed, base_seed_of
 from labkit.judging.verdicts.trials import Trial
 from labkit.judging.verdicts.watchdog import watched
 from labkit.nodes.facts import Violation
+from labkit.nodes.handles.program import Program
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.history import History
-from labkit.nodes.program import Program
-from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.trace import HANDLERS, KIND, Trace
 from labkit.recording.run_step import RunStep
 from labkit.reports.counterexample import Counterexample

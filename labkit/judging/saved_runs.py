@@ -15,7 +15,7 @@ from dataclasses import replace
 from labkit.judging.model_checking import SEED
 from labkit.judging.verdicts.replayed import Replayed
 from labkit.nodes.facts import STORM
-from labkit.nodes.program import Program
+from labkit.nodes.handles.program import Program
 from labkit.nodes.system import System
 from labkit.reports.counterexample import Counterexample
 from labkit.runs.runtime import Runtime

@@ -30,7 +30,7 @@ from labkit.judging.verdicts.trials import trial as trial
 from labkit.mistakes import nondeterminism
 from labkit.nodes.capture import printing
 from labkit.nodes.capture.print_capture import output_by_step
-from labkit.nodes.program import LocalProgram, Program
+from labkit.nodes.handles.program import LocalProgram, Program
 from labkit.reports.counterexample import Counterexample
 from labkit.support.interpreter import breakpoints
 

@@ -31,8 +31,8 @@ from labkit.loading.pruning import pruned_sources
 from labkit.loading.sections import Section as Section
 from labkit.loading.sections import run_text
 from labkit.mistakes import blocking
+from labkit.nodes.inspection.tracebacks import GIVEN
 from labkit.nodes.message import canonical
-from labkit.nodes.tracebacks import GIVEN
 
 LATER_FILE = re.compile(r"^\f# (given_\w+\.py)\n", re.MULTILINE)
 """Matches the separator between the files that are concatenated in ``Bundle.given``. Captures a file name.

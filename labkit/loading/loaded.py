@@ -30,9 +30,9 @@ from labkit.loading.sections import (
 from labkit.loading.undefined_names import undefined_names
 from labkit.mistakes import blocking
 from labkit.nodes.capture.print_capture import output_by_step
+from labkit.nodes.inspection.tracebacks import explain
 from labkit.nodes.message import classes_of
 from labkit.nodes.node import Node
-from labkit.nodes.tracebacks import explain
 from labkit.support.interpreter.namespaces import file_of, namespaces_of
 
 CLASH = "__class_name_clash__"

@@ -18,8 +18,8 @@ from labkit.loading.analysis.statements import statements_in
 from labkit.loading.analysis.syntax import package_of
 from labkit.loading.environment.modules import fresh_module, module_of
 from labkit.loading.guarded_execution import CPU_S, OutOfTime, time_limit
+from labkit.nodes.inspection.tracebacks import explain, is_given
 from labkit.nodes.message import classes_of
-from labkit.nodes.tracebacks import explain, is_given
 from labkit.support.interpreter.loading_guard import StartedExperiment, experiments_forbidden
 from labkit.support.interpreter.namespaces import FILES
 

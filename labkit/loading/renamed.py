@@ -27,7 +27,7 @@ RENAMED = {
     "labkit.models": "labkit.consistency.models",
     "labkit.nemesis": "labkit.runs.simulator.nemesis",
     "labkit.network": "labkit.runs.network",
-    "labkit.program": "labkit.nodes.program",
+    "labkit.program": "labkit.nodes.handles.program",
     "labkit.search": "labkit.runs.model_checker.search",
     "labkit.shrink": "labkit.shrinking.shrink",
     "labkit.states": "labkit.runs.model_checker.states",
@@ -76,6 +76,8 @@ RENAMED = {
     "labkit.runs.simulation": "labkit.runs.simulator.simulation",
     "labkit.runs.states": "labkit.runs.model_checker.states",
     "labkit.runs.world": "labkit.runs.schedules.world",
+    "labkit.nodes.handle": "labkit.nodes.handles.handle",
+    "labkit.nodes.program": "labkit.nodes.handles.program",
 }
 """The current dotted name of each module or function that learners may have copied into their own code.
 

@@ -17,7 +17,7 @@ from collections.abc import Iterator, Mapping
 from types import FunctionType, MemberDescriptorType
 from typing import Any, NamedTuple
 
-from labkit.mistakes.lint import syntax_tree
+from labkit.nodes.inspection.lint import syntax_tree
 from labkit.nodes.node import Client, Node
 from labkit.nodes.node_class_rules import why_it_never_runs
 from labkit.support.interpreter.frozen_dataclass import functions_in

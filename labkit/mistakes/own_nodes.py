@@ -20,10 +20,10 @@ from typing import Any
 
 from labkit.mistakes.shared import is_memo
 from labkit.mistakes.snapshots import snapshot
+from labkit.nodes.inspection.node_code import NodeCode, ProgramVariable, code_of
+from labkit.nodes.inspection.tracebacks import is_given, similar_name
 from labkit.nodes.node import Client
 from labkit.nodes.node_class_rules import HANDLERS
-from labkit.nodes.node_code import NodeCode, ProgramVariable, code_of
-from labkit.nodes.tracebacks import is_given, similar_name
 from labkit.support.interpreter import running
 from labkit.support.interpreter.signatures import signature
 

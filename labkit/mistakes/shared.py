@@ -23,10 +23,10 @@ from itertools import chain
 from types import CellType, FunctionType, ModuleType
 from typing import Any, NamedTuple
 
-from labkit.mistakes.lint import syntax_tree
 from labkit.mistakes.references import References
 from labkit.mistakes.snapshots import SCALARS, CachedFunction, is_in_program, snapshot
-from labkit.nodes.node_code import ProgramVariable, defaults_and_closure
+from labkit.nodes.inspection.lint import syntax_tree
+from labkit.nodes.inspection.node_code import ProgramVariable, defaults_and_closure
 from labkit.nodes.plain_data.plain import surely_plain
 from labkit.support.interpreter.code_objects import names_in
 from labkit.support.interpreter.frozen_dataclass import functions_in

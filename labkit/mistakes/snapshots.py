@@ -36,8 +36,8 @@ from types import (
 )
 from typing import Any, Generic
 
+from labkit.nodes.inspection.tracebacks import is_library
 from labkit.nodes.plain_data.plain import is_message
-from labkit.nodes.tracebacks import is_library
 from labkit.support.interpreter.frozen_dict import FrozenDict
 from labkit.support.interpreter.object_groups import Visited, by_type
 

@@ -14,9 +14,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from labkit.nodes.exception_text import exercise_id_in_stub_error, read_exception
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain_text import words
+from labkit.nodes.text.exception_text import exercise_id_in_stub_error, read_exception
 from labkit.support.state.conflicts import Mark
 from labkit.support.state.text import brief
 

@@ -40,10 +40,10 @@ from typing import Any, Final, NamedTuple, get_args
 
 from labkit.nodes.events import Effect, EffectKind, EndKind, FaultKind, HandlerKind, Kind, Row, row_of
 from labkit.nodes.message import NodeId, canonical, decode, encode
-from labkit.nodes.network_change import NetworkChange, read_network_change
 from labkit.nodes.plain_data.plain import is_message
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.nodes.wording import log_line
+from labkit.nodes.text.network_change import NetworkChange, read_network_change
+from labkit.nodes.text.wording import log_line
 
 HANDLERS: tuple[HandlerKind, ...] = get_args(HandlerKind)
 """The kinds of event that run a handler."""

@@ -10,8 +10,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from labkit.nodes import stops
-from labkit.nodes.program import Unwritten
+from labkit.nodes.handles import stops
+from labkit.nodes.handles.program import Unwritten
 from labkit.notebook.course.lab_package import lab_package as lab_package
 from labkit.notebook.scripted_runs import Scripted as Scripted
 from labkit.notebook.scripted_runs import Step as Step

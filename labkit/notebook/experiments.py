@@ -13,7 +13,7 @@ from labkit.judging.rules import linearizable
 from labkit.judging.seeded_runs import random_walks, simulation_testing
 from labkit.judging.seeded_runs.coverage import requiring_coverage
 from labkit.judging.verdicts.trials import is_checking, trial
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.notebook.simulate import assemble, node_and_nodes, refuse_measurement
 

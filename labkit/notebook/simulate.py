@@ -14,10 +14,10 @@ from labkit.judging.seeded_runs.own_scenarios import require_plain_function
 from labkit.judging.verdicts.inspector import SHARED_STATE_MESSAGE
 from labkit.judging.verdicts.watchdog import watched
 from labkit.mistakes.own_nodes import NodeWatcher, refuse_misspelt_handlers
-from labkit.nodes import stops
 from labkit.nodes.facts import RAISED, STORM, Violation
+from labkit.nodes.handles import stops
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.node import Client, Node
-from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.runs.network import Link
 from labkit.runs.simulator.event_loop import PATIENCE_MS

@@ -17,8 +17,8 @@ from typing import TYPE_CHECKING, Any
 
 from labkit.cluster.processes.interrupts import interruptible
 from labkit.loading.bundle import Bundle
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.node import Client, Node
-from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.notebook.program import running_cluster
 from labkit.notebook.program.running_cluster import close_cluster, has_processes, on_next_cluster

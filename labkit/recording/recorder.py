@@ -19,10 +19,10 @@ from typing import Any
 from labkit.nodes.capture.instrumentation import report_observer
 from labkit.nodes.capture.node_state import snapshot_of
 from labkit.nodes.events import Effect
-from labkit.nodes.handle import Handle
+from labkit.nodes.handles.handle import Handle
+from labkit.nodes.handles.program import Program
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
-from labkit.nodes.program import Program
 from labkit.nodes.trace import Event
 from labkit.recording.run_step import UNKNOWN_STATE, RunStep
 from labkit.reports.background import BACKGROUND_ATTRIBUTE

@@ -13,9 +13,9 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from labkit.nodes.events import Effect
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain import is_message
-from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.trace import Event
 from labkit.support.state.declaration import Snapshot
 from labkit.support.state.diff import differences

@@ -25,9 +25,9 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.message import canonical
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.nodes.schedule_step import ScheduleStep
 from labkit.reports import step_listing
 from labkit.reports.formatted_step import FormattedStep, Results
 from labkit.reports.run_summary import RunSummary

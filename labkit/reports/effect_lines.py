@@ -22,13 +22,13 @@ from enum import IntEnum
 from itertools import groupby
 from typing import Any, NamedTuple
 
-from labkit.nodes import wording
 from labkit.nodes.events import Effect, Kind
-from labkit.nodes.exception_text import exception_type
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain import is_message
+from labkit.nodes.text import wording
+from labkit.nodes.text.exception_text import exception_type
+from labkit.nodes.text.wording import Wording
 from labkit.nodes.trace import ENDS, Event, events_of
-from labkit.nodes.wording import Wording
 from labkit.reports.message_labels import message_label
 from labkit.support.state.text import MESSAGE_MAX, VALUE_MAX, brief, readable
 from labkit.support.state.values import is_unchanged

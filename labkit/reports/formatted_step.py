@@ -14,9 +14,9 @@ from dataclasses import dataclass, field
 from itertools import chain
 from typing import Any
 
-from labkit.nodes import wording
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.message import NodeId, decode, encode
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.text import wording
 from labkit.reports.effect_lines import EFFECTS_MAX, EffectLine, shortened
 from labkit.reports.formatting import ChangeSummary, ChangeText, as_words
 from labkit.reports.legacy_text import legacy_effects_note, legacy_line, read_result

@@ -14,9 +14,9 @@ from collections.abc import Sequence
 from dataclasses import fields
 from typing import Any
 
-from labkit.nodes import wording
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain import is_message
+from labkit.nodes.text import wording
 from labkit.reports.effect_lines import EffectLine
 from labkit.support.state.text import (
     readable,

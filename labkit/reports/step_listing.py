@@ -16,7 +16,7 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
-from labkit.nodes import wording
+from labkit.nodes.text import wording
 from labkit.reports.effect_lines import EFFECTS_MAX, EffectLine, shortened
 from labkit.reports.formatted_step import FormattedStep
 from labkit.reports.formatting import difference, is_long

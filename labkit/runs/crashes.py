@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from labkit.nodes.events import Effect
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import LinkEnds
+from labkit.nodes.text.network_change import LinkEnds
 
 
 def before_crash(effects: list[Effect], count: int) -> list[Effect]:

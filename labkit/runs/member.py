@@ -6,7 +6,7 @@ from collections.abc import Callable
 from math import inf
 from typing import Any
 
-from labkit.nodes.handle import Handle
+from labkit.nodes.handles.handle import Handle
 from labkit.nodes.message import NodeId
 from labkit.nodes.system import Call
 from labkit.runs.disk import Disk

@@ -20,20 +20,20 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import Any
 
-from labkit.nodes import stops
 from labkit.nodes.capture.node_display import display_of
 from labkit.nodes.events import Effect, Kind, row_of
 from labkit.nodes.facts import RAISED, STORM, UNWRITTEN, FactBook, Violation
-from labkit.nodes.fault_names import fault_counts
-from labkit.nodes.handle import Handle
+from labkit.nodes.handles import stops
+from labkit.nodes.handles.handle import Handle
+from labkit.nodes.handles.program import LocalProgram, Program
 from labkit.nodes.history import History
+from labkit.nodes.inspection.observation import Observation
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import LinkEnds
 from labkit.nodes.node import Node
-from labkit.nodes.observation import Observation
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.nodes.program import LocalProgram, Program
 from labkit.nodes.system import Members, System
+from labkit.nodes.text.fault_names import fault_counts
+from labkit.nodes.text.network_change import LinkEnds
 from labkit.nodes.trace import KIND, NODE, Trace, event_of
 from labkit.runs.crashes import before_crash, count_effects, is_disconnected
 from labkit.runs.derived_facts import Derive, by_kind

@@ -12,8 +12,8 @@ from typing import NamedTuple
 
 from labkit.nodes.capture.printing import printed_by
 from labkit.nodes.facts import Violation
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.handles.program import LocalProgram
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.trace import Event
 from labkit.recording.linking import linked_steps
 from labkit.recording.recorder import RecordingProgram

@@ -16,7 +16,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.handles.schedule_step import ScheduleStep
 
 Reproduce = Callable[[list[ScheduleStep]], list[ScheduleStep] | None]
 """Replays a schedule. It returns the steps that were taken if the failure occurs, and otherwise None.

@@ -18,8 +18,8 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from labkit.nodes.facts import Violation
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.message import NodeId
-from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.system import System
 from labkit.runs.runtime import Runtime
 from labkit.runs.schedules.experiment import Judge

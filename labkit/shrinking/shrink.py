@@ -27,9 +27,9 @@ from math import inf
 from typing import Any
 
 from labkit.nodes.facts import Violation
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.handles.schedule_step import ScheduleStep
+from labkit.nodes.inspection.tracebacks import origin
 from labkit.nodes.trace import DATA, KIND, NODE, PEER
-from labkit.nodes.tracebacks import origin
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.formatted_step import FormattedStep
 from labkit.runs.model_checker.lasso import LIVELOCK, LassoExperiment

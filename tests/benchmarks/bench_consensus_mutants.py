@@ -27,7 +27,7 @@ from grading.content.course import open_lab
 from labkit.judging.verdict import run_trial
 from labkit.judging.verdicts.trials import Trial
 from labkit.loading.sections import Section
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from tests.labs.loaded_labs import unloading_programs
 
 LAB = open_lab("29")

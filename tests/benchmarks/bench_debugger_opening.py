@@ -21,7 +21,7 @@ sys.path.insert(0, os.environ.get("BENCH_CHECKOUT", str(Path(__file__).resolve()
 
 from grading.content.course import open_lab
 from labkit import Node, Simulation, System, debug
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from tests.testkit.debugged import PROGRAM, store_system
 
 LENGTHS = (1_000, 10_000)

@@ -8,7 +8,7 @@ from contextlib import closing
 
 from labkit import Node, System, message
 from labkit.nodes.facts import Violation
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.runs.model_checker.lasso import LIVELOCK, with_cycle
 from labkit.runs.model_checker.search import search
 from labkit.runs.schedules.experiment import Experiment

@@ -21,7 +21,7 @@ from labkit.judging.reproduce import reproduce
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.loading.bundle import Bundle
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 
 TARGET_S = 5
 

@@ -28,7 +28,7 @@ from bugs.bank import RAFT  # noqa: E402
 from bugs.raft import Appender, Propose, Raft  # noqa: E402
 
 from labkit import Simulation, System  # noqa: E402
-from labkit.nodes.program import LocalProgram  # noqa: E402
+from labkit.nodes.handles.program import LocalProgram  # noqa: E402
 from labkit.runs.workload import writes  # noqa: E402
 
 PROTOTYPE = 0.06

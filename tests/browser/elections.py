@@ -6,9 +6,9 @@ It is not meant to be correct.
 
 from __future__ import annotations
 
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.message import message
 from labkit.nodes.node import Client, Node
-from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.runs.network import Link
 from labkit.runs.simulator.simulation import Simulation

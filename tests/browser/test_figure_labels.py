@@ -19,8 +19,8 @@ from labkit.figures import Figure, history_figure, spacetime
 from labkit.figures.diagrams.columns import in_columns
 from labkit.figures.diagrams.message_diagram import MessageDiagram
 from labkit.figures.diagrams.picture import ScenePicture
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.history import History
-from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.trace import Trace
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.formatted_step import FormattedStep

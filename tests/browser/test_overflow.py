@@ -42,7 +42,7 @@ FIGURE_8 = """
 from grading.authoring.bugs import read_bugs
 from grading.authoring.programs import bundle_of, open_project
 from labkit.judging.verdict import run_check
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.display.report import Report
 
 lab = open_project("25")

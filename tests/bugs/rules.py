@@ -14,7 +14,7 @@ from labkit.consistency.linearizability import check_linearizable
 from labkit.consistency.models import Register
 from labkit.judging.randomized_testing import Liveness, portfolio
 from labkit.nodes.facts import Violation
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.system import System
 
 

@@ -6,8 +6,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.node import Node
-from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.system import System
 from labkit.runs.network import Link
 

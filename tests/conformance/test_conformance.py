@@ -15,11 +15,11 @@ import pytest
 
 from labkit.cluster import Cluster, load_recording
 from labkit.nodes.capture.print_capture import output_by_step
-from labkit.nodes.containers import flatten_state, rebuild_state
 from labkit.nodes.facts import Violation
+from labkit.nodes.handles.program import LocalProgram
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.history import History
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.inspection.containers import flatten_state, rebuild_state
 from labkit.runs.schedules.experiment import Experiment, schedule_of
 from labkit.runs.schedules.world import World
 from labkit.runs.simulator.simulation import Simulation

@@ -22,10 +22,10 @@ from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Check
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
+from labkit.nodes.handles.program import Program
+from labkit.nodes.inspection.views import view
 from labkit.nodes.message import canonical, encode
-from labkit.nodes.program import Program
 from labkit.nodes.system import System
-from labkit.nodes.views import view
 from labkit.runs.network import Link
 from labkit.runs.schedules.explorer import Walk
 from labkit.runs.simulator.simulation import Simulation

@@ -32,10 +32,10 @@ from labkit.cluster.recording import load_recording
 from labkit.command.update.history import CellHistory, history_text
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Check, CheckViolation, Undecided
-from labkit.nodes.containers import flatten_state
+from labkit.nodes.handles.program import Program
+from labkit.nodes.inspection.containers import flatten_state
 from labkit.nodes.message import canonical, encode
 from labkit.nodes.plain_data.plain_text import words
-from labkit.nodes.program import Program
 from labkit.nodes.system import System
 from labkit.notebook.course.cell_digests import HISTORY_FILE
 from labkit.runs.network import Link

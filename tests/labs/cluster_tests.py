@@ -13,7 +13,7 @@ from labkit.judging.verdict import run_trial
 from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.judging.verdicts.trials import Trial
 from labkit.loading.bundle import Bundle
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.checking.failures import cluster_tests_of
 from tests.labs.loaded_labs import lab_of
 

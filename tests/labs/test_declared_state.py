@@ -9,7 +9,7 @@ from labkit import Node
 from labkit.cluster.recording import load_recording
 from labkit.figures.replica_sources import replica_of
 from labkit.nodes.capture.node_state import snapshot_of
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.support.state.values import MISSING
 
 CORE_LABS = [*(f"{number:02}" for number in range(14)), "27"]

@@ -10,7 +10,7 @@ from grading.authoring.edits import apply_edits
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.loading.sections import Section
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.course.notebook_file import read_notebook
 from labkit.notebook.display.outline import MARKS, PROVISIONAL_MARK
 from tests.labs.loaded_labs import lab_of

@@ -17,7 +17,7 @@ from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.explanation import broken_rule, look_at
 from labkit.judging.verdicts.trials import Trial
 from labkit.loading.sections import Section
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from tests.labs.loaded_labs import lab_of, unloading_programs
 
 ELECTIVES = [str(number) for number in (*range(14, 24), 28, 29)]

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from labkit import Link, Simulation, System
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from tests.labs.loaded_labs import lab_of
 
 pytestmark = pytest.mark.slow

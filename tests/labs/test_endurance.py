@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from labkit import Simulation, System
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.trace import ENDS
 from tests.labs.loaded_labs import lab_of
 

@@ -12,7 +12,7 @@ from grading.authoring.variants import Variant, Variants
 from grading.untrusted import sandbox
 from grading.untrusted.judge import judging
 from labkit import node_harness
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 
 TWELVE_REPLIES = "reference+stale_replies+client_replies_twice+replies_repeated+every_server_repeats_replies"
 """It sends about twelve replies for each operation, and so exceeds lab 24's limit on a run's events."""

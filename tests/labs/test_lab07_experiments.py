@@ -16,7 +16,7 @@ from grading.content.course import ROOT, open_lab
 from labkit import Link, Simulation, System
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.checking.runner import check_bundle
 
 LAB = open_lab("07")

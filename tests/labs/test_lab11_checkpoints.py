@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from labkit import Link, node_harness
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from tests.labs.pbft_clusters import REPLICAS, cluster, each_rule, executed, has_transfers, namespace
 
 pytestmark = pytest.mark.slow

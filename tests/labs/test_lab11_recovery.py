@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from labkit import Link, Simulation, System, node_harness
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from tests.labs.pbft_clusters import REPLICAS, Byzantine, cluster, each_rule, has_transfers, namespace
 
 pytestmark = pytest.mark.slow

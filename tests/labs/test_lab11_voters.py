@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from labkit import node_harness
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from tests.labs.loaded_labs import lab_of
 
 each_sender = pytest.mark.parametrize(("sender", "counts"), [("n3", True), ("c2", False)])

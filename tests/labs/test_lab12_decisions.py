@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from labkit import Link, Simulation, System
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from tests.labs.loaded_labs import lab_of
 
 

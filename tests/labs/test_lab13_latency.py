@@ -8,7 +8,7 @@ from math import inf
 import pytest
 
 from labkit import Simulation, System
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from tests.labs.loaded_labs import lab_of
 
 

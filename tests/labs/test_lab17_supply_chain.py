@@ -14,7 +14,7 @@ import pytest
 
 from grading.content.course import open_lab
 from labkit import Link, Simulation, System
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.trace import Event
 from labkit.runs.simulator.nemesis import calm
 

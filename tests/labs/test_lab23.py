@@ -13,7 +13,7 @@ from grading.authoring.answers import read_answers
 from grading.authoring.attempt import try_answers
 from grading.content.course import open_lab
 from labkit.loading.sections import Section
-from labkit.nodes import stops
+from labkit.nodes.handles import stops
 from labkit.notebook.course.check_modules import load_modules
 from labkit.notebook.datasets import one_way_ms
 

@@ -5,7 +5,7 @@ import pytest
 from grading.authoring.bugs import Bug
 from grading.authoring.programs import all_checks, bundle_of, designs, open_project, read_program
 from labkit import Simulation
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 
 LAB = open_project("24")
 WITHOUT_FENCING = [

@@ -6,7 +6,7 @@ import pytest
 
 from labkit import load_lab, node_harness
 from labkit.loading.bundle import Bundle
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 
 LOADED = Bundle(load_lab("24").given_source).load()
 given = LOADED.given

@@ -14,7 +14,7 @@ from labkit.judging.verdicts import watchdog
 from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.judging.verdicts.trials import Trial, activated
 from labkit.loading.sections import Section
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.checking.explainer import load_explainer, with_broken_rules
 from labkit.notebook.display.card import as_html
 from labkit.notebook.display.report import Report

@@ -5,7 +5,7 @@ import pytest
 from grading.authoring.programs import bundle_of, designs, open_project
 from labkit import Bounds, System
 from labkit.loading.sections import Section
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.runs.model_checker.search import search
 from labkit.runs.schedules.experiment import Experiment
 

@@ -16,7 +16,7 @@ from labkit.judging.seeded_runs import simulation_testing
 from labkit.judging.seeded_runs.timed import Played
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Verdict
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.display.report import Report
 from tests.labs.projects import project_of
 

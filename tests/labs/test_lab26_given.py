@@ -9,8 +9,8 @@ from grading.content.course import ROOT
 from labkit import Link, Simulation, System, load_lab
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.plain_data.plain import plain
-from labkit.nodes.program import LocalProgram
 
 LAB = load_lab("26")
 given = Bundle(LAB.given_source).load().given

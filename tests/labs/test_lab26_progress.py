@@ -12,7 +12,7 @@ from labkit import Simulation
 from labkit.judging.verdicts.check_types import CheckViolation, NotExercised
 from labkit.judging.verdicts.goals import GoalMissed
 from labkit.loading.sections import Section
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 
 pytestmark = pytest.mark.slow
 

@@ -19,7 +19,7 @@ from grading.authoring.answers import read_answers
 from labkit import History, Model, check_linearizable, debug
 from labkit.consistency.models import ANYTHING, ILLEGAL
 from labkit.judging.verdict import run_check
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.checking.reruns import passes
 from labkit.notebook.checking.suite import Job
 from tests.labs.loaded_labs import lab_of

@@ -12,7 +12,7 @@ from grading.authoring.edits import apply_edits
 from grading.untrusted.judge import judging
 from labkit.judging.verdict import run_check, run_trial
 from labkit.judging.verdicts.trials import Trial
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.display.card import as_html
 from labkit.notebook.display.report import Report
 from tests.labs.lab29_mistakes import MISTAKES, PAXOS, RAFT, ROLES, ROTATING

@@ -11,7 +11,7 @@ from grading.authoring.programs import bundle_of
 from labkit.figures.diagrams.failure import failure_html
 from labkit.judging.verdict import run_check
 from labkit.loading.sections import Section
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.display.report import Report
 from tests.labs.projects import project_of
 from tests.testkit.cards import first_screen_of, text_of

@@ -16,7 +16,7 @@ from labkit.figures.diagrams.failure import failure_html
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.loading.bundle import Bundle
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.checking.debugging import debug_failure
 from labkit.notebook.display.report import Report
 from labkit.reports.counterexample import Counterexample

@@ -9,7 +9,7 @@ from grading.content.course import open_lab
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.explanation import look_at
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 
 
 def verdict_of(misconception: str, name: str) -> Verdict:

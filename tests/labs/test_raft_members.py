@@ -6,7 +6,7 @@ import pytest
 
 from grading.content.course import open_lab
 from labkit import node_harness, simulate
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 
 pytestmark = pytest.mark.lab("09")
 

@@ -7,7 +7,7 @@ from functools import cache
 import pytest
 
 from labkit import node_harness, simulate
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from tests.labs.loaded_labs import lab_of
 
 CLIENTS = 16

@@ -12,7 +12,7 @@ from labkit.judging.verdicts.check_types import Check
 from labkit.judging.verdicts.trials import Trial
 from labkit.loading.sections import Section
 from labkit.nodes.facts import FactBook
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.trace import Event
 from labkit.runs.schedules.experiment import Experiment
 from labkit.runs.schedules.explorer import Walk, random_walk

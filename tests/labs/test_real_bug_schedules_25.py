@@ -16,7 +16,7 @@ from labkit import Link, checks, expect
 from labkit.judging.verdict import run_trial
 from labkit.judging.verdicts.trials import Trial
 from labkit.loading.sections import Section
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 
 pytestmark = pytest.mark.slow
 

@@ -6,7 +6,7 @@ from grading.authoring.bugs import read_bugs
 from grading.authoring.programs import bundle_of, designs, read_program
 from labkit import Simulation
 from labkit.judging.verdicts.check_types import CheckViolation
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from tests.labs.projects import project_of
 
 pytestmark = pytest.mark.slow

@@ -21,7 +21,7 @@ from labkit.debugger.view import ViewState
 from labkit.judging.reproduce import reproduce, reproduce_quickly
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Verdict
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.checking.debugging import debug_failure
 from labkit.notebook.checking.failures import checks_of
 from labkit.notebook.display.layout import LINES_MAX

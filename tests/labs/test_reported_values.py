@@ -10,7 +10,7 @@ from grading.authoring.stored import wrong_answers
 from grading.content.course import open_lab
 from labkit.judging.verdict import run_check
 from labkit.loading.sections import Section
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.display.report import say
 
 

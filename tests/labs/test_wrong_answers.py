@@ -26,7 +26,7 @@ from labkit.judging.verdicts.check_types import Check
 from labkit.judging.verdicts.storm_ordering import seeks_cause_of_storm
 from labkit.judging.verdicts.trials import Trial
 from labkit.loading.sections import Section
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.display.card import as_html
 from labkit.notebook.display.report import Report

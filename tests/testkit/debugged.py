@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import deque
 
 from labkit import Client, Node, Simulation, System, message
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.runs.network import Link
 from labkit.runs.simulator.nemesis import KINDS, Nemesis
 

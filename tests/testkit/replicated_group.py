@@ -3,7 +3,7 @@
 from labkit import Link, Simulation, System, load_lab
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 
 REPLICA = '''
 from given import ReplicatedLog, ShardStore

@@ -16,8 +16,8 @@ from pathlib import Path
 from typing import Any
 
 from labkit.loading.bundle import Bundle
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.message import canonical
-from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.runs.simulator.nemesis import swarm
 from labkit.runs.simulator.simulation import Simulation

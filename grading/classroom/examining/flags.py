@@ -24,7 +24,7 @@ from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.evidence import Cause
 from labkit.loading.cell_loading import UNDEFINED
 from labkit.loading.sections import REFERENCE
-from labkit.nodes.exception_text import BLOCKED_CALL, traceback_functions
+from labkit.nodes.text.exception_text import BLOCKED_CALL, traceback_functions
 
 REVIEW = ("not exercised", "unknown")
 """Statuses that are neither a pass nor a proven failure."""

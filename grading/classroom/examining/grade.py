@@ -39,7 +39,7 @@ from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.judging.verdicts.explanation import listed_exercises
 from labkit.loading.bundle import Bundle
 from labkit.nodes.message import canonical
-from labkit.nodes.phrases import NOT_WRITTEN
+from labkit.nodes.text.phrases import NOT_WRITTEN
 from labkit.notebook.checking.slips import with_slips
 from labkit.notebook.course.document import Document
 from labkit.notebook.program.hand_in_file import kit_version

@@ -13,7 +13,7 @@ from grading.classroom.examining.work import Work
 from grading.classroom.reading.local_results import LocalResults, minor_version
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.evidence import Cause
-from labkit.nodes.exception_text import read_exception
+from labkit.nodes.text.exception_text import read_exception
 from labkit.notebook.program.projects.project_source import syntax_error
 
 LOAD_FAILURES = frozenset({Cause.NOT_LOADED, Cause.PARTLY_LOADED, Cause.MISSING_FUNCTION})

@@ -27,9 +27,9 @@ from labkit.judging.verdict import run_trial
 from labkit.judging.verdicts.trials import Trial
 from labkit.loading.bundle import Bundle
 from labkit.nodes.events import Effect
-from labkit.nodes.handle import Handle
+from labkit.nodes.handles.handle import Handle
+from labkit.nodes.handles.program import Program
 from labkit.nodes.message import NodeId
-from labkit.nodes.program import Program
 from labkit.recording.recorder import RecordingProgram
 from labkit.recording.run_step import RunStep
 

@@ -17,7 +17,7 @@ from grading.oral.changes.metering import MeteredProgram
 from grading.oral.changes.runs import ScenarioResult
 from grading.oral.changes.sampling import DOUBLE_RUN_EVENTS_MAX, EXTRA_EVENTS_MAX
 from labkit.nodes.facts import RAISED, STORM, UNWRITTEN
-from labkit.nodes.tracebacks import origin
+from labkit.nodes.inspection.tracebacks import origin
 
 FAULT_FREE_RUNS = 2
 """The number of fault-free scenarios that a change must pass to count as needing a fault."""

@@ -16,8 +16,8 @@ from itertools import islice
 from typing import Any
 
 from grading.oral.explaining.wording import SheetWording
+from labkit.nodes.text.wording import Wording
 from labkit.nodes.trace import Event
-from labkit.nodes.wording import Wording
 from labkit.reports.effect_lines import Describer, EffectLine, effect_lines
 
 

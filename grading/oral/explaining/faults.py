@@ -12,7 +12,7 @@ from itertools import groupby, islice
 
 from grading.oral.changes.continuation import REPAIRED
 from grading.oral.explaining.wording import joined
-from labkit.nodes.network_change import NetworkChange
+from labkit.nodes.text.network_change import NetworkChange
 from labkit.nodes.trace import Event, Trace
 from labkit.recording.run_step import RunStep
 

@@ -18,8 +18,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from labkit.nodes.plain_data.plain_text import counted
+from labkit.nodes.text.wording import Wording, is_report
 from labkit.nodes.trace import Event
-from labkit.nodes.wording import Wording, is_report
 from labkit.reports.background import Background
 from labkit.support.state.text import readable
 

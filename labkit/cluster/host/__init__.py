@@ -34,9 +34,9 @@ from labkit.cluster.host.unpickling import unpickled_program
 from labkit.cluster.host.untraced import UntracedServer
 from labkit.cluster.host.wire import Incoming
 from labkit.loading.bundle import Bundle
-from labkit.nodes.containers import flatten_state
+from labkit.nodes.handles.program import HostedProgram, ProgramError
+from labkit.nodes.inspection.containers import flatten_state
 from labkit.nodes.message import NodeId
-from labkit.nodes.program import HostedProgram, ProgramError
 from labkit.nodes.system import System
 from labkit.runs.network import Link, Network
 from labkit.support.interpreter import simulated_time

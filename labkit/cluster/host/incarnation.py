@@ -30,9 +30,9 @@ from labkit.cluster.host.record import MEGABYTE, log_name
 from labkit.cluster.host.sender import MessageSender
 from labkit.cluster.host.wire import Frame
 from labkit.nodes.events import Effect
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
-from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import Call, System
 from labkit.runs.crashes import before_crash, count_effects
 from labkit.runs.network import Network

@@ -16,7 +16,7 @@ from types import ModuleType
 from typing import Any
 
 from labkit.nodes.capture.print_capture import StepStream, capture_display
-from labkit.nodes.program import HostedProgram
+from labkit.nodes.handles.program import HostedProgram
 
 IMPORTS = "__sent_imports__"
 """This global of a module maps the imports in its functions, as (name, fromlist, level), to sent modules."""

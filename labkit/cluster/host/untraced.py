@@ -28,12 +28,12 @@ from labkit.cluster.host.machine import TaggedOutput
 from labkit.cluster.host.record import MEGABYTE, log_name, parse
 from labkit.cluster.host.wire import FRAME_BYTES_MAX, Frame, Outgoing
 from labkit.nodes.events import Effect
-from labkit.nodes.handle import LocalHandle
+from labkit.nodes.handles.handle import LocalHandle
+from labkit.nodes.handles.program import LocalProgram
+from labkit.nodes.inspection.tracebacks import NON_LEARNER_PREFIXES, explain
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
-from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
-from labkit.nodes.tracebacks import NON_LEARNER_PREFIXES, explain
 from labkit.runs.network import Network
 from labkit.support.interpreter import running
 

@@ -16,8 +16,8 @@ from labkit.command.saved_work.saved import SavedNotebook
 from labkit.judging.verdicts.check_types import Check
 from labkit.judging.verdicts.watchdog import NeverReturned
 from labkit.loading.loaded import Loaded
-from labkit.nodes.program import LocalProgram, ProgramError
-from labkit.nodes.tracebacks import explain
+from labkit.nodes.handles.program import LocalProgram, ProgramError
+from labkit.nodes.inspection.tracebacks import explain
 from labkit.notebook.checking.runner import Executor
 from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.lab_contents import Lab

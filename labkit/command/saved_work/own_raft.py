@@ -8,7 +8,7 @@ from typing import Any
 
 from labkit.command.saved_work.check_targets import targets_of
 from labkit.command.saved_work.file_targets import Target
-from labkit.nodes.exception_text import read_exception
+from labkit.nodes.text.exception_text import read_exception
 from labkit.notebook.checking.runner import Executor
 from labkit.notebook.display.report import Report
 from labkit.notebook.display.ticker import Ticker

@@ -18,8 +18,8 @@ from functools import partial
 
 from labkit.diagnosis.ranking.excerpt import Excerpt
 from labkit.nodes.capture.printing import printed_by
+from labkit.nodes.text.wording import STORES_SNAPSHOT
 from labkit.nodes.trace import Event
-from labkit.nodes.wording import STORES_SNAPSHOT
 from labkit.recording.run_step import RunStep
 from labkit.recording.step_notes import fault_notes
 from labkit.reports.background import without_repeated_input

@@ -31,9 +31,9 @@ from types import FrameType
 from typing import Any, NamedTuple
 
 from labkit.nodes.events import Effect
+from labkit.nodes.handles.program import Program
+from labkit.nodes.inspection.tracebacks import NON_LEARNER_PREFIXES, is_given
 from labkit.nodes.message import NodeId
-from labkit.nodes.program import Program
-from labkit.nodes.tracebacks import NON_LEARNER_PREFIXES, is_given
 from labkit.support.interpreter.source_files import label_of
 
 HANDLER_METHODS = ("start", "deliver", "fire", "invoke")

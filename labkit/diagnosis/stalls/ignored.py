@@ -16,7 +16,7 @@ from functools import cached_property, partial
 from typing import Any
 
 from labkit.diagnosis.stalls.conditions import Condition
-from labkit.nodes.wording import NO_EFFECT, Wording
+from labkit.nodes.text.wording import NO_EFFECT, Wording
 from labkit.recording.run_step import RunStep
 from labkit.support.state.text import cut, readable
 

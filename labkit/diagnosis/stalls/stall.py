@@ -29,7 +29,7 @@ from labkit.diagnosis.ranking.subjects import strings_in
 from labkit.diagnosis.stalls.ignored import ConditionsByStep, Ignored, ignored_in
 from labkit.diagnosis.stalls.leftovers import Leftover, leftovers_in
 from labkit.nodes.history import Operation
-from labkit.nodes.wording import NO_EFFECT
+from labkit.nodes.text.wording import NO_EFFECT
 from labkit.recording.run_step import RunStep
 from labkit.reports.counterexample import IGNORED, LEFT_OVER
 from labkit.runs.simulator.scripted import ScriptedSimulation

@@ -30,7 +30,7 @@ from labkit.figures.replica_sources import replica_of
 from labkit.figures.ring import ClusterFigure, ring_layout
 from labkit.figures.theme import node_colours
 from labkit.nodes.facts import Violation
-from labkit.nodes.program import ProgramError
+from labkit.nodes.handles.program import ProgramError
 from labkit.nodes.system import Call
 from labkit.nodes.trace import Event
 from labkit.support.state.replica_rows import Replica

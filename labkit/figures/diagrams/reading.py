@@ -35,11 +35,11 @@ from labkit.figures.diagrams.scene import (
 )
 from labkit.figures.diagrams.step_labels import step_labels
 from labkit.figures.diagrams.step_scene import scene_of_steps
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.history import Annotation
-from labkit.nodes.network_change import NetworkChange, read_network_change
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.text.network_change import NetworkChange, read_network_change
+from labkit.nodes.text.wording import Wording
 from labkit.nodes.trace import ENDS, HANDLERS, KIND, NODE, TIME, Event, Trace
-from labkit.nodes.wording import Wording
 from labkit.reports.counterexample import Counterexample
 from labkit.support.state.text import cut, readable
 

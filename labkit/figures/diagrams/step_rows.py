@@ -18,8 +18,8 @@ from collections.abc import Iterable, Sequence
 from html import escape
 from typing import NamedTuple
 
-from labkit.nodes import wording
 from labkit.nodes.plain_data.plain import is_message
+from labkit.nodes.text import wording
 from labkit.reports.effect_lines import EFFECTS_MAX, shortened
 from labkit.reports.formatted_step import FormattedStep
 from labkit.support.state.text import MESSAGE_MAX, brief, readable, short_form_of

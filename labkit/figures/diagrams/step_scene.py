@@ -32,8 +32,8 @@ from labkit.figures.diagrams.scene import (
     arrow_type,
 )
 from labkit.nodes.facts import STORM
-from labkit.nodes.schedule_step import INPUT
-from labkit.nodes.wording import CRASHES_IN_HANDLER
+from labkit.nodes.handles.schedule_step import INPUT
+from labkit.nodes.text.wording import CRASHES_IN_HANDLER
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.effect_lines import EffectLine
 from labkit.reports.formatted_step import FormattedStep

@@ -45,9 +45,9 @@ from labkit.judging.verdicts.goals import reach as record_goal
 from labkit.judging.verdicts.judges import violation_from
 from labkit.judging.verdicts.trials import trial
 from labkit.nodes.capture.node_display import display_of
+from labkit.nodes.handles.program import Program
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
-from labkit.nodes.program import Program
 from labkit.nodes.system import System
 from labkit.runs.network import Link
 from labkit.runs.random_stream import Stream

@@ -6,8 +6,8 @@ from collections.abc import Iterable, Sequence
 from typing import Any
 
 from labkit.judging.verdicts.trials import trial
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.message import NodeId, classes_of
-from labkit.nodes.program import LocalProgram
 from labkit.runs.simulator.interception import Predicate
 from labkit.support.interpreter.namespaces import namespaces_of
 

@@ -13,7 +13,7 @@ from labkit.judging.seeded_runs.simulation_testing import numbered_scenarios, sc
 from labkit.judging.verdicts.check_types import CheckViolation, Requirement
 from labkit.judging.verdicts.trials import trial
 from labkit.nodes.facts import RAISED, STORM
-from labkit.nodes.program import Program
+from labkit.nodes.handles.program import Program
 from labkit.nodes.system import System
 from labkit.runs.network import Link
 from labkit.runs.schedules.experiment import Judge

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager
 
 from labkit.judging.verdicts.trials import Trial, trial
-from labkit.nodes.program import Program
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.handles.program import Program
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.system import System
 from labkit.runs.simulator.simulation import Simulation
 

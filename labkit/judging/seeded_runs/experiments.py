@@ -16,7 +16,7 @@ from typing import NoReturn
 from labkit.judging.seeded_runs.schedule_failure import replay_schedule
 from labkit.judging.verdicts.check_types import NoLongerFails, Undecided
 from labkit.judging.verdicts.trials import Trial
-from labkit.nodes.program import Program
+from labkit.nodes.handles.program import Program
 from labkit.reports.counterexample import Counterexample
 from labkit.runs.schedules.experiment import Experiment
 

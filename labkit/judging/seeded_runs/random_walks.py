@@ -22,9 +22,9 @@ from labkit.judging.verdicts.conditions import (
 from labkit.judging.verdicts.judges import checked_judge
 from labkit.judging.verdicts.trials import Trial, trial
 from labkit.nodes.facts import Violation
+from labkit.nodes.handles.program import Program
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.nodes.program import Program
-from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.system import System
 from labkit.runs.derived_facts import Derive
 from labkit.runs.schedules.continuation import continuation, settle

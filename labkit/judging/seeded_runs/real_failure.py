@@ -15,12 +15,12 @@ from labkit.judging.seeded_runs.schedule_failure import fail_early, shrunk_count
 from labkit.judging.verdicts.assertions import failure_of
 from labkit.judging.verdicts.check_types import CheckViolation, Requirement
 from labkit.judging.verdicts.trials import Trial
-from labkit.nodes.exception_text import read_exception
 from labkit.nodes.facts import RAISED, STORM, Violation
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.history import Operation
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.inspection.tracebacks import origin
+from labkit.nodes.text.exception_text import read_exception
 from labkit.nodes.trace import HANDLERS, Trace
-from labkit.nodes.tracebacks import origin
 from labkit.runs.schedules.experiment import Experiment, schedule_of
 from labkit.runs.schedules.timing_feasibility import Pace
 from labkit.runs.schedules.world import duplicates_of

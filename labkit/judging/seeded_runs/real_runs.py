@@ -29,10 +29,10 @@ from labkit.judging.verdicts.goals import GoalMissed
 from labkit.judging.verdicts.trials import trial
 from labkit.loading.bundle import Bundle
 from labkit.nodes.capture import printing
-from labkit.nodes.fault_names import fault_counts
+from labkit.nodes.handles.program import LocalProgram, ProgramError
+from labkit.nodes.inspection.tracebacks import explain
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.nodes.program import LocalProgram, ProgramError
-from labkit.nodes.tracebacks import explain
+from labkit.nodes.text.fault_names import fault_counts
 from labkit.runs.network import Link
 from labkit.runs.schedules.experiment import Experiment
 

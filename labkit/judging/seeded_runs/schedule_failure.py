@@ -16,8 +16,8 @@ from labkit.judging.verdicts.check_types import NoLongerFails
 from labkit.judging.verdicts.replayed import Replayed
 from labkit.judging.verdicts.trials import Trial
 from labkit.nodes.facts import Violation
-from labkit.nodes.program import Unwritten
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.handles.program import Unwritten
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.reports.counterexample import Counterexample
 from labkit.runs.model_checker.lasso import with_cycle
 from labkit.runs.schedules.experiment import Experiment

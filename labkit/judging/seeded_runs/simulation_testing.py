@@ -28,10 +28,10 @@ from labkit.judging.verdicts.check_types import CheckViolation, NotExercised
 from labkit.judging.verdicts.conditions import UserCondition, checked_invariant
 from labkit.judging.verdicts.judges import checked_judge
 from labkit.judging.verdicts.trials import trial
-from labkit.nodes.fault_names import fault_counts, plural
+from labkit.nodes.handles.program import Program
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.nodes.program import Program
 from labkit.nodes.system import System
+from labkit.nodes.text.fault_names import fault_counts, plural
 from labkit.runs.derived_facts import Derive
 from labkit.runs.network import Link
 from labkit.runs.schedules.experiment import Experiment, Judge

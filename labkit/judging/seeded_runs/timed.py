@@ -18,7 +18,7 @@ from labkit.judging.seeded_runs.timed_scenario import Play, TimedScenario
 from labkit.judging.verdicts.assertions import failure_of
 from labkit.judging.verdicts.check_types import NotExercised
 from labkit.judging.verdicts.trials import Trial
-from labkit.nodes.program import Unwritten
+from labkit.nodes.handles.program import Unwritten
 from labkit.reports.counterexample import Counterexample
 from labkit.runs.network import Link
 from labkit.runs.schedules.experiment import Experiment

@@ -28,7 +28,7 @@ from labkit.judging.seeded_runs.timed_scenario import TimedScenario
 from labkit.judging.verdicts.assertions import failure_of
 from labkit.judging.verdicts.check_types import CheckViolation
 from labkit.nodes.facts import STORM, Violation
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.recording.recorder import TimedRunRecorder
 from labkit.reports.counterexample import Counterexample
 from labkit.runs.runtime import Condition, Runtime

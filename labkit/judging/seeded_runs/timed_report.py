@@ -32,10 +32,10 @@ from labkit.judging.seeded_runs.omission_policy import FinishedRun
 from labkit.judging.seeded_runs.timed_scenario import TimedScenario
 from labkit.nodes.capture.given_code import is_given_class
 from labkit.nodes.facts import Violation
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain import NotPlainData
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.nodes.program import LocalProgram
 from labkit.recording.linking import steps_of
 from labkit.recording.recorder import TimedRunRecorder
 from labkit.reports.counterexample import Counterexample

@@ -30,11 +30,11 @@ from labkit.judging.verdicts.failed_assertions import assertion_text, call_stack
 from labkit.judging.verdicts.goals import GoalMissed
 from labkit.judging.verdicts.replayed import Replayed
 from labkit.judging.verdicts.trials import Trial
-from labkit.nodes import stops
 from labkit.nodes.capture import printing
 from labkit.nodes.facts import STORM, Violation
-from labkit.nodes.program import Program
-from labkit.nodes.tracebacks import origin
+from labkit.nodes.handles import stops
+from labkit.nodes.handles.program import Program
+from labkit.nodes.inspection.tracebacks import origin
 from labkit.runs.network import Link
 from labkit.runs.schedules.experiment import Experiment
 from labkit.runs.simulator.injections import OmittedPeriod

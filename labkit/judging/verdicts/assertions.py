@@ -18,7 +18,7 @@ from typing import Any
 from labkit.judging.verdicts.check_types import Check, CheckViolation, Requirement
 from labkit.judging.verdicts.trials import trial
 from labkit.nodes.facts import Violation
-from labkit.nodes.program import Program
+from labkit.nodes.handles.program import Program
 from labkit.reports.counterexample import Counterexample
 
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any, Literal
 
 from labkit.judging.verdicts.evidence import Cause, EvidenceOutcome
-from labkit.nodes.program import Program
+from labkit.nodes.handles.program import Program
 from labkit.reports.counterexample import Counterexample
 from labkit.support.state.text import cut_message
 

@@ -13,7 +13,7 @@ from labkit.judging.verdicts.check_types import Undecided
 from labkit.judging.verdicts.failed_assertions import assertion_text, violation_of_assertion
 from labkit.judging.verdicts.trials import trial
 from labkit.nodes.facts import Violation
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.runs.runtime import Condition
 from labkit.support.state.text import brief
 

@@ -15,9 +15,9 @@ from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.evidence import Cause
 from labkit.judging.verdicts.storm_ordering import is_storm
 from labkit.loading.sections import REFERENCE
-from labkit.nodes.exception_text import read_exception
+from labkit.nodes.inspection.tracebacks import is_given
 from labkit.nodes.plain_data.plain_text import listed
-from labkit.nodes.tracebacks import is_given
+from labkit.nodes.text.exception_text import read_exception
 from labkit.support.state.text import cut
 
 STOPPED_BY = {

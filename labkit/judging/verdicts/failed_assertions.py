@@ -7,9 +7,9 @@ from pathlib import PurePath
 from types import CodeType, FrameType
 
 from labkit.judging.verdicts.check_types import CheckViolation
-from labkit.nodes.exception_text import read_exception
 from labkit.nodes.facts import Violation
-from labkit.nodes.tracebacks import explain
+from labkit.nodes.inspection.tracebacks import explain
+from labkit.nodes.text.exception_text import read_exception
 
 
 def assertion_text(error: AssertionError) -> str:

@@ -11,8 +11,8 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from labkit.nodes.facts import Violation
-from labkit.nodes.program import Program
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.handles.program import Program
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.reports.counterexample import Counterexample
 from labkit.runs.runtime import Runtime
 from labkit.runs.schedules.experiment import Experiment

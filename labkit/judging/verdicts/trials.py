@@ -23,11 +23,11 @@ from labkit.judging.verdicts.cases import RecordedCall
 from labkit.judging.verdicts.check_types import Check
 from labkit.judging.verdicts.replayed import Replayed
 from labkit.mistakes.own_nodes import NodeWatcher
-from labkit.nodes import stops
-from labkit.nodes.handle import Handle
+from labkit.nodes.handles import stops
+from labkit.nodes.handles.handle import Handle
+from labkit.nodes.handles.program import Program, unwritten_exercises
 from labkit.nodes.history import judging_first_steps
 from labkit.nodes.message import NodeId
-from labkit.nodes.program import Program, unwritten_exercises
 from labkit.reports.counterexample import Counterexample
 from labkit.runs.runtime import Runtime
 from labkit.runs.schedules.experiment import Experiment

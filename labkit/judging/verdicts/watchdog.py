@@ -25,9 +25,10 @@ from types import FrameType
 from typing import Any
 
 from labkit.mistakes import blocking
-from labkit.nodes import handle, tracebacks
+from labkit.nodes.handles import handle
+from labkit.nodes.handles.program import LocalProgram, ProgramError
+from labkit.nodes.inspection import tracebacks
 from labkit.nodes.node import Node
-from labkit.nodes.program import LocalProgram, ProgramError
 from labkit.support.interpreter import breakpoints, running
 from labkit.support.interpreter.alarms import SignalAlarm, ThreadAlarm
 from labkit.support.interpreter.idleness import ThreadUsage, thread_usage

@@ -12,7 +12,7 @@ from functools import partial
 from typing import Any
 
 from labkit.nodes.capture.print_capture import capture_display, capture_print
-from labkit.nodes.tracebacks import is_given
+from labkit.nodes.inspection.tracebacks import is_given
 from labkit.support.interpreter.breakpoints import Breakpoint
 from labkit.support.interpreter.standard_builtins import STANDARD_BUILTINS
 

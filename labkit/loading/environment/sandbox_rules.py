@@ -19,7 +19,7 @@ from types import FrameType, ModuleType
 from typing import Any
 
 from labkit.loading.analysis.syntax import package_of
-from labkit.nodes.tracebacks import is_given
+from labkit.nodes.inspection.tracebacks import is_given
 from labkit.support.interpreter.namespaces import is_learners
 from labkit.support.interpreter.stand_ins import copy_module
 

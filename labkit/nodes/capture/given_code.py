@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from types import CodeType, FunctionType
 
+from labkit.nodes.inspection.tracebacks import is_given
 from labkit.nodes.node import Node
-from labkit.nodes.tracebacks import is_given
 from labkit.support.interpreter.class_caches import class_cache
 from labkit.support.interpreter.source_files import label_of
 

@@ -14,10 +14,10 @@ from typing import Any
 
 from labkit.nodes.capture.node_display import display_of
 from labkit.nodes.capture.node_state import RULES
-from labkit.nodes.containers import flatten, rebuild
+from labkit.nodes.handles.program import LocalProgram
+from labkit.nodes.inspection.containers import flatten, rebuild
 from labkit.nodes.message import NodeId, decode, encode
 from labkit.nodes.node import Node, make_node
-from labkit.nodes.program import LocalProgram
 from labkit.support.state.declaration import Display, Snapshot
 from labkit.support.state.values import snapshot
 

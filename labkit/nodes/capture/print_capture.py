@@ -14,9 +14,9 @@ from functools import partial
 from types import FrameType
 from typing import Any
 
-from labkit.nodes import handle
 from labkit.nodes.capture import printing
 from labkit.nodes.events import Effect
+from labkit.nodes.handles import handle
 from labkit.nodes.node import Node
 from labkit.support.interpreter import running
 

@@ -11,10 +11,10 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import Any
 
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.nodes.schedule_step import ScheduleStep
 from labkit.support.state.text import cut
 
 STEP_LINES_MAX = 5

@@ -4,7 +4,7 @@ import json
 from pathlib import Path
 from typing import Any
 
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.reports.counterexample import Counterexample
 from labkit.support.errors import CourseError
 from labkit.support.interpreter.decoding import NotUnicode, read_text

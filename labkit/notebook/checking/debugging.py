@@ -31,9 +31,9 @@ from labkit.judging.saved_runs import NotReproducible
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.watchdog import watched
 from labkit.loading.bundle import Bundle
-from labkit.nodes import stops
+from labkit.nodes.handles import stops
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.node import Node
-from labkit.nodes.program import LocalProgram
 from labkit.notebook.checking import failures
 from labkit.notebook.checking.counterexample_file import is_timed, read_counterexample
 from labkit.notebook.checking.own_debugging import DESCRIPTION_CHARS_MAX, UNCHECKED_WARNING

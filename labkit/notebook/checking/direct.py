@@ -12,7 +12,7 @@ from labkit.judging.verdicts.causes import main_cause
 from labkit.judging.verdicts.check_types import CheckViolation, Undecided
 from labkit.judging.verdicts.explanation import broken_rule
 from labkit.nodes.facts import RAISED
-from labkit.nodes.program import LocalProgram, Program
+from labkit.nodes.handles.program import LocalProgram, Program
 from labkit.nodes.system import System
 from labkit.notebook.checking import import_source, saved_tests
 from labkit.notebook.checking.debuggable_report import DebuggableReport

@@ -19,7 +19,7 @@ from labkit.judging.verdicts.causes import main_cause
 from labkit.judging.verdicts.check_types import Check
 from labkit.judging.verdicts.trials import Trial
 from labkit.loading.bundle import Bundle
-from labkit.nodes.program import LocalProgram, Program
+from labkit.nodes.handles.program import LocalProgram, Program
 from labkit.notebook.course.check_modules import Importer
 from labkit.notebook.course.given_edits import as_graded
 from labkit.notebook.course.lab_contents import Lab

@@ -23,7 +23,7 @@ from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.judging.verdicts.evidence import EvidenceOutcome
 from labkit.loading.loaded import Loaded
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.checking.counterexample_file import read_json
 from labkit.notebook.course.lab_contents import Lab
 from labkit.reports.counterexample import Counterexample

@@ -17,10 +17,10 @@ from labkit.debugger.timeline import Timeline
 from labkit.judging.reproduce import FailingRun, reproduce
 from labkit.judging.saved_runs import NotReproducible
 from labkit.judging.verdicts.watchdog import watched
-from labkit.nodes import stops
 from labkit.nodes.facts import Violation
+from labkit.nodes.handles import stops
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.node import Client, Node
-from labkit.nodes.program import LocalProgram
 from labkit.notebook.checking.counterexample_file import is_timed
 from labkit.notebook.checking.debuggable_report import DebuggableReport
 from labkit.notebook.checking.reported_run import CHECKSUMS_KEY, ReportedRun

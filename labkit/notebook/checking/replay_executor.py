@@ -7,7 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from labkit.judging.verdicts.check_types import Check, Verdict
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.notebook.checking import failures
 from labkit.notebook.checking.counterexample_file import read_counterexample

@@ -16,9 +16,9 @@ from zlib import crc32
 
 from labkit.judging.reproduce import reproduce
 from labkit.judging.verdicts.check_types import Check
-from labkit.nodes import stops
+from labkit.nodes.handles import stops
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.plain_data.plain import NotPlainData
-from labkit.nodes.program import LocalProgram
 from labkit.nodes.trace import HANDLERS
 from labkit.notebook.checking.import_source import NotSaved
 from labkit.notebook.checking.own_test import OwnTest

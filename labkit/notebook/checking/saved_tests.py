@@ -19,7 +19,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.checking.caller import calling_files
 from labkit.notebook.checking.counterexample_file import read_counterexample
 from labkit.notebook.checking.import_source import (

@@ -17,10 +17,10 @@ from labkit.loading.analysis.exercise_markers import answers_within, marked_exer
 from labkit.loading.analysis.statements import parsed, statements_in
 from labkit.loading.analysis.syntax import find_nodes, last_name, names_in, parameter_names
 from labkit.loading.bundle import Bundle
-from labkit.nodes.exception_text import exercise_id_in_stub_error
+from labkit.nodes.inspection.tracebacks import similar_name
 from labkit.nodes.node import Node, Storage
 from labkit.nodes.node_class_rules import HANDLERS
-from labkit.nodes.tracebacks import similar_name
+from labkit.nodes.text.exception_text import exercise_id_in_stub_error
 
 Definitions = list[tuple[str, ast.FunctionDef | ast.ClassDef]]
 """Functions and classes, each with the name of its cell or file."""

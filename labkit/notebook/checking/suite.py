@@ -12,7 +12,7 @@ from typing import Any
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.loading.bundle import Bundle
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.checking.failures import checks_of
 from labkit.notebook.course.given_edits import as_graded
 from labkit.notebook.course.lab_contents import Lab

@@ -16,8 +16,8 @@ from warnings import warn
 
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.evidence import Cause
+from labkit.nodes.handles.program import Program, Unwritten
 from labkit.nodes.node import Node
-from labkit.nodes.program import Program, Unwritten
 from labkit.notebook.checking import saved_tests
 from labkit.notebook.checking.import_source import ClassOrModule, NotSaved
 from labkit.notebook.checking.own_test import SCENARIO_MIXUP_ADVICE, OwnTest

@@ -19,7 +19,7 @@ from functools import lru_cache
 from itertools import takewhile
 from pathlib import Path
 
-from labkit.nodes.tracebacks import is_given
+from labkit.nodes.inspection.tracebacks import is_given
 
 CHECKS = "checks"
 UNRELATED_TO_CHECKS = re.compile(r"checks[^\W\d_]")

@@ -29,9 +29,9 @@ from labkit.judging.verdicts.explanation import broken_rule, problem
 from labkit.judging.verdicts.goals import MISSED
 from labkit.loading.cell_loading import Omission
 from labkit.nodes.capture.printing import SAMPLE_STEPS_MAX
-from labkit.nodes.phrases import COMPLETE, INCOMPLETE
+from labkit.nodes.inspection.tracebacks import origin
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.nodes.tracebacks import origin
+from labkit.nodes.text.phrases import COMPLETE, INCOMPLETE
 from labkit.notebook.display.verdict_fields import (
     ReportField,
     command,

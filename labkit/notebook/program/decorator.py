@@ -23,7 +23,7 @@ from itertools import pairwise
 from typing import Any
 
 from labkit.loading.loaded import loading
-from labkit.mistakes.lint import advice_on
+from labkit.nodes.inspection.lint import advice_on
 from labkit.nodes.node import Node
 from labkit.nodes.node_class_rules import why_it_never_runs
 

@@ -16,7 +16,7 @@ import sys
 from typing import Any
 
 from labkit.loading.bundle import Bundle
-from labkit.nodes import stops
+from labkit.nodes.handles import stops
 from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.lab import current_lab_id, lab_of, load_lab
 from labkit.notebook.display.shell import cell_id, notebook_file, notebook_shell

@@ -3,7 +3,7 @@
 from pathlib import Path, PureWindowsPath
 from typing import Any
 
-from labkit.nodes.tracebacks import is_given
+from labkit.nodes.inspection.tracebacks import is_given
 from labkit.notebook.course.cell_kinds import RELEASED_ID
 from labkit.notebook.course.lab import lab_containing
 from labkit.notebook.course.location import course_root, is_in_package

@@ -14,8 +14,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
-from labkit.nodes import stops
 from labkit.nodes.facts import Violation
+from labkit.nodes.handles import stops
 from labkit.notebook.course.cell_kinds import kind_of
 from labkit.notebook.course.lab import lab_of
 from labkit.notebook.program.dataflow import Dataflow

@@ -5,7 +5,7 @@ import sys
 from collections.abc import Callable
 
 from labkit.loading.bundle import Bundle
-from labkit.nodes import stops
+from labkit.nodes.handles import stops
 
 given_code: Callable[[], Bundle] = Bundle
 """Returns the code that a cluster's recording may include. A lab's notebook replaces this function."""

@@ -22,9 +22,9 @@ from textwrap import dedent
 from types import CodeType, SimpleNamespace
 from typing import Any, ClassVar, NamedTuple
 
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.message import NodeId, message
 from labkit.nodes.node import Node
-from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.notebook.study.question_format import Block, Listing, Table
 from labkit.runs.schedules.experiment import Experiment

@@ -12,7 +12,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from labkit.nodes import stops
+from labkit.nodes.handles import stops
 from labkit.notebook.course.lab import lab_of
 from labkit.notebook.course.strict import is_strict
 from labkit.notebook.study.guesses import PosedQuestion

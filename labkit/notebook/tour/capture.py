@@ -13,7 +13,7 @@ from labkit.figures.cards import Card
 from labkit.nodes.facts import RAISED
 from labkit.nodes.history import History, Operation
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import LinkEnds
+from labkit.nodes.text.network_change import LinkEnds
 from labkit.nodes.trace import KIND, NODE, TIME, Trace
 from labkit.notebook.tour.cards import state_cards
 from labkit.notebook.tour.panel import TourPanel

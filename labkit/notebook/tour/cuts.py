@@ -8,7 +8,7 @@ from itertools import product
 from labkit.figures.diagrams.partitions import band_lanes
 from labkit.figures.diagrams.scene import NETWORK, Scene, SceneEvent, Span
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import LinkEnds
+from labkit.nodes.text.network_change import LinkEnds
 
 
 def drawn_faults(faults: Sequence[Span], lanes: Sequence[NodeId]) -> list[Span]:

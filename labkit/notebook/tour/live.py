@@ -26,8 +26,8 @@ from labkit.figures.diagrams.spacetime import SpaceTime, spacetime
 from labkit.figures.guide import Narration
 from labkit.figures.tour import Transcript
 from labkit.loading.bundle import Bundle
-from labkit.nodes import stops
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles import stops
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.display.shell import notebook_shell
 from labkit.notebook.start_cluster import replace_cluster
 from labkit.notebook.tour.capture import excerpt, index_at

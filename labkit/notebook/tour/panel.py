@@ -23,7 +23,7 @@ from labkit.figures.cluster_panel.node_summary import LEADERS
 from labkit.figures.cluster_panel.panel import Panel
 from labkit.figures.cluster_panel.panel_nodes import state_tables
 from labkit.figures.html_tree import Element
-from labkit.nodes import stops
+from labkit.nodes.handles import stops
 from labkit.nodes.message import NodeId
 from labkit.notebook.tour.failure import conflict_sides
 from labkit.notebook.tour.run import State

@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from labkit.figures.diagrams.causes import with_handlers
 from labkit.figures.diagrams.scene import arrow_type, label_of
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import LinkEnds
+from labkit.nodes.text.network_change import LinkEnds
 from labkit.nodes.trace import ENDS, Event
 from labkit.notebook.tour.run import EventKey, event_key
 

@@ -15,8 +15,8 @@ from typing import Any, NamedTuple
 
 from labkit.cluster import Cluster, ClusterError
 from labkit.figures.guide import Guide, Narration
-from labkit.nodes import stops
 from labkit.nodes.facts import RAISED, STORM, UNWRITTEN
+from labkit.nodes.handles import stops
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain_text import listed
 from labkit.notebook.tour.capture import StepRecord, StepStart, record_step

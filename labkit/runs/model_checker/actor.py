@@ -12,10 +12,12 @@ from functools import partial
 from types import FunctionType
 from typing import Any, NamedTuple
 
-from labkit.nodes.constants import references_of
 from labkit.nodes.events import Effect
-from labkit.nodes.handle import LocalHandle
+from labkit.nodes.handles.handle import LocalHandle
+from labkit.nodes.handles.program import Program
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.history import Operation
+from labkit.nodes.inspection.constants import references_of
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import (
     PEERS_SLOT,
@@ -25,8 +27,6 @@ from labkit.nodes.node import (
     own_attributes,
     set_own_attributes,
 )
-from labkit.nodes.program import Program
-from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.system import System
 from labkit.nodes.trace import ENDS
 from labkit.runs.model_checker.equal_values import KindFinder, Kinds

@@ -20,8 +20,8 @@ from math import inf
 from typing import Any
 
 from labkit.nodes.facts import Violation
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.message import NodeId
-from labkit.nodes.schedule_step import ScheduleStep
 from labkit.runs.model_checker.member_graph import BitSet, Edge, LocalState
 from labkit.runs.model_checker.states import GlobalState, Space
 

@@ -19,8 +19,8 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from labkit.nodes.events import Effect
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.message import NodeId
-from labkit.nodes.schedule_step import ScheduleStep
 from labkit.runs.crashes import is_disconnected
 from labkit.runs.model_checker.breadth_first import Search, StatePredicate
 from labkit.runs.model_checker.inboxes import Batch, Inbox, Inboxes, Queue

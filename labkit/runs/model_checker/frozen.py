@@ -30,8 +30,8 @@ from sys import getrefcount
 from types import CellType, FunctionType, MappingProxyType, MethodType
 from typing import Any, NamedTuple, Self
 
+from labkit.nodes.inspection.recipes import Recipe, create, fill, recipe_for
 from labkit.nodes.node import NodeRandom, Storage
-from labkit.nodes.recipes import Recipe, create, fill, recipe_for
 from labkit.runs.model_checker.equal_values import UNAMBIGUOUS, KindFinder
 
 _new_record = tuple.__new__

@@ -9,10 +9,10 @@ from contextlib import suppress
 from dataclasses import dataclass, fields
 from typing import Any, cast
 
-from labkit.nodes.constants import Constants
 from labkit.nodes.facts import Violation
+from labkit.nodes.handles.schedule_step import ScheduleStep
+from labkit.nodes.inspection.constants import Constants
 from labkit.nodes.node import own_attributes
-from labkit.nodes.schedule_step import ScheduleStep
 from labkit.runs.member import Member
 from labkit.runs.model_checker.frozen import NotComparable, freeze
 from labkit.runs.schedules.experiment import Experiment

@@ -15,8 +15,8 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from labkit.nodes.facts import FactBook, Violation
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.message import NodeId
-from labkit.nodes.schedule_step import ScheduleStep
 from labkit.runs.model_checker.actor import ActorState
 from labkit.runs.model_checker.equal_values import KindFinder
 from labkit.runs.model_checker.histories import ClientEvents

@@ -27,9 +27,9 @@ from math import inf
 from typing import Any
 
 from labkit.nodes.facts import Violation
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.message import NodeId
-from labkit.nodes.phrases import COMPLETE, INCOMPLETE
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.text.phrases import COMPLETE, INCOMPLETE
 from labkit.runs.model_checker.breadth_first import Search, StatePredicate
 from labkit.runs.model_checker.dead_ends import dead_ends
 from labkit.runs.model_checker.fifo import FifoSearch, FifoSpace

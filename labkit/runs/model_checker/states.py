@@ -25,13 +25,13 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from labkit.mistakes import nondeterminism
-from labkit.nodes import stops
 from labkit.nodes.events import Effect, Row, row_of
 from labkit.nodes.facts import RAISED, Violation
+from labkit.nodes.handles import stops
+from labkit.nodes.handles.program import LocalProgram, Unwritten
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.message_class import ignores_fields
-from labkit.nodes.program import LocalProgram, Unwritten
-from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.system import Members
 from labkit.nodes.trace import ENDS, event_of
 from labkit.runs.derived_facts import Derive, by_kind

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.message import NodeId
-from labkit.nodes.schedule_step import ScheduleStep
 from labkit.runs.random_stream import Stream
 from labkit.runs.runtime import Condition
 from labkit.runs.schedules.world import Option, World

@@ -14,10 +14,10 @@ from functools import partial
 from math import inf
 
 from labkit.nodes.facts import Violation
+from labkit.nodes.handles.program import Program
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
-from labkit.nodes.program import Program
-from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.system import System
 from labkit.nodes.trace import HANDLERS, Trace
 from labkit.runs.derived_facts import Derive

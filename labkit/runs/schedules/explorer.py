@@ -22,8 +22,8 @@ from dataclasses import dataclass, replace
 from math import inf
 from typing import Any, NamedTuple
 
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.message import NodeId
-from labkit.nodes.schedule_step import ScheduleStep
 from labkit.runs.random_stream import DRAW_BITS, DRAW_RANGE, Stream
 from labkit.runs.schedules.continuation import IDLE_STEPS_MAX, continuation
 from labkit.runs.schedules.experiment import Experiment as Experiment

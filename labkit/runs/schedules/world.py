@@ -35,12 +35,12 @@ from operator import itemgetter
 from typing import Any, Final
 
 from labkit.nodes.events import HandlerKind, Row
+from labkit.nodes.handles.program import Program
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import LinkEnds
 from labkit.nodes.node import Node
-from labkit.nodes.program import Program
-from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.system import System
+from labkit.nodes.text.network_change import LinkEnds
 from labkit.nodes.trace import Trace
 from labkit.runs.derived_facts import Derive
 from labkit.runs.member import Member

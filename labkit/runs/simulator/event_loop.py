@@ -22,11 +22,11 @@ from heapq import heappop, heappush
 from typing import Any, Final, Self
 
 from labkit.nodes.events import Row
+from labkit.nodes.handles.program import Program
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import LinkEnds
 from labkit.nodes.node import Node
-from labkit.nodes.program import Program
 from labkit.nodes.system import System
+from labkit.nodes.text.network_change import LinkEnds
 from labkit.nodes.trace import DATA, ID
 from labkit.runs.derived_facts import Derive
 from labkit.runs.member import MILLION, Member

@@ -25,11 +25,11 @@ from types import CodeType
 from typing import Any, NamedTuple, Protocol
 
 from labkit.nodes.events import Effect, Row
+from labkit.nodes.inspection.tracebacks import KIT
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import Action as ChangeKind
-from labkit.nodes.network_change import NetworkChange
+from labkit.nodes.text.network_change import Action as ChangeKind
+from labkit.nodes.text.network_change import NetworkChange
 from labkit.nodes.trace import DATA, ID, NODE, PEER
-from labkit.nodes.tracebacks import KIT
 from labkit.runs.member import Member
 from labkit.runs.runtime import Runtime
 

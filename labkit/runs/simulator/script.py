@@ -18,7 +18,7 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from labkit.nodes.message import NodeId, canonical, decode, encode
-from labkit.nodes.network_change import NetworkChange
+from labkit.nodes.text.network_change import NetworkChange
 from labkit.runs.network import Link
 from labkit.runs.simulator.interception import Delivery
 

@@ -33,11 +33,11 @@ from typing import Any, Self
 
 from labkit.nodes.events import Effect
 from labkit.nodes.facts import Violation
+from labkit.nodes.handles.program import Program
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import LinkEnds
 from labkit.nodes.node import Node
-from labkit.nodes.program import Program
 from labkit.nodes.system import System, sides_of
+from labkit.nodes.text.network_change import LinkEnds
 from labkit.runs.derived_facts import Derive
 from labkit.runs.member import Member
 from labkit.runs.network import Link

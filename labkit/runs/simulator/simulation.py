@@ -23,13 +23,13 @@ from functools import partial
 from heapq import heappop
 from typing import Any
 
-from labkit.nodes import network_change
 from labkit.nodes.events import Row
+from labkit.nodes.handles.program import Program
 from labkit.nodes.message import NodeId
-from labkit.nodes.network_change import NetworkChange, read_rule_change
 from labkit.nodes.node import Node
-from labkit.nodes.program import Program
 from labkit.nodes.system import System, sides_of
+from labkit.nodes.text import network_change
+from labkit.nodes.text.network_change import NetworkChange, read_rule_change
 from labkit.nodes.trace import KIND, Event
 from labkit.runs.derived_facts import Derive
 from labkit.runs.disk import Damage

@@ -9,7 +9,7 @@ from grading.authoring.faulty_steps import ComparedProgram, added_attributes
 from labkit import System
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.runs.simulator.simulation import Simulation
 
 RIGHT = """

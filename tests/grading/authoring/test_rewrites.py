@@ -11,7 +11,7 @@ from grading.authoring.rewrites import (
     rewriting,
 )
 from labkit import Node, message
-from labkit.nodes.handle import LocalHandle
+from labkit.nodes.handles.handle import LocalHandle
 
 
 @message

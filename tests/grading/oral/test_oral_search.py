@@ -21,8 +21,8 @@ from grading.untrusted.judge import judging
 from labkit.judging.verdict import run_check
 from labkit.loading.sections import Section
 from labkit.nodes.facts import Violation
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.tracebacks import origin
+from labkit.nodes.handles.program import LocalProgram
+from labkit.nodes.inspection.tracebacks import origin
 from labkit.reports.counterexample import Counterexample
 from tests.testkit.counter_project import COURSE
 

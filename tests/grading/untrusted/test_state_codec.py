@@ -13,8 +13,8 @@ import pytest
 from grading.untrusted.remote_handle import RemoteHandle
 from grading.untrusted.state_codec import VALUES_MAX, decoded, encoded
 from labkit.figures.replicas import html
+from labkit.nodes.handles.program import ProgramError
 from labkit.nodes.plain_data.plain import plain
-from labkit.nodes.program import ProgramError
 from labkit.reports.formatting import changes
 from labkit.support.state.declaration import Show, Snapshot
 from labkit.support.state.replica_rows import Replica

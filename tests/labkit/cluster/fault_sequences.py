@@ -9,7 +9,7 @@ import sys
 from contextlib import suppress
 
 from labkit import Cluster, Simulation, System
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from tests.testkit import probes
 
 SYSTEM = System.of(3, "Prober", client="Trigger", workload={"c1": []})

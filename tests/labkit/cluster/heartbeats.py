@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pytest
 
 from labkit.cluster import Cluster
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from tests.testkit import cluster_programs as p
 from tests.testkit.cluster_runs import make
 

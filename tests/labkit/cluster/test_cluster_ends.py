@@ -18,8 +18,8 @@ from labkit.cluster.processes.process import Spares
 from labkit.cluster.processes.session import session
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
+from labkit.nodes.handles.program import ProgramError
 from labkit.nodes.node import Node
-from labkit.nodes.program import ProgramError
 from labkit.nodes.system import System
 from tests.labkit.cluster.controllers import interrupt_ends_the_wait, killed_kernel_leaves_nothing
 from tests.testkit import cluster_programs as p

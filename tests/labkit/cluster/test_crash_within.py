@@ -7,7 +7,7 @@ import pytest
 from labkit.cluster import Cluster
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.runs.simulator.simulation import Simulation
 from tests.testkit.cluster_runs import wait

@@ -10,7 +10,7 @@ import pytest
 
 from labkit import Walk, debug
 from labkit.debugger.steps import DebuggerError
-from labkit.nodes.handle import LocalHandle
+from labkit.nodes.handles.handle import LocalHandle
 from labkit.nodes.history import Operation
 from labkit.nodes.trace import HANDLERS
 from labkit.runs.schedules.experiment import Experiment

@@ -13,7 +13,7 @@ from labkit import Simulation, System, debug
 from labkit.debugger import lazy_states, recording
 from labkit.debugger.steps import DebuggerError
 from labkit.debugger.view import ViewState
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from tests.testkit.debugged import faulty_run
 
 NOTEBOOK = """

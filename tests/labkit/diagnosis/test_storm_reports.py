@@ -13,7 +13,7 @@ from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Verdict
 from labkit.judging.verdicts.storm_ordering import safety_first, seeks_cause_of_storm
 from labkit.nodes.facts import STORM
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.display.card import as_html
 from labkit.notebook.display.report import Report
 from labkit.reports.counterexample import Counterexample

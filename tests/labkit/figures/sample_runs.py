@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from xml.etree import ElementTree
 
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.history import History
 from labkit.nodes.message import message
-from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.trace import Trace
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.formatted_step import FormattedStep

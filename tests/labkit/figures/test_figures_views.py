@@ -30,7 +30,7 @@ from labkit.figures.theme import (
     node_colours,
     on_dark,
 )
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.formatted_step import FormattedStep
 from tests.browser.elections import Put, cluster

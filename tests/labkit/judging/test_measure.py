@@ -7,7 +7,7 @@ import pytest
 from labkit.cluster import ClusterError, tasks
 from labkit.cluster.processes.ray_refusals import WITHOUT
 from labkit.cluster.tasks import measure
-from labkit.nodes.program import ProgramError
+from labkit.nodes.handles.program import ProgramError
 from tests.labkit.judging.doubling import PROGRAM, ROWS, SETTINGS
 
 

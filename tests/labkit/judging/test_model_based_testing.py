@@ -7,8 +7,8 @@ import pytest
 from labkit import expect, message, model_based_test, node_harness
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Check, Verdict
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.node import Node
-from labkit.nodes.program import LocalProgram
 
 
 @message

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from labkit.judging.node_harness import NodeHarness
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.message import message
 from labkit.nodes.node import Node
-from labkit.nodes.program import LocalProgram
 
 
 @message

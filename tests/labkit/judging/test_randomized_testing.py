@@ -14,9 +14,9 @@ from labkit.judging.seeded_runs.simulation_testing import scenarios
 from labkit.judging.verdict import run_check, run_trial
 from labkit.judging.verdicts.assertions import checks
 from labkit.judging.verdicts.trials import Trial
-from labkit.nodes.handle import LocalHandle
+from labkit.nodes.handles.handle import LocalHandle
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.node import Node
-from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.runs.model_checker.search import Bounds, Stage
 

@@ -9,7 +9,7 @@ import pytest
 from labkit import Client, Node, checks, expect, message, node_harness
 from labkit.figures.diagrams.reading import scene_of
 from labkit.judging.verdict import run_check
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.display.report import Report
 
 

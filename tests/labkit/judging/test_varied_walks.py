@@ -20,7 +20,7 @@ from labkit import (
     simulate,
     walks,
 )
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.runs.schedules.experiment import Experiment
 from labkit.runs.schedules.explorer import ORDERS, SHORT, varied_walk
 from tests.labkit.notebook.protocols import counterexample_folder as counterexample_folder

@@ -12,9 +12,9 @@ from labkit.judging.seeded_runs.simulation_testing import scenarios
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.assertions import checks, expect
 from labkit.judging.verdicts.check_types import Check, Undecided
+from labkit.nodes.handles.program import LocalProgram, ProgramError, Unwritten
 from labkit.nodes.message import message
 from labkit.nodes.node import Client, Node
-from labkit.nodes.program import LocalProgram, ProgramError, Unwritten
 from labkit.nodes.system import System
 from labkit.runs.network import Link
 

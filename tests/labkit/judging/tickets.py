@@ -8,7 +8,7 @@ from labkit import (
     System,
     message,
 )
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 
 
 @message

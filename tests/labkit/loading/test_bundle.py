@@ -10,7 +10,7 @@ import pytest
 
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.nodes.program import LocalProgram, ProgramError, Unwritten
+from labkit.nodes.handles.program import LocalProgram, ProgramError, Unwritten
 from labkit.notebook.course.lab_contents import Lab
 
 GIVEN = """

@@ -12,7 +12,7 @@ from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Check
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from tests.labkit.notebook.protocols import SETUP, Call
 from tests.labkit.notebook.protocols import counterexample_folder as counterexample_folder
 

@@ -17,8 +17,8 @@ from labkit.judging.verdicts.check_types import Check
 from labkit.judging.verdicts.evidence import Cause
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.mistakes.lint import advice_on, findings_in
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
+from labkit.nodes.inspection.lint import advice_on, findings_in
 from tests.testkit.second_process import differs_in_another_process
 
 COUNT = 0

@@ -9,7 +9,7 @@ from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Check, CheckViolation, Verdict
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.nodes.program import LocalProgram, Unwritten
+from labkit.nodes.handles.program import LocalProgram, Unwritten
 
 COUNTER = """
 import itertools

@@ -25,7 +25,7 @@ from labkit.judging.verdicts.check_types import Check
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.nodes.capture.print_capture import output_by_step
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.runs.simulator.simulation import Simulation
 from tests.labkit.notebook.protocols import SETUP, Call
 from tests.labkit.notebook.protocols import counterexample_folder as counterexample_folder

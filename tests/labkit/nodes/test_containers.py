@@ -8,9 +8,9 @@ import pytest
 from labkit import Node, message, start_cluster
 from labkit.cluster import load_recording
 from labkit.cluster.host.codec import pack, unpack
-from labkit.nodes.containers import flatten_state, rebuild_state
+from labkit.nodes.inspection.containers import flatten_state, rebuild_state
+from labkit.nodes.inspection.views import view
 from labkit.nodes.plain_data.plain import BYTES_MAX
-from labkit.nodes.views import view
 
 
 @message

@@ -10,9 +10,9 @@ from grading.classroom.examining.work import Work
 from grading.content.course import open_lab
 from grading.untrusted.judge import judging
 from labkit import Client, message
+from labkit.nodes.handles.program import HostedProgram, LocalProgram
 from labkit.nodes.history import Operation
 from labkit.nodes.plain_data.copying import copied
-from labkit.nodes.program import HostedProgram, LocalProgram
 from labkit.notebook.course.cell_kinds import Cell
 
 

@@ -11,11 +11,11 @@ import pytest
 from grading.untrusted.codec import Codec, NodeCodec
 from labkit import Client, Node, message, simulate
 from labkit.cluster.host.codec import pack, unpack
-from labkit.nodes.containers import flatten, rebuild
+from labkit.nodes.inspection.containers import flatten, rebuild
+from labkit.nodes.inspection.views import view
 from labkit.nodes.message import canonical, decode, encode
 from labkit.nodes.plain_data.copying import copied
 from labkit.nodes.plain_data.plain import BYTES_MAX, NotPlainData, plain, size_estimate
-from labkit.nodes.views import view
 from labkit.runs.network import corrupted
 from labkit.runs.random_stream import Stream
 from labkit.support.interpreter.frozen_dict import IS_BUILT_IN, FrozenDict

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from labkit.nodes.handle import LocalHandle
+from labkit.nodes.handles.handle import LocalHandle
 from labkit.nodes.history import Operation
 from labkit.nodes.message import message
 from labkit.nodes.node import Client, Node, NodeRandom

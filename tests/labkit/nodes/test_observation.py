@@ -24,7 +24,7 @@ from labkit import (
 )
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Check, CheckViolation, Undecided
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 
 NOBODY = object()
 

@@ -13,7 +13,7 @@ from labkit.cluster.fleet import Fleet
 from labkit.cluster.host import log_writer
 from labkit.cluster.host.clock import monotonic_ns
 from labkit.cluster.processes import session
-from labkit.nodes import stops
+from labkit.nodes.handles import stops
 from labkit.runs.simulator.nemesis import Nemesis
 from tests.labkit.notebook.tiny_kernel import kernel, tiny  # noqa: F401
 from tests.testkit.cluster_programs import Beat

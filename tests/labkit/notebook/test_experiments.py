@@ -32,7 +32,7 @@ from labkit import (
 )
 from labkit.consistency import check_causal, check_sequential, staleness
 from labkit.judging.verdicts.check_types import Undecided
-from labkit.nodes.program import LocalProgram, Unwritten
+from labkit.nodes.handles.program import LocalProgram, Unwritten
 from tests.labkit.notebook.first_lab import course as course
 from tests.labkit.notebook.protocols import JUDGED, SETUP, Call, Forgetful, Silent, Store, User
 from tests.labkit.notebook.protocols import counterexample_folder as counterexample_folder

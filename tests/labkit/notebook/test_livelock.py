@@ -11,7 +11,7 @@ from labkit import Bounds, CheckViolation, Client, Node, System, debug, message,
 from labkit.judging import model_checking
 from labkit.judging.reproduce import reproduce
 from labkit.judging.verdicts.check_types import Check, Undecided
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.reports.counterexample import Counterexample
 from labkit.runs.model_checker.lasso import LIVELOCK, with_cycle
 from labkit.runs.schedules.experiment import Experiment

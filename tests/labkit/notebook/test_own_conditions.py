@@ -34,9 +34,9 @@ from labkit import (
 )
 from labkit.judging.seeded_runs import search_fallback
 from labkit.judging.verdicts.check_types import Undecided
+from labkit.nodes.handles.program import LocalProgram
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.history import History
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.schedule_step import ScheduleStep
 from labkit.runs.schedules.experiment import Experiment
 from tests.labkit.notebook.protocols import (
     JUDGED,

@@ -24,8 +24,8 @@ from labkit import (
     walks,
 )
 from labkit.judging.verdicts.check_types import NotExercised, Undecided
-from labkit.nodes import stops
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles import stops
+from labkit.nodes.handles.program import LocalProgram
 from labkit.testing import Check, run_check
 from tests.labkit.notebook.protocols import SETUP, Call, Forgetful, Silent, Store, User
 from tests.labkit.notebook.protocols import counterexample_folder as counterexample_folder

@@ -1,8 +1,8 @@
 """The recorder gives each handler call a step, and the trace adds its cause and its crash."""
 
 from labkit import Node, Simulation, System, message
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.handles.program import LocalProgram
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.recording.linking import linked_steps
 from labkit.recording.recorder import RecordingProgram
 from labkit.runs.schedules.experiment import Experiment

@@ -20,8 +20,8 @@ from labkit.diagnosis.ranking.excerpt_steps import format_step
 from labkit.figures.diagrams.failure import failure_html
 from labkit.figures.diagrams.reading import scene_of
 from labkit.judging.verdict import run_check
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.handles.program import LocalProgram
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.recording.linking import steps_of
 from labkit.recording.recorder import RecordingProgram
 from labkit.reports.counterexample import Counterexample

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.message import message
-from labkit.nodes.schedule_step import ScheduleStep
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.formatted_step import FormattedStep
 from labkit.reports.formatting import as_words, changes

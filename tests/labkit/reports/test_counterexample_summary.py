@@ -2,7 +2,7 @@
 
 import pytest
 
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.reports.counterexample_summary import SHOWN, condensed
 from labkit.reports.formatted_step import FormattedStep
 

@@ -7,10 +7,10 @@ import pytest
 from labkit.loading.cell_loading import omission_warning
 from labkit.loading.sections import run_text
 from labkit.mistakes import blocking
-from labkit.nodes.exception_text import BLOCKED_CALL, OMISSION, read_exception
+from labkit.nodes.inspection.tracebacks import explain, origin
 from labkit.nodes.node import Node
 from labkit.nodes.system import System
-from labkit.nodes.tracebacks import explain, origin
+from labkit.nodes.text.exception_text import BLOCKED_CALL, OMISSION, read_exception
 from labkit.reports.legacy_text import Sending, read_result
 from labkit.runs.schedules.world import World
 from tests.testkit.legacy_steps import sendings

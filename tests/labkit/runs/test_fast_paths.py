@@ -15,11 +15,11 @@ from labkit.judging.verdict import run_trial
 from labkit.judging.verdicts.assertions import expect
 from labkit.judging.verdicts.check_types import Check
 from labkit.judging.verdicts.trials import Trial
+from labkit.nodes.handles.schedule_step import ScheduleStep
+from labkit.nodes.inspection.views import view
 from labkit.nodes.message import canonical, encode
 from labkit.nodes.node import Storage
 from labkit.nodes.plain_data.plain import DEPTH_MAX, INT_BITS_MAX, NotPlainData, surely_plain
-from labkit.nodes.schedule_step import ScheduleStep
-from labkit.nodes.views import view
 from labkit.runs.model_checker.frozen import freeze, thaw
 from labkit.runs.model_checker.member_graph import LocalState
 from labkit.runs.model_checker.search import Bounds, search

@@ -12,7 +12,7 @@ from labkit.judging.seeded_runs import schedule_failure
 from labkit.judging.seeded_runs.random_walks import walks
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Check
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.reports.counterexample import Counterexample
 from labkit.runs.schedules.experiment import Experiment, schedule_of
 from labkit.runs.simulator.nemesis import swarm

@@ -10,8 +10,8 @@ import pytest
 from labkit import Link, Node, Simulation, System, Walk, message, scenarios, walks
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Check, Verdict
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.handles.program import LocalProgram
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.reports.counterexample import Counterexample
 from labkit.runs.schedules.experiment import Experiment, schedule_of
 from labkit.runs.schedules.world import duplicates_of

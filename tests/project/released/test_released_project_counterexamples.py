@@ -15,7 +15,7 @@ from grading.content.course import open_lab
 from labkit import debug
 from labkit.judging.verdict import run_check
 from labkit.loading.sections import Section
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.checking import failures
 from labkit.notebook.checking.counterexample_file import read_counterexample
 from labkit.notebook.checking.runner import check_bundle

@@ -24,7 +24,7 @@ from labkit.loading.analysis.statements import names_read_by, parsed, statements
 from labkit.loading.cell_loading import Omission, omission_warning
 from labkit.loading.module_calls import changes_on_import, left_out_calls
 from labkit.loading.sections import Section
-from labkit.nodes.tracebacks import GIVEN
+from labkit.nodes.inspection.tracebacks import GIVEN
 from labkit.notebook.program.projects.import_statements import Import, imports_in_cell
 from labkit.notebook.program.projects.imports import added_modules, find_modules, why_unsafe
 from labkit.notebook.program.projects.module_origin import ReadModule, is_student_module

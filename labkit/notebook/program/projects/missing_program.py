@@ -12,7 +12,7 @@ from dataclasses import replace
 from itertools import islice
 from pathlib import Path
 
-from labkit.nodes.tracebacks import is_given
+from labkit.nodes.inspection.tracebacks import is_given
 from labkit.notebook.course.lab_files import is_checks
 from labkit.notebook.program.projects.project import Project
 from labkit.notebook.program.projects.project_code import ProjectCode

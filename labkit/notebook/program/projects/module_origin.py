@@ -15,7 +15,7 @@ from collections.abc import Callable
 from importlib.util import find_spec
 from pathlib import Path
 
-from labkit.nodes.tracebacks import is_given
+from labkit.nodes.inspection.tracebacks import is_given
 from labkit.notebook.program.projects.import_statements import Import
 
 ReadModule = Callable[[str], str | None]

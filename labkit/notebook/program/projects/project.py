@@ -27,8 +27,8 @@ from labkit.loading.analysis.statement_kinds import IMPORTS
 from labkit.loading.analysis.statements import names_defined_by, parsed, rewritten, statements_in, uses
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.nodes.phrases import NOT_WRITTEN
-from labkit.nodes.tracebacks import is_given
+from labkit.nodes.inspection.tracebacks import is_given
+from labkit.nodes.text.phrases import NOT_WRITTEN
 from labkit.notebook.course.cell_answers import is_stub
 from labkit.notebook.course.cell_kinds import Cell, kind_of
 from labkit.notebook.course.cells import is_in_program, program_cells

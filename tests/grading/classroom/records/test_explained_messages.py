@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from grading.classroom.records.stored_counterexamples import counterexample_of, messages_of
 from labkit import message
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.formatted_step import FormattedStep
 from labkit.support.state.text import brief

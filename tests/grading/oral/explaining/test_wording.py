@@ -7,8 +7,8 @@ import pytest
 from grading.oral.explaining.faults import is_fault, is_repair
 from grading.oral.explaining.wording import SheetWording
 from labkit import Node, System
-from labkit.nodes.network_change import NetworkChange, cut, heal, set_clock
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
+from labkit.nodes.text.network_change import NetworkChange, cut, heal, set_clock
 from labkit.nodes.trace import Event
 from labkit.runs.simulator.scripted import ScriptedSimulation
 

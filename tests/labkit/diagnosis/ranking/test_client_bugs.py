@@ -6,7 +6,7 @@ from labkit import Client, Link, Node, System, message
 from labkit.diagnosis.ranking.excerpt import EXCERPT_MAX, Excerpt
 from labkit.diagnosis.ranking.subjects import Subjects
 from labkit.nodes.facts import Violation
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.recording.linking import steps_of
 from labkit.recording.recorder import RecordingProgram
 from labkit.runs.simulator.scripted import ScriptedSimulation

@@ -16,7 +16,7 @@ from labkit.figures.diagrams.reading import scene_of
 from labkit.figures.diagrams.spacetime import spacetime
 from labkit.judging.reproduce import reproduce
 from labkit.judging.verdict import run_check
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.checking.failures import read_counterexample
 from labkit.notebook.display.layout import LINES_MAX
 from labkit.notebook.display.report import Report

@@ -7,7 +7,7 @@ from labkit.diagnosis.ranking.excerpt import Excerpt
 from labkit.diagnosis.ranking.excerpt_steps import format_with_notes
 from labkit.diagnosis.ranking.subjects import Subjects
 from labkit.nodes.facts import Violation
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.recording.linking import steps_of
 from labkit.recording.recorder import RecordingProgram

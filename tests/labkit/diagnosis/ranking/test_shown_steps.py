@@ -6,8 +6,8 @@ import pytest
 
 from labkit import Node, Simulation, System, checks, message, scenarios
 from labkit.judging.verdict import run_check
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.handles.program import LocalProgram
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.reports.counterexample_summary import SHOWN
 from labkit.reports.formatted_step import FormattedStep
 from labkit.reports.run_summary import FAULTS

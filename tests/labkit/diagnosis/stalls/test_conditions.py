@@ -10,7 +10,7 @@ import textwrap
 import pytest
 
 from labkit.diagnosis.stalls.conditions import ConditionTracingProgram
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 
 TESTS = (
     "a",

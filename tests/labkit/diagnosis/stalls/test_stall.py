@@ -8,7 +8,7 @@ from labkit import System, checks, expect, scenarios
 from labkit.judging.verdict import run_check
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 
 SOURCE = """
 from labkit import Client, Node, message

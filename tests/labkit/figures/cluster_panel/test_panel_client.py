@@ -11,8 +11,8 @@ from labkit.cluster import Cluster
 from labkit.figures.cluster_panel.client_form import ClientForm
 from labkit.figures.cluster_panel.form_rules import FormRules
 from labkit.figures.cluster_panel.panel import NEWS_MAX, Panel
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.history import History
-from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.runs.simulator.simulation import Simulation
 from tests.testkit.cluster_runs import wait

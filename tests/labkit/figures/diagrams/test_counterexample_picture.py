@@ -14,7 +14,7 @@ from labkit.figures.diagrams.failure import PAGE_ROOM, first_screen
 from labkit.figures.diagrams.step_labels import step_labels
 from labkit.figures.theme import VIOLATION
 from labkit.nodes.facts import STORM
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.formatted_step import FormattedStep
 from tests.browser.elections import cluster

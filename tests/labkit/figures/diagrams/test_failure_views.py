@@ -15,7 +15,7 @@ from labkit.figures.diagrams.columns import in_columns
 from labkit.figures.diagrams.failure import failure_html, first_screen
 from labkit.figures.diagrams.failure_diagram import failure_diagram
 from labkit.figures.diagrams.scene import MarkerCode
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.trace import Event
 from labkit.reports.counterexample import NODE_HARNESS, Counterexample
 from labkit.reports.effect_lines import Describer, effect_lines

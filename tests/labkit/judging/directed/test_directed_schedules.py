@@ -10,7 +10,7 @@ from labkit.judging.reproduce import reproduce
 from labkit.judging.verdict import run_check, run_trial
 from labkit.judging.verdicts.trials import Trial
 from labkit.nodes.facts import Violation
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.reports.counterexample import Counterexample
 from labkit.runs.simulator.script import link_of
 from labkit.runs.simulator.scripted import ScriptedSimulation

@@ -6,7 +6,7 @@ import pytest
 
 from labkit import Client, Driver, Link, Simulation, System, Violation, drive, verify
 from labkit.judging.verdicts.goals import GoalMissed
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from tests.labkit.judging.adders import SYSTEM, Add, Adder, Counter, Total
 
 

@@ -9,7 +9,7 @@ import pytest
 from labkit import drive, message, reach, scenarios, verify
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Check
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from tests.labkit.judging.adders import SYSTEM, Add, Adder, Counter
 
 pytestmark = pytest.mark.filterwarnings("error")

@@ -8,7 +8,7 @@ from labkit import Client, Link, Node, Simulation, System, checks, drive, expect
 from labkit.judging.directed.sweeps import Sweep
 from labkit.judging.verdict import run_trial
 from labkit.judging.verdicts.trials import Trial
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 
 
 @message

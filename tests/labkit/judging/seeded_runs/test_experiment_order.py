@@ -6,7 +6,7 @@ import pytest
 
 from labkit import Node, System, checks, expect, scenarios
 from labkit.judging.verdict import run_check
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.display.report import say
 
 

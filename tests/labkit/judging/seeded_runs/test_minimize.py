@@ -13,7 +13,7 @@ from labkit.judging.reproduce import reproduce
 from labkit.judging.seeded_runs import minimize
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.watchdog import NeverReturned
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.display.report import Report
 from labkit.reports.counterexample import Counterexample
 from tests.labkit.judging.tickets import DURABLE, FORGETFUL, system

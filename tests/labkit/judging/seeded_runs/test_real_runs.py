@@ -30,7 +30,7 @@ from labkit.cluster.scripted_cluster import ScriptedCluster
 from labkit.judging.seeded_runs import real_failure
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import CheckViolation, NotExercised, Undecided
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 
 pytestmark = pytest.mark.slow
 

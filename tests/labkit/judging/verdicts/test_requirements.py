@@ -9,7 +9,7 @@ from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.explanation import broken_rule, look_at, reference
 from labkit.judging.verdicts.verdict_encoding import decoded, encoded
 from labkit.nodes.facts import Violation
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 
 RULE = Requirement("the rule", look_at="its advice", source="its source")
 OF_RULE = "the rule", "its advice", "its source"

@@ -11,7 +11,7 @@ from labkit.judging.verdicts.evidence import Cause, EvidenceItem, EvidenceOutcom
 from labkit.judging.verdicts.trials import trial
 from labkit.judging.verdicts.verdict_encoding import decoded, encoded
 from labkit.loading.cell_loading import Omission
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.display.report import Report
 
 

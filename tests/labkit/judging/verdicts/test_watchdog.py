@@ -16,7 +16,7 @@ from labkit.judging.verdicts import watchdog
 from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.support.interpreter import running
 
 WAITING = """

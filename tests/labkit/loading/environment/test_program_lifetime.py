@@ -12,7 +12,7 @@ import pytest
 from labkit import debug, model_check, simulate, start_cluster
 from labkit.loading.bundle import Bundle, Section
 from labkit.loading.environment.modules import fresh_module
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.support.interpreter.class_caches import clear_class_caches
 from labkit.support.interpreter.garbage_collection import gc_disabled
 from labkit.support.interpreter.namespaces import namespaces_of

@@ -13,7 +13,7 @@ from labkit import debug
 from labkit.debugger.debugger import Debugger
 from labkit.debugger.steps import DebuggerError
 from labkit.judging.verdict import run_check
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.checking.check import check, replay
 from labkit.notebook.checking.debugging import debug_failure
 from labkit.notebook.checking.failures import checks_of

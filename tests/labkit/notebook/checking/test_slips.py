@@ -9,8 +9,8 @@ import pytest
 from labkit.judging.verdicts.explanation import look_at
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.nodes.exception_text import read_exception
-from labkit.nodes.tracebacks import explain
+from labkit.nodes.inspection.tracebacks import explain
+from labkit.nodes.text.exception_text import read_exception
 from labkit.notebook.checking.runner import in_process
 from labkit.notebook.checking.slips import first_slip
 from labkit.notebook.checking.suite import Job, Suite

@@ -7,8 +7,8 @@ from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.judging.verdicts.evidence import searched
 from labkit.judging.verdicts.trials import trial
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.handles.program import LocalProgram
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.notebook.display.report import Report
 from labkit.runs.model_checker.search import Found
 from labkit.support.state.text import brief

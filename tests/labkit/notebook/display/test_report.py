@@ -12,9 +12,9 @@ from labkit.judging.verdicts.check_types import Check
 from labkit.judging.verdicts.verdict_encoding import decoded, encoded
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.message import message
 from labkit.nodes.node import Node
-from labkit.nodes.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.notebook.checking.runner import check_bundle
 from labkit.notebook.course.lab import load_lab

@@ -9,7 +9,7 @@ import pytest
 
 from labkit.judging.node_harness import node_harness
 from labkit.loading.bundle import Bundle
-from labkit.nodes.program import LocalProgram, Unwritten
+from labkit.nodes.handles.program import LocalProgram, Unwritten
 from labkit.notebook.checking.check import check
 from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.lab import load_lab

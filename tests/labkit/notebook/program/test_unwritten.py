@@ -34,8 +34,8 @@ from labkit.consistency import (
 from labkit.consistency.models import Register
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.nodes import stops
-from labkit.nodes.program import LocalProgram, ProgramError, Unwritten
+from labkit.nodes.handles import stops
+from labkit.nodes.handles.program import LocalProgram, ProgramError, Unwritten
 from labkit.notebook.program.dataflow import Dataflow
 from labkit.notebook.program.pending import Pending
 from tests.testkit.tiny import DOUBLE, copy_course

@@ -11,7 +11,7 @@ from random import Random
 import pytest
 
 from labkit import Bounds, Node, System, Violation, message
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.runs.model_checker.dead_ends import bottom_components
 from labkit.runs.model_checker.lasso import LIVELOCK, with_cycle
 from labkit.runs.model_checker.search import search

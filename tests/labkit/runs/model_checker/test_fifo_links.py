@@ -23,9 +23,9 @@ from labkit import (
     walks,
 )
 from labkit.cluster import Cluster
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.schedule_step import ScheduleStep
-from labkit.nodes.views import view
+from labkit.nodes.handles.program import LocalProgram
+from labkit.nodes.handles.schedule_step import ScheduleStep
+from labkit.nodes.inspection.views import view
 from labkit.runs.model_checker.fifo import FifoSearch, FifoSpace
 from labkit.runs.model_checker.search import search, stuck
 from labkit.runs.schedules.experiment import Experiment

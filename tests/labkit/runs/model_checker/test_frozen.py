@@ -8,7 +8,7 @@ import pytest
 from labkit import Node, System, message, model_check
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Check
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.runs.model_checker.equal_values import KindFinder
 from labkit.runs.model_checker.frozen import Freezer, NotComparable, freeze
 from labkit.runs.model_checker.search import search

@@ -7,8 +7,8 @@ import random
 import pytest
 
 from labkit import Bounds, Client, Node, Register, Stage, System, Violation, linearizable, message
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.handles.program import LocalProgram
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.runs.model_checker.search import search
 from labkit.runs.schedules.experiment import Experiment
 from tests.testkit import brute_force

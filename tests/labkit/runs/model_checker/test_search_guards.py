@@ -9,8 +9,8 @@ import pytest
 
 from labkit import Node, System, message
 from labkit.nodes.facts import RAISED
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.handles.program import LocalProgram
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.runs.model_checker.breadth_first import Search
 from labkit.runs.model_checker.frozen import NotComparable, freeze, thaw
 from labkit.runs.model_checker.search import Bounds, Stage, search, stuck

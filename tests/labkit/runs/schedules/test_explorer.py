@@ -7,7 +7,7 @@ from bugs import raft
 from bugs.bank import PAXOS, RAFT, RPC
 
 from labkit import Node, Simulation, System, Walk
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.runs.schedules.experiment import Experiment, schedule_of
 from labkit.runs.schedules.explorer import random_walk
 

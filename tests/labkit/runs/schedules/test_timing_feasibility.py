@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+from labkit.nodes.handles.program import LocalProgram
+from labkit.nodes.handles.schedule_step import ScheduleStep
+from labkit.nodes.inspection.tracebacks import origin
 from labkit.nodes.message import message
 from labkit.nodes.node import Client, Node
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.schedule_step import ScheduleStep
 from labkit.nodes.system import System
-from labkit.nodes.tracebacks import origin
 from labkit.runs.network import Link
 from labkit.runs.schedules.experiment import Experiment, schedule_of
 from labkit.runs.schedules.timing_feasibility import Pace, fits, pace_of

@@ -18,7 +18,7 @@ from labkit import (
     walks,
 )
 from labkit.debugger.recording import record
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.runs.simulator.nemesis import KINDS
 from labkit.runs.simulator.scripted import ScriptedSimulation
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from labkit import Client, Link, Node, Simulation, System, message, simulate
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from tests.testkit.cluster_programs import Beat
 
 ROOT = Path(__file__).resolve().parents[4]

@@ -7,7 +7,7 @@ from random import Random
 import pytest
 
 from labkit import Client, Node, Simulation, System
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 
 
 class Setter(Client):

@@ -3,7 +3,7 @@
 import pytest
 
 from labkit.judging.verdicts import watchdog
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.support.interpreter.idleness import ThreadUsage
 
 

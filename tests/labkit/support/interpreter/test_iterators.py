@@ -8,7 +8,7 @@ from fractions import Fraction
 import pytest
 
 from labkit import Node, System
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.runs.model_checker.frozen import freeze, thaw
 from labkit.runs.model_checker.search import Bounds, search
 from labkit.runs.schedules.experiment import Experiment

@@ -12,7 +12,7 @@ from labkit.debugger.view import ViewState
 from labkit.figures.replicas import tables_html
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Check
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.reports.counterexample import Counterexample
 from labkit.support.state.conflicts import Mark, Moment, evidence_for
 from labkit.support.state.declaration import Show, Snapshot

@@ -14,7 +14,7 @@ from labkit.figures.replicas import html
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Check
 from labkit.nodes.capture.node_state import snapshot_of
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.trace import Trace
 from labkit.support.state.text import readable
 from labkit.support.state.values import snapshot

@@ -13,7 +13,7 @@ from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.assertions import monitored
 from labkit.judging.verdicts.check_types import Check
 from labkit.judging.verdicts.error_attribution import COPY_NOTE
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.display.card import as_html
 from labkit.notebook.display.outline import Outline
 from labkit.notebook.display.report import Report

@@ -9,8 +9,8 @@ from labkit.debugger.view import ViewState
 from labkit.figures import spacetime
 from labkit.judging.verdict import run_check
 from labkit.judging.verdicts.check_types import Check
-from labkit.nodes.program import LocalProgram
-from labkit.nodes.schedule_step import ScheduleStep
+from labkit.nodes.handles.program import LocalProgram
+from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.formatted_step import FormattedStep
 from labkit.reports.legacy_text import Sending

@@ -14,7 +14,7 @@ from labkit.cluster import Cluster, load_recording
 from labkit.loading import guarded_execution
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.checking import workers
 from labkit.notebook.checking.check import check, replay
 from labkit.notebook.course.folder import RECORD

@@ -9,7 +9,7 @@ from importlib.machinery import PathFinder
 import pytest
 
 from labkit import check_project, debug, hint, load_project, progress, simulate
-from labkit.nodes.program import LocalProgram
+from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.checking import workers
 from labkit.notebook.checking.check import CheckFailed, check, replay
 from labkit.notebook.program.cell_recorder import recorder

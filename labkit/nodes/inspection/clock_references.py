@@ -17,9 +17,9 @@ from operator import is_not
 from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, ModuleType
 from typing import Any, NamedTuple
 
-from labkit.nodes.node_code import NodeCode, code_of
+from labkit.nodes.inspection.node_code import NodeCode, code_of
+from labkit.nodes.inspection.tracebacks import is_library
 from labkit.nodes.plain_data.message_class import has_declaration, install_real_init
-from labkit.nodes.tracebacks import is_library
 from labkit.support.interpreter.simulated_time import DATE_CLASSES, MODULES, TIME_FUNCTIONS, settings
 
 _SUBSTITUTES: dict[Any, Any] = {

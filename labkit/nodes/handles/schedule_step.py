@@ -9,12 +9,12 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from labkit.nodes import wording
 from labkit.nodes.events import Kind
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain_text import words
+from labkit.nodes.text import wording
+from labkit.nodes.text.wording import Wording
 from labkit.nodes.trace import Event
-from labkit.nodes.wording import Wording
 from labkit.support.interpreter.fast_init import fast_init
 from labkit.support.state.text import MESSAGE_MAX, brief, short_form_of
 from labkit.support.state.text import cut as truncate

@@ -21,7 +21,7 @@ from itertools import chain
 from types import BuiltinFunctionType
 from typing import Any
 
-from labkit.nodes.tracebacks import is_library
+from labkit.nodes.inspection.tracebacks import is_library
 from labkit.support.interpreter.iterators import recipe_of, restore_state
 
 type Recipe = tuple[Any, tuple[Any, ...], tuple[Any, ...]]

@@ -20,14 +20,14 @@ from json.encoder import encode_basestring_ascii
 from typing import Any
 
 from labkit.nodes.history import Operation
-from labkit.nodes.message import JSON_INT_LIMIT, canonical, encode
-from labkit.nodes.object_text import (
+from labkit.nodes.inspection.object_text import (
     attribute_pairs,
     attribute_text,
     is_openable,
     placeholder_for,
     stable_repr,
 )
+from labkit.nodes.message import JSON_INT_LIMIT, canonical, encode
 from labkit.nodes.plain_data.plain import (
     ALWAYS_PLAIN,
     BYTES_MAX,

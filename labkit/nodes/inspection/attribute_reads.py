@@ -10,9 +10,9 @@ from collections import defaultdict
 from collections.abc import Iterator
 from types import FunctionType
 
-from labkit.nodes.constants import Constants
+from labkit.nodes.inspection.constants import Constants
+from labkit.nodes.inspection.tracebacks import is_library, similar_name
 from labkit.nodes.node import Client, Node
-from labkit.nodes.tracebacks import is_library, similar_name
 from labkit.support.interpreter.code_objects import instructions_in
 from labkit.support.interpreter.simulated_time import Reading
 

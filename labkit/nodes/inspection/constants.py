@@ -12,9 +12,9 @@ from itertools import chain
 from types import FunctionType, ModuleType, SimpleNamespace
 from typing import Any
 
+from labkit.nodes.inspection.tracebacks import NON_LEARNER_PREFIXES, is_library
 from labkit.nodes.node import Node
 from labkit.nodes.plain_data.classes import SCALARS
-from labkit.nodes.tracebacks import NON_LEARNER_PREFIXES, is_library
 from labkit.support.interpreter.code_objects import names_in
 from labkit.support.interpreter.frozen_dataclass import functions_in
 from labkit.support.interpreter.lazy_imports import resolved

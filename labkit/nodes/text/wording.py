@@ -15,10 +15,10 @@ from dataclasses import dataclass
 from typing import Any
 
 from labkit.nodes.events import Kind, Row
-from labkit.nodes.exception_text import exception_type, exercise_id_in_stub_error
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain import is_message
 from labkit.nodes.plain_data.plain_text import counted, words
+from labkit.nodes.text.exception_text import exception_type, exercise_id_in_stub_error
 
 NOTHING = "nothing"
 """Describes a step that has no effect and changes no state."""

@@ -9,10 +9,10 @@ from collections.abc import Callable, Iterator
 from types import MemberDescriptorType
 from typing import Any
 
-from labkit.nodes.attribute_reads import AttributeReads
-from labkit.nodes.clock_references import ClockReferences
+from labkit.nodes.inspection.attribute_reads import AttributeReads
+from labkit.nodes.inspection.clock_references import ClockReferences
+from labkit.nodes.inspection.node_copy import SHARED_TYPES, Copier, copy_of_node
 from labkit.nodes.node import Node, own_attributes
-from labkit.nodes.node_copy import SHARED_TYPES, Copier, copy_of_node
 from labkit.support.interpreter import simulated_time
 
 _MISSING: Any = object()

@@ -19,8 +19,8 @@ from difflib import get_close_matches
 from pathlib import Path
 from types import FrameType
 
-from labkit.nodes.exception_text import read_exception
-from labkit.nodes.object_text import without_module_numbers
+from labkit.nodes.inspection.object_text import without_module_numbers
+from labkit.nodes.text.exception_text import read_exception
 from labkit.support.interpreter.source_files import label_of
 from labkit.support.state.text import readable
 

@@ -14,9 +14,9 @@ from itertools import chain
 from types import CodeType, FunctionType, MappingProxyType, MethodType, ModuleType, SimpleNamespace
 from typing import Any, NamedTuple
 
+from labkit.nodes.inspection.tracebacks import NON_LEARNER_PREFIXES, is_library
 from labkit.nodes.node import Client
 from labkit.nodes.plain_data.classes import SCALARS
-from labkit.nodes.tracebacks import NON_LEARNER_PREFIXES, is_library
 from labkit.support.interpreter.class_caches import class_cache
 from labkit.support.interpreter.code_objects import names_in
 from labkit.support.interpreter.frozen_dataclass import functions_in

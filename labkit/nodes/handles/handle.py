@@ -20,22 +20,22 @@ from dataclasses import replace
 from functools import lru_cache
 from typing import Any, Protocol
 
-from labkit.nodes import stops
-from labkit.nodes.attribute_reads import AttributeReads
-from labkit.nodes.clock_dependence import ClockDependence, UntimedEvent, still_us
-from labkit.nodes.clock_references import ClockReferences
 from labkit.nodes.events import Effect
-from labkit.nodes.exception_text import exercise_id_in_stub_error
+from labkit.nodes.handles import stops
+from labkit.nodes.handles.clock_dependence import ClockDependence, UntimedEvent, still_us
 from labkit.nodes.history import Operation
+from labkit.nodes.inspection.attribute_reads import AttributeReads
+from labkit.nodes.inspection.clock_references import ClockReferences
+from labkit.nodes.inspection.observation import NodeState, Observation
+from labkit.nodes.inspection.tracebacks import explain
+from labkit.nodes.inspection.tracebacks import is_given as is_given
+from labkit.nodes.inspection.tracebacks import origin as origin
+from labkit.nodes.inspection.views import view, within_size_limit
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Client, Node, make_node, own_attributes
-from labkit.nodes.observation import NodeState, Observation
 from labkit.nodes.plain_data.copying import copied
 from labkit.nodes.plain_data.plain import ALWAYS_PLAIN, BYTES_MAX, plain, size_estimate, surely_plain
-from labkit.nodes.tracebacks import explain
-from labkit.nodes.tracebacks import is_given as is_given
-from labkit.nodes.tracebacks import origin as origin
-from labkit.nodes.views import view, within_size_limit
+from labkit.nodes.text.exception_text import exercise_id_in_stub_error
 from labkit.support.interpreter import running, simulated_time
 
 MEASURE_EVERY = 128

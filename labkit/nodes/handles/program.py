@@ -14,16 +14,16 @@ from contextvars import ContextVar
 from copy import copy
 from typing import Any, Protocol, Self, TypeGuard
 
-from labkit.nodes.attribute_reads import AttributeReads
-from labkit.nodes.clock_references import ClockReferences
-from labkit.nodes.exception_text import exercise_id_in_stub_error
-from labkit.nodes.handle import Handle, LocalHandle
+from labkit.nodes.handles.handle import Handle, LocalHandle
+from labkit.nodes.inspection.attribute_reads import AttributeReads
+from labkit.nodes.inspection.clock_references import ClockReferences
+from labkit.nodes.inspection.tracebacks import explain, is_given
+from labkit.nodes.inspection.views import view
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
 from labkit.nodes.plain_data.classes import program_classes
 from labkit.nodes.plain_data.copying import copied, unchanged
-from labkit.nodes.tracebacks import explain, is_given
-from labkit.nodes.views import view
+from labkit.nodes.text.exception_text import exercise_id_in_stub_error
 from labkit.support.interpreter.class_caches import clear_class_caches
 from labkit.support.interpreter.namespaces import is_learners
 from labkit.support.interpreter.simulated_time import settings
@@ -172,7 +172,7 @@ class LocalProgram:
 
     def findings(self, roles: Iterable[str]) -> list[Any]:
         """Return the lint findings for these node classes."""
-        from labkit.mistakes import lint  # imported late: a node's process does not need it
+        from labkit.nodes.inspection import lint  # imported late: a node's process does not need it
 
         return [finding for name in sorted(set(roles)) for finding in lint.findings_in(self.role(name))]
 

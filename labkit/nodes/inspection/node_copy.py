@@ -12,8 +12,9 @@ from copy import deepcopy
 from types import FunctionType
 from typing import Any
 
-from labkit.nodes.constants import Constants
 from labkit.nodes.history import Operation
+from labkit.nodes.inspection.constants import Constants
+from labkit.nodes.inspection.recipes import create, fill, recipe_for
 from labkit.nodes.node import (
     PEERS_SLOT,
     Node,
@@ -24,7 +25,6 @@ from labkit.nodes.node import (
     set_own_attributes,
 )
 from labkit.nodes.plain_data.plain import surely_plain
-from labkit.nodes.recipes import create, fill, recipe_for
 
 SHARED_TYPES = frozenset({type(None), bool, int, float, str, bytes, Operation, object, FunctionType})
 """The types whose values need no copy. A bare ``object`` is a sentinel, which must keep its identity."""

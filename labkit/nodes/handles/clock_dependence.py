@@ -15,12 +15,12 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any, Protocol
 
-from labkit.nodes import stops
 from labkit.nodes.events import Effect, row_of
-from labkit.nodes.exception_text import NO_CLOCK
+from labkit.nodes.handles import stops
+from labkit.nodes.inspection.tracebacks import report_label
 from labkit.nodes.plain_data.plain import is_message
-from labkit.nodes.tracebacks import report_label
-from labkit.nodes.wording import log_line
+from labkit.nodes.text.exception_text import NO_CLOCK
+from labkit.nodes.text.wording import log_line
 from labkit.support.interpreter import running
 from labkit.support.interpreter.simulated_time import Reading, settings
 from labkit.support.state.text import cut, readable

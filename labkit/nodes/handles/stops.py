@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 
-from labkit.nodes.exception_text import exercise_id_in_stub_error
+from labkit.nodes.text.exception_text import exercise_id_in_stub_error
 
 
 @dataclass

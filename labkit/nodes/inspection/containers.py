@@ -18,8 +18,8 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any
 
+from labkit.nodes.inspection.views import view, within_size_limit
 from labkit.nodes.plain_data.plain import surely_plain
-from labkit.nodes.views import view, within_size_limit
 from labkit.support.interpreter.frozen_dict import FrozenDict
 
 Shape = tuple[str, tuple[Any, ...]] | None
