@@ -34,8 +34,8 @@ from collections.abc import Mapping
 from enum import Enum
 from typing import Any, NamedTuple
 
-from labkit.mistakes.references import References
-from labkit.mistakes.snapshots import SCALARS, CachedFunction, is_in_program, is_logging
+from labkit.loading.mistakes.references import References
+from labkit.loading.mistakes.snapshots import SCALARS, CachedFunction, is_in_program, is_logging
 from labkit.nodes.capture.print_capture import StepStream
 from labkit.nodes.message import canonical
 from labkit.nodes.plain_data.plain import is_message

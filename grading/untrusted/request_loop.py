@@ -26,8 +26,8 @@ from grading.untrusted.leftover_state import LeftoverState
 from grading.untrusted.served_node import ServedNode
 from labkit.judging.verdicts.inspector import Inspector
 from labkit.loading.loaded import Loaded
+from labkit.loading.mistakes import blocking
 from labkit.loading.sections import Section
-from labkit.mistakes import blocking
 from labkit.nodes.handles import stops
 from labkit.nodes.handles.program import HostedProgram
 from labkit.nodes.history import judging_first_steps

@@ -27,7 +27,7 @@ from labkit.judging.verdicts.assertions import expect
 from labkit.judging.verdicts.evidence import search_skipped, searched
 from labkit.judging.verdicts.judges import checked_judge
 from labkit.judging.verdicts.trials import Trial, trial
-from labkit.mistakes import nondeterminism
+from labkit.loading.mistakes import nondeterminism
 from labkit.nodes.handles.program import LocalProgram, Program
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain_text import counted

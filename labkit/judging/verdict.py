@@ -27,7 +27,7 @@ from labkit.judging.verdicts.inspector import Inspector
 from labkit.judging.verdicts.replayed import base_seed_of
 from labkit.judging.verdicts.trials import Trial
 from labkit.judging.verdicts.trials import trial as trial
-from labkit.mistakes import nondeterminism
+from labkit.loading.mistakes import nondeterminism
 from labkit.nodes.capture import printing
 from labkit.nodes.capture.print_capture import output_by_step
 from labkit.nodes.handles.program import LocalProgram, Program

@@ -27,10 +27,10 @@ from labkit.loading.environment.sandbox_rules import restricted_import, restrict
 from labkit.loading.environment.substitutes import Substitutes
 from labkit.loading.loaded import Loaded
 from labkit.loading.loaded import loading as loading
+from labkit.loading.mistakes import blocking
 from labkit.loading.pruning import pruned_sources
 from labkit.loading.sections import Section as Section
 from labkit.loading.sections import run_text
-from labkit.mistakes import blocking
 from labkit.nodes.inspection.tracebacks import GIVEN
 from labkit.nodes.message import canonical
 

@@ -18,6 +18,7 @@ from labkit.loading.analysis.statements import parsed
 from labkit.loading.analysis.unrunnable_assignments import without_unrunnable_assignments
 from labkit.loading.cell_loading import QUOTE_CHARS_MAX, SkippedStatement, optional_imports, run_statements
 from labkit.loading.environment.submodules import import_submodules
+from labkit.loading.mistakes import blocking
 from labkit.loading.own_modules import OwnModules, import_libraries
 from labkit.loading.sections import (
     Section,
@@ -28,7 +29,6 @@ from labkit.loading.sections import (
     run_own_file,
 )
 from labkit.loading.undefined_names import undefined_names
-from labkit.mistakes import blocking
 from labkit.nodes.capture.print_capture import output_by_step
 from labkit.nodes.inspection.tracebacks import explain
 from labkit.nodes.message import classes_of

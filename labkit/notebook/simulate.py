@@ -13,7 +13,7 @@ from typing import Any, Self
 from labkit.judging.seeded_runs.own_scenarios import require_plain_function
 from labkit.judging.verdicts.inspector import SHARED_STATE_MESSAGE
 from labkit.judging.verdicts.watchdog import watched
-from labkit.mistakes.own_nodes import NodeWatcher, refuse_misspelt_handlers
+from labkit.loading.mistakes.own_nodes import NodeWatcher, refuse_misspelt_handlers
 from labkit.nodes.facts import RAISED, STORM, Violation
 from labkit.nodes.handles import stops
 from labkit.nodes.handles.program import LocalProgram

@@ -12,9 +12,9 @@ from typing import Any
 
 from labkit.judging.verdicts.evidence import Cause
 from labkit.loading.loaded import CLASH
-from labkit.mistakes import nondeterminism
-from labkit.mistakes.class_mistakes import class_mistakes
-from labkit.mistakes.shared import SharedState
+from labkit.loading.mistakes import nondeterminism
+from labkit.loading.mistakes.class_mistakes import class_mistakes
+from labkit.loading.mistakes.shared import SharedState
 from labkit.support.interpreter import breakpoints
 
 ALWAYS_FAIL = (Cause.REDEFINED_CLASS, Cause.SHARED_STATE)

@@ -22,7 +22,7 @@ from labkit.consistency.linearizability.judgement import on_history_check
 from labkit.judging.verdicts.cases import RecordedCall
 from labkit.judging.verdicts.check_types import Check
 from labkit.judging.verdicts.replayed import Replayed
-from labkit.mistakes.own_nodes import NodeWatcher
+from labkit.loading.mistakes.own_nodes import NodeWatcher
 from labkit.nodes.handles import stops
 from labkit.nodes.handles.handle import Handle
 from labkit.nodes.handles.program import Program, unwritten_exercises

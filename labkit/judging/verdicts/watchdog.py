@@ -24,7 +24,7 @@ from enum import Enum, auto
 from types import FrameType
 from typing import Any
 
-from labkit.mistakes import blocking
+from labkit.loading.mistakes import blocking
 from labkit.nodes.handles import handle
 from labkit.nodes.handles.program import LocalProgram, ProgramError
 from labkit.nodes.inspection import tracebacks

@@ -24,9 +24,9 @@ from typing import Any
 
 from labkit.loading.environment import debugger_modules
 from labkit.loading.environment.private_logging import PRIVATE_MODULES, PrivateLogging
-from labkit.mistakes.blocking import guarded_sleep
-from labkit.mistakes.nondeterminism import note, watched_call
-from labkit.mistakes.snapshots import CachedFunction
+from labkit.loading.mistakes.blocking import guarded_sleep
+from labkit.loading.mistakes.nondeterminism import note, watched_call
+from labkit.loading.mistakes.snapshots import CachedFunction
 from labkit.support.interpreter import running, simulated_time
 from labkit.support.interpreter.portable_random import METHODS, portable
 from labkit.support.interpreter.stand_ins import AcceptsOriginalInstances, copy_module

@@ -18,7 +18,7 @@ from labkit.judging.verdicts.evidence import Cause
 from labkit.judging.verdicts.failed_assertions import assertion_text
 from labkit.judging.verdicts.inspector import SHARED_STATE_MESSAGE
 from labkit.judging.verdicts.trials import Trial, trial
-from labkit.mistakes.own_nodes import refuse_misspelt_handlers
+from labkit.loading.mistakes.own_nodes import refuse_misspelt_handlers
 from labkit.nodes.handles.program import LocalProgram, Program, ProgramError, Unwritten
 from labkit.nodes.inspection.tracebacks import KIT, NON_LEARNER_PREFIXES
 from labkit.runs.schedules.experiment import Experiment

@@ -24,7 +24,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
-from labkit.mistakes import nondeterminism
+from labkit.loading.mistakes import nondeterminism
 from labkit.nodes.events import Effect, Row, row_of
 from labkit.nodes.facts import RAISED, Violation
 from labkit.nodes.handles import stops

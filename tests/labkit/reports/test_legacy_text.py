@@ -5,8 +5,8 @@ import re
 import pytest
 
 from labkit.loading.cell_loading import omission_warning
+from labkit.loading.mistakes import blocking
 from labkit.loading.sections import run_text
-from labkit.mistakes import blocking
 from labkit.nodes.inspection.tracebacks import explain, origin
 from labkit.nodes.node import Node
 from labkit.nodes.system import System

@@ -23,8 +23,8 @@ from itertools import chain
 from types import CellType, FunctionType, ModuleType
 from typing import Any, NamedTuple
 
-from labkit.mistakes.references import References
-from labkit.mistakes.snapshots import SCALARS, CachedFunction, is_in_program, snapshot
+from labkit.loading.mistakes.references import References
+from labkit.loading.mistakes.snapshots import SCALARS, CachedFunction, is_in_program, snapshot
 from labkit.nodes.inspection.lint import syntax_tree
 from labkit.nodes.inspection.node_code import ProgramVariable, defaults_and_closure
 from labkit.nodes.plain_data.plain import surely_plain

@@ -3,8 +3,8 @@
 import pytest
 
 from labkit.loading.bundle import Bundle
+from labkit.loading.mistakes.class_mistakes import class_mistakes
 from labkit.loading.sections import Section
-from labkit.mistakes.class_mistakes import class_mistakes
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from labkit.mistakes.snapshots import snapshot
+from labkit.loading.mistakes.snapshots import snapshot
 
 Pair = namedtuple("Pair", "first second")
 

@@ -18,8 +18,8 @@ from dataclasses import dataclass
 from inspect import isfunction
 from typing import Any
 
-from labkit.mistakes.shared import is_memo
-from labkit.mistakes.snapshots import snapshot
+from labkit.loading.mistakes.shared import is_memo
+from labkit.loading.mistakes.snapshots import snapshot
 from labkit.nodes.inspection.node_code import NodeCode, ProgramVariable, code_of
 from labkit.nodes.inspection.tracebacks import is_given, similar_name
 from labkit.nodes.node import Client

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from labkit.mistakes.shared import is_memo
+from labkit.loading.mistakes.shared import is_memo
 
 CACHES = [
     "if a not in cache:\n    cache[a] = a * a\nreturn cache[a]",
