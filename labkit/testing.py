@@ -108,9 +108,9 @@ if TYPE_CHECKING:
     from labkit.judging.seeded_runs.experiments import begin_experiment as begin_experiment
     from labkit.judging.seeded_runs.experiments import numbers_to_run as numbers_to_run
     from labkit.judging.seeded_runs.schedule_failure import fail as fail
-    from labkit.shrinking.shrink import shrink as shrink
-    from labkit.shrinking.shrink import counterexample as counterexample
-    from labkit.shrinking.shrink import replay_steps as replay_steps
+    from labkit.reports.shrinking.shrink import shrink as shrink
+    from labkit.reports.shrinking.shrink import counterexample as counterexample
+    from labkit.reports.shrinking.shrink import replay_steps as replay_steps
     from labkit.reports.counterexample import Counterexample as Counterexample
 
     # The message of a failure
@@ -141,7 +141,7 @@ if TYPE_CHECKING:
 
     # Explainers
     from labkit.judging.verdicts.broken_rule import BrokenRule as BrokenRule
-    from labkit.recording.run_step import RunStep as RunStep
+    from labkit.reports.recording.run_step import RunStep as RunStep
     from labkit.judging.verdicts.cases import describe_step as describe_step
     from labkit.reports.formatted_step import FormattedStep as FormattedStep
     from labkit.reports.formatted_step import Results as Results

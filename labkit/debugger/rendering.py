@@ -39,7 +39,7 @@ from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.nodes.text.wording import background_left_out
 from labkit.nodes.trace import Event
-from labkit.shrinking.replica_state import protocol_tables
+from labkit.reports.shrinking.replica_state import protocol_tables
 from labkit.support.state.conflicts import ConflictEvidence
 from labkit.support.state.node_table import Table
 from labkit.support.state.replicas import titled_comparison

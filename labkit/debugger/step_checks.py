@@ -14,7 +14,7 @@ from labkit.nodes.facts import Violation
 from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import HANDLERS, Trace
-from labkit.recording.run_step import RunStep
+from labkit.reports.recording.run_step import RunStep
 
 READ_ONLY = "This check injects the messages itself, so you cannot branch off this run."
 

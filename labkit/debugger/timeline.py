@@ -19,10 +19,10 @@ from labkit.nodes.history import History
 from labkit.nodes.message import NodeId
 from labkit.nodes.text.network_change import LinkEnds
 from labkit.nodes.trace import HANDLERS, Event, Trace
-from labkit.recording.given_log import hide_given_log
-from labkit.recording.linking import linked_steps, mark_late
-from labkit.recording.step_notes import timing_notes
 from labkit.reports.background import Background, background_of
+from labkit.reports.recording.given_log import hide_given_log
+from labkit.reports.recording.linking import linked_steps, mark_late
+from labkit.reports.recording.step_notes import timing_notes
 from labkit.support.state.conflicts import ConflictEvidence, LazyMoment, evidence_for
 from labkit.support.state.values import MISSING, Path, is_unchanged, lookup
 

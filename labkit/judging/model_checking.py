@@ -35,6 +35,7 @@ from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.node import Node
 from labkit.nodes.system import System
 from labkit.reports.counterexample import Counterexample
+from labkit.reports.shrinking.shrink import counterexample
 from labkit.runs.derived_facts import Derive
 from labkit.runs.model_checker.frozen import NotComparable
 from labkit.runs.model_checker.lasso import with_cycle
@@ -44,7 +45,6 @@ from labkit.runs.schedules.continuation import settle
 from labkit.runs.schedules.experiment import Experiment, Judge
 from labkit.runs.schedules.explorer import Walk, random_walk
 from labkit.runs.schedules.world import saved_duplicates
-from labkit.shrinking.shrink import counterexample
 from labkit.support.interpreter import simulated_time
 
 SKIPPED_IN_GRADER = search_skipped(NotComparable("the grader runs each node in a separate process"))

@@ -26,8 +26,8 @@ from labkit.nodes.inspection.observation import Observation
 from labkit.nodes.message import NodeId
 from labkit.nodes.node import Node
 from labkit.nodes.trace import ENDS, Trace, event_of
-from labkit.recording.recorder import RecordingProgram
-from labkit.recording.run_step import RunStep
+from labkit.reports.recording.recorder import RecordingProgram
+from labkit.reports.recording.run_step import RunStep
 from labkit.support.interpreter.simulated_time import JumpedTime, jumps_of
 
 

@@ -28,8 +28,8 @@ from labkit.nodes.handles.program import Program
 from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.history import History
 from labkit.nodes.trace import HANDLERS, KIND, Trace
-from labkit.recording.run_step import RunStep
 from labkit.reports.counterexample import Counterexample
+from labkit.reports.recording.run_step import RunStep
 from labkit.runs.runtime import Runtime
 from labkit.runs.schedules.experiment import Experiment, schedule_of
 

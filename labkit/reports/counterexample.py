@@ -35,7 +35,7 @@ from labkit.reports.step_listing import STATE_LINES_MAX, key_numbers, select_ste
 from labkit.support.interpreter.atomic_file import open_atomic
 from labkit.support.state.tables import Comparison
 
-# The labels of the rows in `Counterexample.evidence`, which `labkit.diagnosis` writes.
+# The labels of the rows in `Counterexample.evidence`, which `labkit.reports.diagnosis` writes.
 LEFT_OVER = "left over"
 IGNORED = "ignored"
 

@@ -21,9 +21,9 @@ LOADED_BY_FAILURE = (
     "labkit.figures.diagrams.failure",
     "labkit.judging.seeded_runs.timed_failure",
     "labkit.notebook.checking.debugging",
-    "labkit.shrinking.annotated_replay",
+    "labkit.reports.shrinking.annotated_replay",
 )
-EXPLAINS_FAILURES = (*LOADED_BY_FAILURE, "labkit.debugger", "labkit.diagnosis", "labkit_explainer")
+EXPLAINS_FAILURES = (*LOADED_BY_FAILURE, "labkit.debugger", "labkit.reports.diagnosis", "labkit_explainer")
 
 NOTEBOOK = '''
 from IPython.core.interactiveshell import InteractiveShell

@@ -21,8 +21,8 @@ from collections.abc import Container, Sequence
 
 from grading.oral.changes.observation import Observation
 from labkit.nodes.trace import events_of
-from labkit.recording.run_step import RunStep
 from labkit.reports.background import Background
+from labkit.reports.recording.run_step import RunStep
 
 ENTERS = "labkit-function"
 """The output when the changed function is called."""

@@ -30,8 +30,8 @@ from labkit.nodes.events import Effect
 from labkit.nodes.handles.handle import Handle
 from labkit.nodes.handles.program import Program
 from labkit.nodes.message import NodeId
-from labkit.recording.recorder import RecordingProgram
-from labkit.recording.run_step import RunStep
+from labkit.reports.recording.recorder import RecordingProgram
+from labkit.reports.recording.run_step import RunStep
 
 LOAD_EVENTS = 2_000
 """The cost of loading a program, counted in events."""

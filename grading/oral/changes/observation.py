@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from enum import Enum, auto
 
 from grading.oral.changes.harm import Harm
-from labkit.recording.run_step import RunStep
 from labkit.reports.background import Background, background_of
+from labkit.reports.recording.run_step import RunStep
 from labkit.reports.steps import steps_in
 from labkit.runs.runtime import Runtime
 

@@ -12,8 +12,8 @@ from dataclasses import replace
 from grading.oral.changes.observation import Observation
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import events_of
-from labkit.recording.linking import steps_of
-from labkit.recording.run_step import RunStep
+from labkit.reports.recording.linking import steps_of
+from labkit.reports.recording.run_step import RunStep
 
 
 def observed_steps(run: Observation) -> list[RunStep]:

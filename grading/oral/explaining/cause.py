@@ -28,7 +28,7 @@ from grading.oral.explaining.bisection import NO_STATES, Bisection, Observe
 from grading.oral.explaining.contrast import CallComparison, Contrast
 from grading.oral.explaining.wording import SheetWording
 from labkit.loading.bundle import Bundle
-from labkit.recording.run_step import RunStep
+from labkit.reports.recording.run_step import RunStep
 from labkit.support.state.declaration import Snapshot
 from labkit.support.state.text import readable
 

@@ -23,10 +23,10 @@ from grading.oral.explaining.state_contrast import describe_final_state, state_d
 from grading.oral.explaining.wording import SheetWording, is_action, joined
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.nodes.trace import Event, events_of
-from labkit.recording.run_step import RunStep
 from labkit.reports.background import Background, Foreground, without_repeated_input
 from labkit.reports.effect_lines import shortened
 from labkit.reports.formatting import as_words, changes
+from labkit.reports.recording.run_step import RunStep
 from labkit.support.state.declaration import Snapshot
 from labkit.support.state.state_change import StateChange
 from labkit.support.state.values import MISSING, fields_of, is_same

@@ -14,7 +14,7 @@ from grading.oral.changes.continuation import REPAIRED
 from grading.oral.explaining.wording import joined
 from labkit.nodes.text.network_change import NetworkChange
 from labkit.nodes.trace import Event, Trace
-from labkit.recording.run_step import RunStep
+from labkit.reports.recording.run_step import RunStep
 
 FAULT_MAX = 150
 """The number of characters for one row's faults."""

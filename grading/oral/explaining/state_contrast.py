@@ -15,8 +15,8 @@ from itertools import chain
 
 from grading.oral.explaining.wording import SheetWording
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.recording.run_step import RunStep
 from labkit.reports.background import Background
+from labkit.reports.recording.run_step import RunStep
 from labkit.support.state.declaration import Snapshot
 from labkit.support.state.diff import differences
 from labkit.support.state.state_change import StateChange

@@ -22,15 +22,15 @@ from grading.oral.explaining.faults import FaultGroup, ranked_faults
 from grading.oral.explaining.state_contrast import lasting_differences
 from grading.oral.explaining.story_rows import TimelineRow, decisive_row, fault_row, step_row
 from grading.oral.explaining.wording import SheetWording
-from labkit.diagnosis.ranking.excerpt import Excerpt
-from labkit.diagnosis.ranking.excerpt_steps import format_step, format_with_notes
-from labkit.diagnosis.ranking.operation_paths import ends_operation
-from labkit.diagnosis.ranking.subjects import Subjects
 from labkit.nodes.facts import Violation
 from labkit.nodes.history import Operation
-from labkit.recording.run_step import Applied, RunStep, in_order, step_at_row
+from labkit.reports.diagnosis.ranking.excerpt import Excerpt
+from labkit.reports.diagnosis.ranking.excerpt_steps import format_step, format_with_notes
+from labkit.reports.diagnosis.ranking.operation_paths import ends_operation
+from labkit.reports.diagnosis.ranking.subjects import Subjects
 from labkit.reports.formatted_step import FormattedStep
 from labkit.reports.formatting import state_changes
+from labkit.reports.recording.run_step import Applied, RunStep, in_order, step_at_row
 from labkit.runs.simulator.simulation import Simulation
 
 ROWS_MAX = 25

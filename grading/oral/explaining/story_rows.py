@@ -19,10 +19,10 @@ from typing import TypedDict
 from grading.oral.changes.announcements import RECEIVED_MAX
 from grading.oral.explaining.faults import FaultGroup, fault_text
 from grading.oral.explaining.wording import SheetWording
-from labkit.recording.run_step import Applied, RunStep
-from labkit.recording.step_notes import timing_notes
 from labkit.reports.formatted_step import FormattedStep
 from labkit.reports.formatting import as_words
+from labkit.reports.recording.run_step import Applied, RunStep
+from labkit.reports.recording.step_notes import timing_notes
 from labkit.reports.step_listing import brief_texts
 
 CHANGES_MAX = 2

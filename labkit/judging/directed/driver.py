@@ -49,12 +49,12 @@ from labkit.nodes.handles.program import Program
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.system import System
+from labkit.reports.shrinking.replica_state import JudgeWithView
 from labkit.runs.network import Link
 from labkit.runs.random_stream import Stream
 from labkit.runs.schedules.experiment import Judge
 from labkit.runs.simulator.interception import Predicate, Rule
 from labkit.runs.simulator.simulation import Simulation
-from labkit.shrinking.replica_state import JudgeWithView
 from labkit.support.state.declaration import Display
 from labkit.support.state.replicas import ProtocolView
 

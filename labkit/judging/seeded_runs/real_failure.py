@@ -21,11 +21,11 @@ from labkit.nodes.history import Operation
 from labkit.nodes.inspection.tracebacks import origin
 from labkit.nodes.text.exception_text import read_exception
 from labkit.nodes.trace import HANDLERS, Trace
+from labkit.reports.shrinking.delta_debugging import ReplayBudget, delete_steps
+from labkit.reports.shrinking.shrink import STEPS_MAX
 from labkit.runs.schedules.experiment import Experiment, schedule_of
 from labkit.runs.schedules.timing_feasibility import Pace
 from labkit.runs.schedules.world import duplicates_of
-from labkit.shrinking.delta_debugging import ReplayBudget, delete_steps
-from labkit.shrinking.shrink import STEPS_MAX
 from labkit.support.state.text import cut
 
 ANY_PACE = Pace(least_us=0, most_us=10**12, early_us=0, late_us=10**12)

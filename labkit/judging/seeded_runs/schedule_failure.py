@@ -19,11 +19,11 @@ from labkit.nodes.facts import Violation
 from labkit.nodes.handles.program import Unwritten
 from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.reports.counterexample import Counterexample
+from labkit.reports.shrinking.shrink import counterexample
 from labkit.runs.model_checker.lasso import with_cycle
 from labkit.runs.schedules.experiment import Experiment
 from labkit.runs.schedules.timing_feasibility import Pace, fits
 from labkit.runs.schedules.world import World, saved_duplicates
-from labkit.shrinking.shrink import counterexample
 
 LATER_REPLAYED_MAX = 10_000
 """The number of steps to replay for shrinking a failure that the report does not explain.

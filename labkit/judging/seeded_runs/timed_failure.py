@@ -19,7 +19,6 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import replace
 
-from labkit.diagnosis.storm import most_frequent_message, storm_in
 from labkit.judging.seeded_runs.minimize import EVENTS, Minimizer
 from labkit.judging.seeded_runs.omission_policy import FinishedRun
 from labkit.judging.seeded_runs.schedule_failure import shrunk_counterexample
@@ -29,15 +28,16 @@ from labkit.judging.verdicts.assertions import failure_of
 from labkit.judging.verdicts.check_types import CheckViolation
 from labkit.nodes.facts import STORM, Violation
 from labkit.nodes.handles.program import LocalProgram
-from labkit.recording.recorder import TimedRunRecorder
 from labkit.reports.counterexample import Counterexample
+from labkit.reports.diagnosis.storm import most_frequent_message, storm_in
+from labkit.reports.recording.recorder import TimedRunRecorder
+from labkit.reports.shrinking.shrink import STEPS_MAX
 from labkit.runs.runtime import Condition, Runtime
 from labkit.runs.schedules.experiment import Experiment, schedule_of
 from labkit.runs.schedules.timing_feasibility import pace_of
 from labkit.runs.schedules.world import duplicates_of
 from labkit.runs.simulator.injections import FAULTS, OPERATIONS
 from labkit.runs.simulator.simulation import Simulation
-from labkit.shrinking.shrink import STEPS_MAX
 
 RECORDED_EVENTS_MAX = 15_000
 """Node states are recorded for the report only if the run has at most this many events.

@@ -2,12 +2,12 @@
 
 A simulation can have thousands of steps. If it loses a write, for example, the report has:
 
-- an excerpt of the steps that concern this write, which ``labkit.diagnosis`` chooses;
+- an excerpt of the steps that concern this write, which ``labkit.reports.diagnosis`` chooses;
 - a summary, with the run's faults and the servers that hold the value at the end;
 - a table that compares the replicas' final states;
 - a *script* of the check's calls to the simulator, so that the run can be repeated without the check.
 
-The report on a stall also has evidence from ``labkit.diagnosis.stalls``. This module supplies the parts of it
+The report on a stall also has evidence from ``labkit.reports.diagnosis.stalls``. This module supplies the parts of it
 that need the learner's program.
 """
 
@@ -19,15 +19,6 @@ from dataclasses import replace
 from itertools import chain
 from typing import Any
 
-from labkit.diagnosis.fault_list import fault_lines
-from labkit.diagnosis.ranking.excerpt import Excerpt
-from labkit.diagnosis.ranking.excerpt_steps import format_with_notes
-from labkit.diagnosis.ranking.subjects import Subjects
-from labkit.diagnosis.stalls.conditions import ConditionTracingProgram
-from labkit.diagnosis.stalls.ignored import ConditionsByStep
-from labkit.diagnosis.stalls.stall import Stall
-from labkit.diagnosis.storm_state import storm_state_lines
-from labkit.diagnosis.summary import describe_value_holders
 from labkit.judging.seeded_runs.omission_policy import FinishedRun
 from labkit.judging.seeded_runs.timed_scenario import TimedScenario
 from labkit.nodes.capture.given_code import is_given_class
@@ -36,14 +27,23 @@ from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.message import NodeId
 from labkit.nodes.plain_data.plain import NotPlainData
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.recording.linking import steps_of
-from labkit.recording.recorder import TimedRunRecorder
 from labkit.reports.counterexample import Counterexample
+from labkit.reports.diagnosis.fault_list import fault_lines
+from labkit.reports.diagnosis.ranking.excerpt import Excerpt
+from labkit.reports.diagnosis.ranking.excerpt_steps import format_with_notes
+from labkit.reports.diagnosis.ranking.subjects import Subjects
+from labkit.reports.diagnosis.stalls.conditions import ConditionTracingProgram
+from labkit.reports.diagnosis.stalls.ignored import ConditionsByStep
+from labkit.reports.diagnosis.stalls.stall import Stall
+from labkit.reports.diagnosis.storm_state import storm_state_lines
+from labkit.reports.diagnosis.summary import describe_value_holders
 from labkit.reports.formatted_step import FormattedStep
+from labkit.reports.recording.linking import steps_of
+from labkit.reports.recording.recorder import TimedRunRecorder
 from labkit.reports.run_summary import AT_THE_END, STATE_THEN
+from labkit.reports.shrinking.replica_state import FailingStep, final_comparison
 from labkit.runs.simulator.injections import FAULTS, OPERATIONS
 from labkit.runs.simulator.scripted import ScriptedSimulation
-from labkit.shrinking.replica_state import FailingStep, final_comparison
 from labkit.support.state.conflicts import Moment
 from labkit.support.state.declaration import Snapshot
 from labkit.support.state.tables import Comparison

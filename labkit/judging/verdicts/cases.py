@@ -19,10 +19,10 @@ from labkit.nodes.capture.printing import printed_by
 from labkit.nodes.message import NodeId
 from labkit.nodes.system import Call
 from labkit.nodes.trace import events_of
-from labkit.recording.run_step import RunStep
 from labkit.reports.effect_lines import Describer, effect_lines
 from labkit.reports.formatted_step import FormattedStep
 from labkit.reports.formatting import ChangeSummary, as_words, changes, first_state, state_changes
+from labkit.reports.recording.run_step import RunStep
 from labkit.support.state.declaration import Snapshot
 from labkit.support.state.tables import Comparison
 

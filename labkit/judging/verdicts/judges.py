@@ -11,8 +11,8 @@ from labkit.judging.verdicts.check_types import Undecided
 from labkit.judging.verdicts.failed_assertions import assertion_text, violation_of_assertion
 from labkit.judging.verdicts.trials import trial
 from labkit.nodes.facts import Violation
+from labkit.reports.shrinking.replica_state import JudgeWithView
 from labkit.runs.schedules.experiment import Judge
-from labkit.shrinking.replica_state import JudgeWithView
 
 
 def checked_judge(judge: Callable[[Any], object] | None) -> Judge | None:

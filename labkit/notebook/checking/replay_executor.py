@@ -15,9 +15,9 @@ from labkit.notebook.checking.suite import Suite
 from labkit.notebook.display.report import Report
 from labkit.notebook.display.ticker import Ticker
 from labkit.reports.counterexample import Counterexample
+from labkit.reports.shrinking.shrink import replay_steps
 from labkit.runs.schedules.experiment import Experiment
 from labkit.runs.schedules.world import saved_duplicates
-from labkit.shrinking.shrink import replay_steps
 
 
 def replaying(path: Path) -> Callable[[Suite, Ticker], Report]:

@@ -6,7 +6,7 @@ from grading.oral.changes.harm import NO_PROGRESS, Harm
 from grading.oral.changes.observation import Observation
 from grading.oral.explaining.bisection import _blamed_index
 from labkit import History, Node, simulate
-from labkit.recording.run_step import RunStep
+from labkit.reports.recording.run_step import RunStep
 
 
 class Retrying(Node):

@@ -7,8 +7,8 @@ from itertools import permutations
 from grading.oral.explaining.contrast import CallComparison
 from labkit import message
 from labkit.nodes.trace import Event
-from labkit.recording.run_step import RunStep
 from labkit.reports.background import Background
+from labkit.reports.recording.run_step import RunStep
 
 
 @message

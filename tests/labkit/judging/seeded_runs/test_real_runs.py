@@ -205,7 +205,7 @@ def test_a_lost_write_is_shrunk_and_opens_in_the_debugger(tmp_path, fifo):
 
 def test_a_run_that_is_too_long_for_the_shrinker_is_cut_down_first(monkeypatch):
     monkeypatch.setattr(real_failure, "STEPS_MAX", 20)
-    monkeypatch.setattr("labkit.shrinking.shrink.STEPS_MAX", 20)
+    monkeypatch.setattr("labkit.reports.shrinking.shrink.STEPS_MAX", 20)
     with pytest.raises(CheckViolation) as failure:
         on_processes(read_after_a_restart, Forgetful, workload=WRITES * 4, judge=JUDGE)
     assert len(failure.value.counterexample.steps) == 7

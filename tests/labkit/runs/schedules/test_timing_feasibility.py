@@ -8,11 +8,11 @@ from labkit.nodes.inspection.tracebacks import origin
 from labkit.nodes.message import message
 from labkit.nodes.node import Client, Node
 from labkit.nodes.system import System
+from labkit.reports.shrinking.shrink import counterexample, shrink
 from labkit.runs.network import Link
 from labkit.runs.schedules.experiment import Experiment, schedule_of
 from labkit.runs.schedules.timing_feasibility import Pace, fits, pace_of
 from labkit.runs.simulator.simulation import Simulation
-from labkit.shrinking.shrink import counterexample, shrink
 
 
 @message

@@ -6,8 +6,8 @@ import pytest
 
 from labkit import Link, Node, Simulation, System, message
 from labkit.nodes.facts import RAISED, STORM
+from labkit.reports.shrinking.shrink import counterexample
 from labkit.runs.schedules.experiment import Experiment, schedule_of
-from labkit.shrinking.shrink import counterexample
 
 
 @message
