@@ -49,13 +49,13 @@ from grading.teaching import usage
 from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import HOSTS
 from grading.untrusted.process_pool import DEFAULT_JOBS_HELP, WorkerLost, default_jobs
-from labkit.judging.verdicts.trials import BUDGETS
 from labkit.notebook.course.built_given import WORKING_COPY
 from labkit.notebook.course.changes import CHANGED, RELAXED, REWORDED, Change
 from labkit.notebook.display.console import print_anything, until_pipe_closes
 from labkit.support.errors import CourseError
 from labkit.support.interpreter import breakpoints
 from labkit.support.interpreter.garbage_collection import gc_disabled
+from labkit.testing.verdicts.trials import BUDGETS
 
 COMMAND_MODULES = (
     "grading.authoring.project_command",

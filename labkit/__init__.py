@@ -46,7 +46,7 @@ if TYPE_CHECKING:
     from labkit.nodes.node import Storage as Storage
 
     # Run it in the simulator
-    from labkit.notebook.simulate import simulate as simulate
+    from labkit.testing.running.simulate import simulate as simulate
     from labkit.runs.simulator.simulation import Simulation as Simulation
     from labkit.runs.network import Link as Link
 
@@ -59,7 +59,7 @@ if TYPE_CHECKING:
     from labkit.runs.simulator.nemesis import recovers as recovers
 
     # Run it as real processes
-    from labkit.notebook.start_cluster import start_cluster as start_cluster
+    from labkit.testing.running.start_cluster import start_cluster as start_cluster
     from labkit.cluster.cluster import Cluster as Cluster
 
     # Inspect a run
@@ -67,7 +67,7 @@ if TYPE_CHECKING:
     from labkit.figures.diagrams.spacetime import spacetime as spacetime
     from labkit.figures.diagrams.history import history_figure as history_figure
     from labkit.figures.replicas import compare_replicas as compare_replicas
-    from labkit.notebook.live_panel import panel as panel
+    from labkit.testing.running.live_panel import panel as panel
     from labkit.notebook.program.source_listing import show_source as show_source
 
     # Exercises, checks and hints
@@ -98,34 +98,34 @@ if TYPE_CHECKING:
     from labkit.notebook.datasets import dataset as dataset
 
     # Test your own protocol
-    from labkit.notebook.checking.verify import verify as verify
+    from labkit.testing.own_tests.verify import verify as verify
     from labkit.nodes.system import System as System
-    from labkit.judging.verdicts.assertions import expect as expect
-    from labkit.judging.verdicts.assertions import expect_equal as expect_equal
-    from labkit.judging.node_harness import node_harness as node_harness
-    from labkit.judging.model_based_testing import model_based_test as model_based_test
-    from labkit.judging.directed.driver import drive as drive
-    from labkit.judging.directed.driver import Driver as Driver
-    from labkit.judging.verdicts.goals import reach as reach
-    from labkit.judging.verdicts.goals import GoalMissed as GoalMissed
-    from labkit.notebook.experiments import scenarios as scenarios
-    from labkit.notebook.experiments import walks as walks
+    from labkit.testing.verdicts.assertions import expect as expect
+    from labkit.testing.verdicts.assertions import expect_equal as expect_equal
+    from labkit.testing.node_harness import node_harness as node_harness
+    from labkit.testing.model_based_testing import model_based_test as model_based_test
+    from labkit.testing.directed.driver import drive as drive
+    from labkit.testing.directed.driver import Driver as Driver
+    from labkit.testing.verdicts.goals import reach as reach
+    from labkit.testing.verdicts.goals import GoalMissed as GoalMissed
+    from labkit.testing.own_tests.experiments import scenarios as scenarios
+    from labkit.testing.own_tests.experiments import walks as walks
     from labkit.runs.schedules.explorer import Walk as Walk
-    from labkit.notebook.experiments import model_check as model_check
+    from labkit.testing.own_tests.experiments import model_check as model_check
     from labkit.runs.model_checker.search import Bounds as Bounds
     from labkit.runs.model_checker.search import Stage as Stage
-    from labkit.judging.rules import linearizable as linearizable
+    from labkit.testing.rules import linearizable as linearizable
     from labkit.nodes.facts import Violation as Violation
-    from labkit.judging.verdicts.trials import seeded_random as seeded_random
-    from labkit.judging.verdicts.check_types import CheckViolation as CheckViolation
+    from labkit.testing.verdicts.trials import seeded_random as seeded_random
+    from labkit.testing.verdicts.check_types import CheckViolation as CheckViolation
     from labkit.notebook.checking.check import CheckFailed as CheckFailed
 
     # Write a lab
     from labkit.notebook.program.decorator import unwritten as unwritten
     from labkit.notebook.program.earlier import earlier_lab as earlier_lab
     from labkit.notebook.course.lab import load_lab as load_lab
-    from labkit.judging.verdicts.assertions import checks as checks
-    from labkit.judging.verdicts.check_types import Requirement as Requirement
+    from labkit.testing.verdicts.assertions import checks as checks
+    from labkit.testing.verdicts.check_types import Requirement as Requirement
     from labkit.notebook.tour.start import Tour as Tour
 
 _NEED_CELL_HISTORY = (

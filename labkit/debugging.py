@@ -25,7 +25,8 @@ def debug(source: Any = None, name: str = "", *, file: str | Path | None = None)
 
         return debug_question(source, name, file)
 
-    from labkit.notebook.checking import own_debugging, saved_tests
+    from labkit.testing.own_tests import debugging as own_debugging
+    from labkit.testing.own_tests import saved_tests
 
     if source is None and file is not None and not name:
         reported = saved_tests.load(Path(file), _load_project)

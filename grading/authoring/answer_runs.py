@@ -12,11 +12,11 @@ from grading.authoring.answers import Answer
 from grading.authoring.programs import is_project
 from grading.authoring.stored import answers_in
 from grading.content.course import CourseLab
-from labkit.judging.verdict import run_check, run_trial
-from labkit.judging.verdicts.check_types import Check, Verdict
-from labkit.judging.verdicts.trials import Trial
 from labkit.loading.bundle import Bundle
 from labkit.nodes.handles.program import LocalProgram
+from labkit.testing.verdict import run_check, run_trial
+from labkit.testing.verdicts.check_types import Check, Verdict
+from labkit.testing.verdicts.trials import Trial
 
 
 def stored_answers(lab: CourseLab, kind: str) -> list[Answer]:

@@ -18,7 +18,7 @@ from grading.authoring.answers import Answer
 from grading.authoring.stored import answers_in
 from grading.content.course import CourseLab
 from grading.untrusted.judge import judging
-from labkit.judging.verdicts.check_types import Check, Verdict
+from labkit.testing.verdicts.check_types import Check, Verdict
 
 
 @dataclass(frozen=True, slots=True)

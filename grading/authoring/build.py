@@ -31,7 +31,6 @@ from grading.content.course import CourseLab
 from grading.content.source_cells import SourceCell
 from labkit.command.update.history import history_text, read_history
 from labkit.command.update.revisions import REVISIONS_FILE
-from labkit.judging.verdicts.check_types import Check
 from labkit.nodes.text.phrases import NOT_WRITTEN, WAITS_FOR
 from labkit.notebook.course.built_given import GIVEN_RECORD, object_id
 from labkit.notebook.course.cell_digests import HISTORY_FILE, cell_digest
@@ -40,6 +39,7 @@ from labkit.notebook.course.lab_contents import PROJECT_FILE
 from labkit.notebook.course.lab_files import files_of
 from labkit.notebook.course.notebook_file import read_notebook
 from labkit.support.errors import CourseError
+from labkit.testing.verdicts.check_types import Check
 
 # -- Executing the notebooks -----------------------------------------------------------------------
 

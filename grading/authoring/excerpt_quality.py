@@ -25,14 +25,14 @@ from grading.authoring.faulty_steps import ComparedProgram, added_attributes
 from grading.authoring.programs import bundle_of, designs, open_project, read_program
 from grading.authoring.project_command import LAB_HELP, positive
 from grading.content.course import CourseLab
-from labkit.judging.reproduce import reproduce
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.nodes.handles.program import LocalProgram
-from labkit.notebook.display.report import Report
 from labkit.reports.counterexample import IGNORED, Counterexample
 from labkit.reports.counterexample_summary import SHOWN
 from labkit.support.errors import CourseError
+from labkit.testing.display.report import Report
+from labkit.testing.reproduce import reproduce
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.check_types import Check, Verdict
 
 SAMPLE = 20
 """The default number of excerpts to measure."""

@@ -17,7 +17,7 @@ from itertools import chain
 from grading.authoring.answer_runs import is_rejected, relevant_check_names, run_named_checks, stored_answers
 from grading.authoring.answers import Answer
 from grading.content.course import CourseLab
-from labkit.judging.verdicts.check_types import Check, Verdict
+from labkit.testing.verdicts.check_types import Check, Verdict
 
 LABEL_WIDTH = 50
 """The width of the answers' names in the kill matrix."""

@@ -25,9 +25,9 @@ from grading.authoring.source_spans import SourceText
 from grading.content.course import CourseLab
 from grading.untrusted.judge import LabJudge, judging
 from grading.untrusted.limits import Limits
-from labkit.judging.verdicts.trials import BUDGETS
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
+from labkit.testing.verdicts.trials import BUDGETS
 
 CONFIRMATION_BUDGET = "small"
 """The smallest budget that a survivor must pass. With fewer runs, checks miss bugs that depend on timing."""

@@ -30,11 +30,11 @@ from grading.authoring.programs import (
 )
 from grading.authoring.variants import Variant, Variants
 from grading.content.course import CourseLab
-from labkit.judging.verdicts.check_types import Check
-from labkit.judging.verdicts.trials import BUDGETS
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.notebook.display.report import Report
 from labkit.support.errors import CourseError
+from labkit.testing.display.report import Report
+from labkit.testing.verdicts.check_types import Check
+from labkit.testing.verdicts.trials import BUDGETS
 
 type Subcommands = argparse._SubParsersAction[argparse.ArgumentParser]
 LAB_HELP = "the lab's two-digit number"

@@ -18,8 +18,8 @@ from typing import Any, NamedTuple, Protocol
 
 import labkit
 from labkit.figures import charts
-from labkit.judging.node_harness import NodeHarness
 from labkit.support.interpreter.lazy_exports import exports_of
+from labkit.testing.node_harness import NodeHarness
 
 PUBLIC_MODULES = ("labkit", "labkit.testing", "labkit.figures", "labkit.consistency")
 BUILT_BY_KIT = {"RunStep"}

@@ -30,9 +30,9 @@ from labkit.figures.diagrams.scene import (
     arrow_type,
     label_of,
 )
-from labkit.judging.node_harness import node_harness
 from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.history import Operation
+from labkit.testing.node_harness import node_harness
 
 LOCAL_STEP = 0.5
 """The width of an event without a message. A delivery has width 1."""

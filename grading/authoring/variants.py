@@ -35,10 +35,10 @@ from grading.authoring.edits import EditError, apply_edits
 from grading.authoring.programs import REFERENCE, all_checks, bundle_of, designs, is_project, read_program
 from grading.authoring.stored import answers_in
 from grading.content.course import CourseLab
-from labkit.judging.verdicts.check_types import Check
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.support.errors import CourseError
+from labkit.testing.verdicts.check_types import Check
 
 HANDLERS = ("on_start", "on_message", "on_timer")
 

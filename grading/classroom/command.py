@@ -24,9 +24,9 @@ from grading.untrusted import sandbox
 from grading.untrusted.judge import HOSTS
 from grading.untrusted.launch import require_fork
 from grading.untrusted.process_pool import DEFAULT_JOBS_HELP, default_jobs
-from labkit.judging.verdicts.trials import BUDGETS
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.support.errors import CourseError
+from labkit.testing.verdicts.trials import BUDGETS
 
 JOBS_MAX = 256
 

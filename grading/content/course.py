@@ -29,7 +29,6 @@ from grading.content.notebook import notebook_name, notebook_text
 from grading.content.repeated_checks import repetitions
 from grading.content.source_cells import Claim, Part, SourceCell, exercise_functions
 from labkit.command.update.history import CellHistory
-from labkit.judging.verdicts.check_types import Check
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import REFERENCE, Section
 from labkit.notebook.course.cell_kinds import Cell, kind_of
@@ -43,6 +42,7 @@ from labkit.notebook.course.location import PACKED
 from labkit.notebook.program.answers import earlier_labs
 from labkit.notebook.program.projects.project import Project
 from labkit.support.errors import CourseError
+from labkit.testing.verdicts.check_types import Check
 
 GRADING = Path(__file__).resolve().parents[1]
 ROOT = GRADING.parent if is_course(GRADING.parent) else PACKED

@@ -8,8 +8,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
 from pathlib import Path
 
-from labkit.judging.verdicts.check_types import Check
 from labkit.notebook.course.lab_files import module_name
+from labkit.testing.verdicts.check_types import Check
 
 
 def repetitions(checks: Iterable[Check], files: Sequence[Path]) -> Iterator[str]:

@@ -11,10 +11,10 @@ from collections.abc import Iterable, Iterator
 from types import FunctionType, ModuleType
 from typing import Any
 
-from labkit.judging.verdicts.check_types import Check
 from labkit.nodes.node import Node
 from labkit.nodes.system import System
 from labkit.support.interpreter.code_objects import nested_code
+from labkit.testing.verdicts.check_types import Check
 
 
 def roles_in(checks: Iterable[Check], given: ModuleType | None) -> set[type]:

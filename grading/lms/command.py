@@ -29,8 +29,8 @@ from grading.lms.exporting.export_selection import select_item, select_labs
 from grading.lms.exporting.gradescope import is_results_file, write_results
 from grading.lms.exporting.similarity import write_code
 from grading.lms.rosters.roster import Roster
-from labkit.judging.verdicts.trials import BUDGETS
 from labkit.support.errors import CourseError
+from labkit.testing.verdicts.trials import BUDGETS
 
 
 def add_to(commands: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:

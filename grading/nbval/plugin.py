@@ -33,8 +33,8 @@ from grading.nbval.session import Collectors, Plan, make_plan
 from grading.nbval.submissions import COURSE_ADVICE
 from grading.untrusted.judge import HOSTS
 from labkit.command.nbval_plugin import PARALLEL_PLUGIN, set_cell_timeout
-from labkit.judging.verdicts.trials import BUDGETS
 from labkit.support.errors import CourseError
+from labkit.testing.verdicts.trials import BUDGETS
 
 
 class Scoreboard:

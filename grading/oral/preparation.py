@@ -24,11 +24,11 @@ from grading.oral.search import WANTED, MutantSearch
 from grading.untrusted import sandbox
 from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import judging
-from labkit.judging.verdicts.check_types import Check
 from labkit.loading.bundle import Bundle
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.support.errors import CourseError
 from labkit.support.state.text import cut
+from labkit.testing.verdicts.check_types import Check
 
 PROBLEM_MAX = 200
 """The most characters to quote from the message of a failed check."""

@@ -35,9 +35,9 @@ from grading.oral.changes.runs import EventBudget, ScenarioResult
 from grading.oral.changes.sampling import RERUN_EVENTS_MAX, passed_sample
 from grading.oral.findings import Finding, explain
 from grading.untrusted.judge import LabJudge
-from labkit.judging.verdicts.check_types import Check
 from labkit.loading.bundle import Bundle
 from labkit.nodes.handles.program import ProgramError
+from labkit.testing.verdicts.check_types import Check
 
 WANTED = 3
 """The number of changes that a student is asked about."""

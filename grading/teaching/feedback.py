@@ -29,9 +29,9 @@ from grading.teaching.pages import data_url, render
 from labkit.figures.assets import stylesheet
 from labkit.figures.diagrams.failure import failure_html
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.notebook.display.outline import name_of
 from labkit.support.errors import CourseError
 from labkit.support.interpreter.atomic_file import open_atomic
+from labkit.testing.display.outline import name_of
 
 
 @dataclass(frozen=True, slots=True)

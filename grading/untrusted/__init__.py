@@ -6,7 +6,7 @@
 - A *frame* is one request or reply: a header (body size, request number, the node's clock), then the body.
 - A *stand-in* is the judge's imitation of a student's message or Enum class.
 
-``labkit.nodes``, ``labkit.loading`` and ``labkit.judging`` define the other terms.
+``labkit.nodes``, ``labkit.loading`` and ``labkit.testing`` define the other terms.
 
 Read ``PROTOCOL.md`` first, then the first module of each group:
 

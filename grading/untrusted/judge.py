@@ -20,9 +20,9 @@ from grading.untrusted.programs import TrustedProgram
 from grading.untrusted.remote import RemoteProgram
 from grading.untrusted.remote_judge import RemoteJudge, Seed
 from grading.untrusted.sandbox import require
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.loading.bundle import Bundle
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.check_types import Check, Verdict
 
 HOSTS = ("sandbox", "process", "local")
 """Where programs run: in a sandbox, in plain processes, or in the judge's own process."""

@@ -9,13 +9,13 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any, Protocol
 
-from labkit.judging.verdicts.check_types import Verdict
-from labkit.judging.verdicts.evidence import Cause
-from labkit.judging.verdicts.load_errors import with_load_error
 from labkit.loading.bundle import Bundle
 from labkit.loading.cell_loading import Omission
 from labkit.loading.loaded import is_in_file
 from labkit.nodes.handles.program import Program
+from labkit.testing.verdicts.check_types import Verdict
+from labkit.testing.verdicts.evidence import Cause
+from labkit.testing.verdicts.load_errors import with_load_error
 
 
 class Judged(Program, Protocol):

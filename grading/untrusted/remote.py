@@ -23,13 +23,13 @@ from grading.untrusted.node_pipe import Pipe, ProcessGone
 from grading.untrusted.remote_handle import OPEN_MAX, RemoteHandle
 from grading.untrusted.remote_node import NodeFailed, RemoteNode
 from grading.untrusted.reply_cache import ReplyCaches
-from labkit.judging.verdicts.evidence import Cause
-from labkit.judging.verdicts.inspector import INSPECTED
 from labkit.loading.bundle import Bundle
 from labkit.loading.cell_loading import Omission
 from labkit.nodes.handles.handle import hashed
 from labkit.nodes.handles.program import ProgramError
 from labkit.nodes.message import NodeId
+from labkit.testing.verdicts.evidence import Cause
+from labkit.testing.verdicts.inspector import INSPECTED
 
 LOST_MAX = 20
 """How many times nodes may kill their zygote in one check. This is only possible without a sandbox."""

@@ -21,12 +21,12 @@ from grading.untrusted.load_problems import with_load_problems
 from grading.untrusted.node_pipe import ProcessGone
 from grading.untrusted.programs import remote_program
 from grading.untrusted.remote import RemoteProgram
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.causes import explained
-from labkit.judging.verdicts.check_types import Check, Verdict
-from labkit.judging.verdicts.evidence import Cause
 from labkit.loading.bundle import Bundle
 from labkit.nodes.handles.program import ProgramError
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.causes import explained
+from labkit.testing.verdicts.check_types import Check, Verdict
+from labkit.testing.verdicts.evidence import Cause
 
 Seed = Callable[[Check], str]
 """A function that returns the seed for a check."""

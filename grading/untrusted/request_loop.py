@@ -24,7 +24,6 @@ from typing import Any, NoReturn
 from grading.untrusted import wire
 from grading.untrusted.leftover_state import LeftoverState
 from grading.untrusted.served_node import ServedNode
-from labkit.judging.verdicts.inspector import Inspector
 from labkit.loading.loaded import Loaded
 from labkit.loading.mistakes import blocking
 from labkit.loading.sections import Section
@@ -32,6 +31,7 @@ from labkit.nodes.handles import stops
 from labkit.nodes.handles.program import HostedProgram
 from labkit.nodes.history import judging_first_steps
 from labkit.support.interpreter.simulated_time import JumpedTime
+from labkit.testing.verdicts.inspector import Inspector
 
 CPU_S = 2.0
 """The CPU time limit for one reply, and for loading the program."""

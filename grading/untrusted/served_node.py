@@ -20,7 +20,6 @@ from typing import Any, ClassVar
 from grading.untrusted import class_descriptions, json_lines, log_deltas, state_codec, wire
 from grading.untrusted.codec import NodeCodec
 from grading.untrusted.leftover_state import LeftoverState
-from labkit.judging.verdicts.inspector import Inspector
 from labkit.loading.cell_loading import Omission
 from labkit.nodes.capture.node_state import snapshot_of
 from labkit.nodes.events import Effect
@@ -29,6 +28,7 @@ from labkit.nodes.handles.program import LocalProgram, ProgramError, Unwritten
 from labkit.nodes.history import Operation
 from labkit.nodes.inspection.tracebacks import explain
 from labkit.nodes.inspection.views import within_size_limit
+from labkit.testing.verdicts.inspector import Inspector
 
 PROCESS_CPU_S = 120
 """The CPU seconds after which the OS kills a process. A process is not reused after half this time."""

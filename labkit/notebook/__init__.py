@@ -8,7 +8,7 @@
 - A *stub* is an answer as it is handed out, raising NotImplementedError. Its exercise is *unwritten*.
 - In *strict mode*, a grading tool runs the notebook, so a check that does not pass raises an exception.
 
-``labkit.nodes``, ``labkit.loading``, ``labkit.judging`` and ``labkit.reports`` define the other terms.
+``labkit.nodes``, ``labkit.loading``, ``labkit.testing`` and ``labkit.reports`` define the other terms.
 
 To follow a check, read ``course``, ``program``, ``checking`` and ``display``. ``simulate``, ``start_cluster``
 and ``tour`` run a program outside a check, and ``study`` has the hints and other study aids.

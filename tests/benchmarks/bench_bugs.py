@@ -17,14 +17,14 @@ sys.path[:0] = [str(ROOT.parent), str(ROOT)]
 
 from bugs.bank import PROTOCOLS, Protocol  # noqa: E402
 
-from labkit.judging.seeded_runs.random_walks import walks  # noqa: E402
-from labkit.judging.seeded_runs.simulation_testing import scenarios  # noqa: E402
-from labkit.judging.verdict import run_check  # noqa: E402
-from labkit.judging.verdicts.assertions import expect  # noqa: E402
-from labkit.judging.verdicts.check_types import Check  # noqa: E402
 from labkit.runs.model_checker.search import search  # noqa: E402
 from labkit.runs.schedules.experiment import Experiment  # noqa: E402
 from labkit.runs.simulator.nemesis import on_leaders, swarm  # noqa: E402
+from labkit.testing.seeded_runs.random_walks import walks  # noqa: E402
+from labkit.testing.seeded_runs.simulation_testing import scenarios  # noqa: E402
+from labkit.testing.verdict import run_check  # noqa: E402
+from labkit.testing.verdicts.assertions import expect  # noqa: E402
+from labkit.testing.verdicts.check_types import Check  # noqa: E402
 
 
 def _nothing(_run, _until_ms) -> None:

@@ -24,10 +24,10 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from grading.authoring.answers import read_answers
 from grading.content.course import open_lab
-from labkit.judging.verdict import run_trial
-from labkit.judging.verdicts.trials import Trial
 from labkit.loading.sections import Section
 from labkit.nodes.handles.program import LocalProgram
+from labkit.testing.verdict import run_trial
+from labkit.testing.verdicts.trials import Trial
 from tests.labs.loaded_labs import unloading_programs
 
 LAB = open_lab("29")

@@ -17,11 +17,11 @@ from typing import Any
 
 from grading.authoring.stored import wrong_answers
 from grading.content.course import open_lab
-from labkit.judging.reproduce import reproduce
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.loading.bundle import Bundle
 from labkit.nodes.handles.program import LocalProgram
+from labkit.testing.reproduce import reproduce
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.check_types import Check, Verdict
 
 TARGET_S = 5
 

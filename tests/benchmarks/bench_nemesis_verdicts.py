@@ -11,8 +11,8 @@ from __future__ import annotations
 
 from grading.authoring.answers import Answer, read_answers
 from grading.content.course import CourseLab, open_lab
-from labkit.judging.verdict import run_check
 from labkit.nodes.handles.program import LocalProgram
+from labkit.testing.verdict import run_check
 
 SEED_SETS = {"right": 10, "wrong": 5}
 """A failure costs all 200 runs, while a pass ends at the tenth exposure."""

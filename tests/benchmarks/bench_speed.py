@@ -25,11 +25,11 @@ from bugs.bank import RAFT  # noqa: E402
 
 from grading.content.course import all_labs, open_lab  # noqa: E402
 from labkit import Node, Simulation, System, Walk, message  # noqa: E402
-from labkit.judging.verdict import run_check  # noqa: E402
 from labkit.nodes.handles.program import LocalProgram  # noqa: E402
 from labkit.runs.model_checker.search import Bounds, search  # noqa: E402
 from labkit.runs.schedules.experiment import Experiment  # noqa: E402
 from labkit.runs.schedules.explorer import random_walk  # noqa: E402
+from labkit.testing.verdict import run_check  # noqa: E402
 
 TURNS = 300_000
 ROUNDS = 3

@@ -41,9 +41,9 @@ UNREADABLE = """root => {
 FIGURE_8 = """
 from grading.authoring.bugs import read_bugs
 from grading.authoring.programs import bundle_of, open_project
-from labkit.judging.verdict import run_check
+from labkit.testing.verdict import run_check
 from labkit.nodes.handles.program import LocalProgram
-from labkit.notebook.display.report import Report
+from labkit.testing.display.report import Report
 
 lab = open_project("25")
 bug = next(bug for bug in read_bugs(lab) if "(figure 8)" in bug.misconception and bug.design == "reference")

@@ -12,11 +12,11 @@ from playwright.sync_api import expect
 
 from grading.authoring.stored import wrong_answers
 from grading.content.course import open_lab
-from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.notebook.checking.explainer import with_broken_rules
 from labkit.notebook.checking.suite import Job, Suite
-from labkit.notebook.display.card import as_html
-from labkit.notebook.display.report import Report
+from labkit.testing.display.card import as_html
+from labkit.testing.display.report import Report
+from labkit.testing.verdicts.check_types import Check, Verdict
 from tests.browser.accessibility import needs_axe, violations
 from tests.browser.acts import write_notebook
 from tests.browser.harness import chromium, jupyterlab, open_notebook
@@ -38,8 +38,8 @@ FAILURES = {
 }
 """For each kind: the question, a wrong answer, the checks to run (None for the one it names), and a view."""
 LONG_MESSAGE = """
-from labkit.judging.verdicts.check_types import Check, Verdict
-from labkit.notebook.display.report import Report
+from labkit.testing.verdicts.check_types import Check, Verdict
+from labkit.testing.display.report import Report
 
 Report("1.1", (Verdict(Check("1.1", "a rule", print), "failed", "a traceback" + "\\nline" * 60),))
 """

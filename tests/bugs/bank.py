@@ -25,11 +25,11 @@ from bugs.rules import (
     voters_know,
     within,
 )
-from labkit.judging.randomized_testing import Liveness, Small
 from labkit.nodes.system import System
 from labkit.runs.model_checker.search import Bounds, Stage
 from labkit.runs.schedules.explorer import Walk
 from labkit.runs.workload import reads_and_writes, writes
+from labkit.testing.randomized_testing import Liveness, Small
 
 # -- Raft -------------------------------------------------------------------------------------
 

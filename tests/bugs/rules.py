@@ -12,10 +12,10 @@ from types import ModuleType
 
 from labkit.consistency.linearizability import check_linearizable
 from labkit.consistency.models import Register
-from labkit.judging.randomized_testing import Liveness, portfolio
 from labkit.nodes.facts import Violation
 from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.system import System
+from labkit.testing.randomized_testing import Liveness, portfolio
 
 
 @dataclass(frozen=True, eq=False)

@@ -16,10 +16,6 @@ import pytest
 from grading.untrusted.channel import Template, Zygote
 from grading.untrusted.programs import TrustedProgram, remote_program
 from labkit.cluster.cluster import Cluster
-from labkit.judging.seeded_runs.random_walks import walks
-from labkit.judging.seeded_runs.simulation_testing import scenarios
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Check
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.nodes.handles.program import Program
@@ -29,6 +25,10 @@ from labkit.nodes.system import System
 from labkit.runs.network import Link
 from labkit.runs.schedules.explorer import Walk
 from labkit.runs.simulator.simulation import Simulation
+from labkit.testing.seeded_runs.random_walks import walks
+from labkit.testing.seeded_runs.simulation_testing import scenarios
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.check_types import Check
 from tests.conformance_hosts.systems import GIVEN, HEAD, SYSTEMS, Small
 
 LINK = Link(delay_ms=(1, 30), loss=0.1, duplication=0.1, tail=0.1, tail_ms=60)

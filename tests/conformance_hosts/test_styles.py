@@ -30,8 +30,6 @@ from labkit import model_check, scenarios, simulate, start_cluster, walks
 from labkit.cluster.cluster import Cluster
 from labkit.cluster.recording import load_recording
 from labkit.command.update.history import CellHistory, history_text
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Check, CheckViolation, Undecided
 from labkit.nodes.handles.program import Program
 from labkit.nodes.inspection.containers import flatten_state
 from labkit.nodes.message import canonical, encode
@@ -40,6 +38,8 @@ from labkit.nodes.system import System
 from labkit.notebook.course.cell_digests import HISTORY_FILE
 from labkit.runs.network import Link
 from labkit.runs.simulator.simulation import Simulation
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.check_types import Check, CheckViolation, Undecided
 from tests.conformance_hosts.styles import ACKS, LIBRARY, NEW_STATES, NEW_VALUES, REFUSED, VALUES
 from tests.conformance_hosts.variants import GIVEN, Variant, combined_styles, single_styles
 from tests.testkit.course_files import ROOT

@@ -5,8 +5,8 @@ import pytest
 from grading.authoring.programs import bundle_of, designs, read_program
 from grading.content.course import all_labs
 from labkit import Simulation
-from labkit.judging import cluster_tests
-from labkit.judging.seeded_runs.real_runs import OTHER_CAUSES
+from labkit.testing import cluster_tests
+from labkit.testing.seeded_runs.real_runs import OTHER_CAUSES
 from tests.labs.cluster_tests import Subject, lab_with, reference, wrong_answer
 from tests.labs.loaded_labs import lab_of
 

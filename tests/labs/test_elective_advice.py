@@ -12,12 +12,12 @@ import pytest
 from grading.authoring.answers import Answer, read_answers
 from grading.authoring.edits import apply_edits, without_docstrings
 from grading.content.course import CourseLab
-from labkit.judging.verdict import run_trial
-from labkit.judging.verdicts.check_types import Verdict
-from labkit.judging.verdicts.explanation import broken_rule, look_at
-from labkit.judging.verdicts.trials import Trial
 from labkit.loading.sections import Section
 from labkit.nodes.handles.program import LocalProgram
+from labkit.testing.verdict import run_trial
+from labkit.testing.verdicts.check_types import Verdict
+from labkit.testing.verdicts.explanation import broken_rule, look_at
+from labkit.testing.verdicts.trials import Trial
 from tests.labs.loaded_labs import lab_of, unloading_programs
 
 ELECTIVES = [str(number) for number in (*range(14, 24), 28, 29)]

@@ -8,11 +8,11 @@ import pytest
 
 from grading.authoring.edits import apply_edits
 from grading.content.course import open_lab
-from labkit.judging.verdict import run_check
 from labkit.loading.sections import Section
 from labkit.nodes.handles.program import LocalProgram
-from labkit.notebook.display.card import as_html
-from labkit.notebook.display.report import Report
+from labkit.testing.display.card import as_html
+from labkit.testing.display.report import Report
+from labkit.testing.verdict import run_check
 
 pytestmark = pytest.mark.slow
 

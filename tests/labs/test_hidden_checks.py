@@ -11,7 +11,7 @@ import pytest
 
 from grading.content.course import open_lab
 from labkit import checks, seeded_random
-from labkit.judging.verdict import run_check
+from labkit.testing.verdict import run_check
 
 
 class Stub:

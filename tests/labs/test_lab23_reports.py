@@ -8,8 +8,8 @@ import pytest
 
 from grading.authoring.answers import read_answers
 from grading.content.course import open_lab
-from labkit.judging.verdict import run_check
 from labkit.nodes.handles.program import LocalProgram
+from labkit.testing.verdict import run_check
 
 CASES = [
     ("a lease holder may return a write in progress", "contended_key", r"sends c3@n3 Reply\(\d+, None\)"),

@@ -9,8 +9,8 @@ from grading.authoring.edits import apply_edits
 from grading.authoring.programs import bundle_of, designs, open_project, read_program
 from grading.untrusted.programs import TrustedProgram
 from labkit import Simulation
-from labkit.judging.verdicts.check_types import CheckViolation, NotExercised
 from labkit.loading.sections import Section
+from labkit.testing.verdicts.check_types import CheckViolation, NotExercised
 
 LAB = open_project("24", Path(__file__).parents[2])
 REFERENCE = read_program(designs(LAB)["reference"]).source

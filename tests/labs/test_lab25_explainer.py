@@ -10,15 +10,15 @@ from grading.authoring.bugs import read_bugs
 from grading.authoring.edits import apply_edits
 from grading.authoring.programs import bundle_of, designs, open_project
 from grading.authoring.variants import Variants
-from labkit.judging.verdicts import watchdog
-from labkit.judging.verdicts.check_types import Check, Verdict
-from labkit.judging.verdicts.trials import Trial, activated
 from labkit.loading.sections import Section
 from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.checking.explainer import load_explainer, with_broken_rules
-from labkit.notebook.display.card import as_html
-from labkit.notebook.display.report import Report
-from labkit.notebook.display.verdict_fields import CHECK_HEADING
+from labkit.testing.display.card import as_html
+from labkit.testing.display.report import Report
+from labkit.testing.display.verdict_fields import CHECK_HEADING
+from labkit.testing.verdicts import watchdog
+from labkit.testing.verdicts.check_types import Check, Verdict
+from labkit.testing.verdicts.trials import Trial, activated
 from tests.testkit.cards import first_screen_of, text_of
 from tests.testkit.project_folders import program_of, python, student_folder
 

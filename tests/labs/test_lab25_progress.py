@@ -8,9 +8,9 @@ from grading.authoring.edits import apply_edits
 from grading.authoring.programs import bundle_of, designs, open_project, read_program
 from grading.untrusted.programs import TrustedProgram
 from labkit import Simulation
-from labkit.judging.verdicts.check_types import CheckViolation, NotExercised
-from labkit.judging.verdicts.goals import GoalMissed
 from labkit.loading.sections import Section
+from labkit.testing.verdicts.check_types import CheckViolation, NotExercised
+from labkit.testing.verdicts.goals import GoalMissed
 
 pytestmark = pytest.mark.slow
 

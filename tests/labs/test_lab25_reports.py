@@ -10,10 +10,10 @@ import pytest
 from grading.authoring.edits import apply_edits
 from grading.authoring.programs import bundle_of
 from labkit.figures.diagrams.failure import failure_html
-from labkit.judging.verdict import run_check
 from labkit.loading.sections import Section
 from labkit.nodes.handles.program import LocalProgram
-from labkit.notebook.display.report import Report
+from labkit.testing.display.report import Report
+from labkit.testing.verdict import run_check
 from tests.labs.projects import project_of
 from tests.testkit.cards import first_screen_of, text_of
 from tests.testkit.project_folders import program_of

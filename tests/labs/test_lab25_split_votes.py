@@ -7,7 +7,7 @@ import pytest
 from grading.authoring.programs import bundle_of, designs, open_project, read_program
 from grading.untrusted.programs import TrustedProgram
 from labkit import Simulation
-from labkit.judging.verdicts.check_types import CheckViolation
+from labkit.testing.verdicts.check_types import CheckViolation
 
 pytestmark = pytest.mark.slow
 

@@ -12,12 +12,12 @@ import pytest
 from grading.authoring.bugs import bugs_in
 from grading.authoring.programs import bundle_of, designs, read_program
 from grading.content.course import ROOT
-from labkit.judging.seeded_runs import simulation_testing
-from labkit.judging.seeded_runs.timed import Played
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Verdict
 from labkit.nodes.handles.program import LocalProgram
-from labkit.notebook.display.report import Report
+from labkit.testing.display.report import Report
+from labkit.testing.seeded_runs import simulation_testing
+from labkit.testing.seeded_runs.timed import Played
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.check_types import Verdict
 from tests.labs.projects import project_of
 
 pytestmark = pytest.mark.slow

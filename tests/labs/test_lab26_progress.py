@@ -9,10 +9,10 @@ import pytest
 from grading.authoring.edits import apply_edits
 from grading.authoring.programs import Runner, all_checks, bundle_of, designs, open_project, read_program
 from labkit import Simulation
-from labkit.judging.verdicts.check_types import CheckViolation, NotExercised
-from labkit.judging.verdicts.goals import GoalMissed
 from labkit.loading.sections import Section
 from labkit.nodes.handles.program import LocalProgram
+from labkit.testing.verdicts.check_types import CheckViolation, NotExercised
+from labkit.testing.verdicts.goals import GoalMissed
 
 pytestmark = pytest.mark.slow
 

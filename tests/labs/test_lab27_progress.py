@@ -8,7 +8,7 @@ from grading.authoring.programs import open_unbuilt
 from grading.authoring.variants import Variant, Variants
 from grading.untrusted.programs import TrustedProgram
 from labkit import Simulation, System
-from labkit.judging.verdicts.check_types import CheckViolation, NotExercised
+from labkit.testing.verdicts.check_types import CheckViolation, NotExercised
 
 pytestmark = pytest.mark.slow
 

@@ -18,10 +18,10 @@ import pytest
 from grading.authoring.answers import read_answers
 from labkit import History, Model, check_linearizable, debug
 from labkit.consistency.models import ANYTHING, ILLEGAL
-from labkit.judging.verdict import run_check
 from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.checking.reruns import passes
 from labkit.notebook.checking.suite import Job
+from labkit.testing.verdict import run_check
 from tests.labs.loaded_labs import lab_of
 from tests.testkit.project_folders import program_of, python, student_folder
 

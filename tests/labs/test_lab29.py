@@ -10,11 +10,11 @@ import pytest
 from grading.authoring.answers import read_answers
 from grading.authoring.edits import apply_edits
 from grading.untrusted.judge import judging
-from labkit.judging.verdict import run_check, run_trial
-from labkit.judging.verdicts.trials import Trial
 from labkit.nodes.handles.program import LocalProgram
-from labkit.notebook.display.card import as_html
-from labkit.notebook.display.report import Report
+from labkit.testing.display.card import as_html
+from labkit.testing.display.report import Report
+from labkit.testing.verdict import run_check, run_trial
+from labkit.testing.verdicts.trials import Trial
 from tests.labs.lab29_mistakes import MISTAKES, PAXOS, RAFT, ROLES, ROTATING
 from tests.labs.loaded_labs import lab_of, unloading_programs
 

@@ -8,7 +8,7 @@ from grading.authoring.edits import apply_edits
 from grading.authoring.programs import Runner, all_checks, designs, read_program
 from grading.authoring.variants import Variant, Variants
 from labkit.loading.sections import Section
-from labkit.notebook.display.report import Report
+from labkit.testing.display.report import Report
 from tests.labs.projects import project_of
 from tests.testkit.project_experiments import experiments_of
 

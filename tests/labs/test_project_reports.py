@@ -18,16 +18,16 @@ from grading.untrusted.channel import Template
 from grading.untrusted.judge import judging
 from grading.untrusted.programs import TrustedProgram, remote_program
 from labkit import expect, node_harness
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Check
-from labkit.judging.verdicts.storm_ordering import is_storm
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.notebook.checking.runner import in_process, in_workers, run_job
 from labkit.notebook.checking.suite import Job
-from labkit.notebook.display.report import Report
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.run_summary import FAULTS, STATE_THEN
+from labkit.testing.display.report import Report
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.check_types import Check
+from labkit.testing.verdicts.storm_ordering import is_storm
 from tests.testkit.project_folders import program_of
 
 pytestmark = pytest.mark.slow

@@ -26,8 +26,8 @@ from grading.authoring.programs import (
     read_program,
 )
 from grading.content.course import ROOT, all_labs
-from labkit.judging.verdicts.check_types import Verdict
-from labkit.notebook.display.report import Report
+from labkit.testing.display.report import Report
+from labkit.testing.verdicts.check_types import Verdict
 from tests.labs.projects import not_rejected, project_of
 from tests.testkit.counter_project import GOALS, CounterProject
 

@@ -6,10 +6,10 @@ import pytest
 
 from grading.authoring.answers import read_answers
 from grading.content.course import open_lab
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Verdict
-from labkit.judging.verdicts.explanation import look_at
 from labkit.nodes.handles.program import LocalProgram
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.check_types import Verdict
+from labkit.testing.verdicts.explanation import look_at
 
 
 def verdict_of(misconception: str, name: str) -> Verdict:

@@ -7,15 +7,15 @@ import pytest
 from grading.authoring.answer_runs import stored_answers
 from grading.content.course import open_lab
 from grading.untrusted.programs import TrustedProgram
-from labkit.judging.verdict import run_check, run_trial
-from labkit.judging.verdicts.check_types import Check
-from labkit.judging.verdicts.trials import Trial
 from labkit.loading.sections import Section
 from labkit.nodes.facts import FactBook
 from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.trace import Event
 from labkit.runs.schedules.experiment import Experiment
 from labkit.runs.schedules.explorer import Walk, random_walk
+from labkit.testing.verdict import run_check, run_trial
+from labkit.testing.verdicts.check_types import Check
+from labkit.testing.verdicts.trials import Trial
 
 pytestmark = pytest.mark.lab("09")
 

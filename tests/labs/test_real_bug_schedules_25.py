@@ -13,10 +13,10 @@ from grading.authoring.bugs import read_bugs
 from grading.authoring.edits import apply_edits
 from grading.authoring.programs import bundle_of, designs, open_project, read_program
 from labkit import Link, checks, expect
-from labkit.judging.verdict import run_trial
-from labkit.judging.verdicts.trials import Trial
 from labkit.loading.sections import Section
 from labkit.nodes.handles.program import LocalProgram
+from labkit.testing.verdict import run_trial
+from labkit.testing.verdicts.trials import Trial
 
 pytestmark = pytest.mark.slow
 

@@ -5,8 +5,8 @@ import pytest
 from grading.authoring.bugs import read_bugs
 from grading.authoring.programs import bundle_of, designs, read_program
 from labkit import Simulation
-from labkit.judging.verdicts.check_types import CheckViolation
 from labkit.nodes.handles.program import LocalProgram
+from labkit.testing.verdicts.check_types import CheckViolation
 from tests.labs.projects import project_of
 
 pytestmark = pytest.mark.slow

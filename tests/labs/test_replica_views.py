@@ -18,16 +18,16 @@ from grading.untrusted.judge import judging
 from labkit import Cluster, Node, System, compare_replicas, panel
 from labkit.cluster.recording import load_recording
 from labkit.debugger.view import ViewState
-from labkit.judging.reproduce import reproduce, reproduce_quickly
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Verdict
 from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.checking.debugging import debug_failure
 from labkit.notebook.checking.failures import checks_of
-from labkit.notebook.display.layout import LINES_MAX
-from labkit.notebook.display.report import Report
-from labkit.notebook.recorded_cluster import Recorded
 from labkit.reports.counterexample import Counterexample
+from labkit.testing.display.layout import LINES_MAX
+from labkit.testing.display.report import Report
+from labkit.testing.reproduce import reproduce, reproduce_quickly
+from labkit.testing.running.recorded_cluster import Recorded
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.check_types import Verdict
 from tests.testkit.cards import text_of
 
 FIGURE_8 = "25", "(figure 8)", "leader_completeness"

@@ -8,10 +8,10 @@ import pytest
 
 from grading.authoring.stored import wrong_answers
 from grading.content.course import open_lab
-from labkit.judging.verdict import run_check
 from labkit.loading.sections import Section
 from labkit.nodes.handles.program import LocalProgram
-from labkit.notebook.display.report import say
+from labkit.testing.display.report import say
+from labkit.testing.verdict import run_check
 
 
 def verdict_after_edit(exercise, check_name, old, new):

@@ -21,16 +21,16 @@ from grading.content.course import CourseLab, all_labs
 from grading.untrusted.judge import LabJudge
 from grading.untrusted.programs import TrustedProgram
 from labkit.figures import spacetime
-from labkit.judging.verdict import run_check, run_trial
-from labkit.judging.verdicts.check_types import Check
-from labkit.judging.verdicts.storm_ordering import seeks_cause_of_storm
-from labkit.judging.verdicts.trials import Trial
 from labkit.loading.sections import Section
 from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.course.cell_kinds import Cell
-from labkit.notebook.display.card import as_html
-from labkit.notebook.display.report import Report
 from labkit.reports.counterexample_summary import SHOWN
+from labkit.testing.display.card import as_html
+from labkit.testing.display.report import Report
+from labkit.testing.verdict import run_check, run_trial
+from labkit.testing.verdicts.check_types import Check
+from labkit.testing.verdicts.storm_ordering import seeks_cause_of_storm
+from labkit.testing.verdicts.trials import Trial
 from tests.labs.loaded_labs import lab_of, unloading_programs
 from tests.testkit.course_files import ROOT
 

@@ -7,10 +7,10 @@ from inspect import isfunction
 from labkit.cluster import Cluster
 from labkit.cluster.host import LINK_METHODS
 from labkit.cluster.links import Links
-from labkit.notebook.recorded_cluster import _IGNORED_COMMANDS
 from labkit.runs.network import Network
 from labkit.runs.simulator.scripted import METHODS, NETWORK_METHODS
 from labkit.runs.simulator.simulation import Simulation
+from labkit.testing.running.recorded_cluster import _IGNORED_COMMANDS
 
 
 def public_methods(cls: type) -> set[str]:

@@ -19,7 +19,7 @@ ROOT = Path(__file__).resolve().parents[2]
 
 LOADED_BY_FAILURE = (
     "labkit.figures.diagrams.failure",
-    "labkit.judging.seeded_runs.timed_failure",
+    "labkit.testing.seeded_runs.timed_failure",
     "labkit.notebook.checking.debugging",
     "labkit.reports.shrinking.annotated_replay",
 )
@@ -76,7 +76,7 @@ def test_a_command_of_the_grader_does_not_load_unrelated_ones(arguments):
 
 def test_a_node_does_not_load_the_checks():
     modules = modules_after("import labkit.cluster.host.piped; from labkit import Node, exercise, unwritten")
-    assert within(modules, "labkit.judging", "labkit.notebook.course") == []
+    assert within(modules, "labkit.testing", "labkit.notebook.course") == []
 
 
 @pytest.mark.slow

@@ -11,7 +11,7 @@ from functools import cached_property
 
 from grading.classroom.records.record import StoredWeights
 from grading.content.course import CourseLab
-from labkit.judging.verdicts.check_types import Check
+from labkit.testing.verdicts.check_types import Check
 
 DIGITS = 6
 """The number of decimal places to which points are rounded."""

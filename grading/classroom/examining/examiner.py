@@ -26,10 +26,10 @@ from grading.classroom.examining.work import Work, do_nothing, reference_work
 from grading.content.course import CourseLab
 from grading.untrusted.judge import LabJudge, judging
 from grading.untrusted.remote_judge import Seed
-from labkit.judging.verdicts.check_types import Check, Verdict
-from labkit.judging.verdicts.evidence import Cause
 from labkit.loading.bundle import Bundle
 from labkit.notebook.program.scratch_code import without_scratch_code
+from labkit.testing.verdicts.check_types import Check, Verdict
+from labkit.testing.verdicts.evidence import Cause
 
 NO_CREDIT = "passed, but earns no points: an answer that does nothing passes the same checks"
 NEEDS_OWN_ANSWERS = "it passes only with the student's own answers to other exercises. It was counted."

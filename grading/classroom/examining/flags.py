@@ -20,11 +20,11 @@ from grading.classroom.examining.leaks import WithheldVerdict
 from grading.classroom.examining.newer_python import LOAD_FAILURES
 from grading.classroom.examining.work import Work
 from grading.classroom.reading.local_results import LocalResults, minor_version
-from labkit.judging.verdicts.check_types import Verdict
-from labkit.judging.verdicts.evidence import Cause
 from labkit.loading.cell_loading import UNDEFINED
 from labkit.loading.sections import REFERENCE
 from labkit.nodes.text.exception_text import BLOCKED_CALL, traceback_functions
+from labkit.testing.verdicts.check_types import Verdict
+from labkit.testing.verdicts.evidence import Cause
 
 REVIEW = ("not exercised", "unknown")
 """Statuses that are neither a pass nor a proven failure."""

@@ -14,11 +14,11 @@ from collections.abc import Iterable, Iterator
 from functools import cached_property
 
 from grading.content.course import CourseLab
-from labkit.judging.verdicts.check_types import Verdict
 from labkit.loading.analysis.statements import parsed
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import REFERENCE, Section
 from labkit.nodes.message import canonical
+from labkit.testing.verdicts.check_types import Verdict
 
 MODULES = frozenset({"ctypes", "dis", "gc", "inspect", "linecache", "marshal"})
 ATTRIBUTES = frozenset({"__code__", "__globals__", "__closure__", "_getframe", "f_back", "tb_frame"})

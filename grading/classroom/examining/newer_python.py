@@ -11,10 +11,10 @@ from collections.abc import Mapping, Sequence
 
 from grading.classroom.examining.work import Work
 from grading.classroom.reading.local_results import LocalResults, minor_version
-from labkit.judging.verdicts.check_types import Verdict
-from labkit.judging.verdicts.evidence import Cause
 from labkit.nodes.text.exception_text import read_exception
 from labkit.notebook.program.projects.project_source import syntax_error
+from labkit.testing.verdicts.check_types import Verdict
+from labkit.testing.verdicts.evidence import Cause
 
 LOAD_FAILURES = frozenset({Cause.NOT_LOADED, Cause.PARTLY_LOADED, Cause.MISSING_FUNCTION})
 

@@ -16,10 +16,10 @@ from grading.classroom.examining.leaks import WithheldVerdict
 from grading.classroom.records.record import CheckResult, QuestionResult
 from grading.classroom.records.stored_counterexamples import messages_of
 from grading.content.course import CourseLab
-from labkit.judging.verdicts.check_types import Verdict
-from labkit.judging.verdicts.explanation import look_at, problem, reference
-from labkit.judging.verdicts.storm_ordering import safety_first
 from labkit.support.state.text import brief
+from labkit.testing.verdicts.check_types import Verdict
+from labkit.testing.verdicts.explanation import look_at, problem, reference
+from labkit.testing.verdicts.storm_ordering import safety_first
 
 
 @dataclass(frozen=True)

@@ -19,7 +19,6 @@ from grading.oral.changes.bank import Clients
 from grading.oral.changes.harm import WRONG_RESULT, Harm, keys_of, no_progress, wrong_read
 from grading.oral.changes.metering import MeteredProgram
 from grading.oral.changes.observation import Observation, RerunResult, mark_crashes
-from labkit.judging.verdicts.check_types import Undecided
 from labkit.nodes.history import Operation
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import Trace
@@ -27,6 +26,7 @@ from labkit.runs.schedules.experiment import Experiment
 from labkit.runs.simulator.script import link_of
 from labkit.runs.simulator.scripted import ScriptedSimulation
 from labkit.support.state.text import cut
+from labkit.testing.verdicts.check_types import Undecided
 
 EVENTS_MAX = 20_000
 """The limit for one run, including its continuation."""

@@ -23,8 +23,6 @@ from grading.untrusted.codec import Codec
 from grading.untrusted.judge import LabJudge
 from grading.untrusted.limits import LimitExceeded
 from grading.untrusted.remote import RemoteProgram
-from labkit.judging.verdict import run_trial
-from labkit.judging.verdicts.trials import Trial
 from labkit.loading.bundle import Bundle
 from labkit.nodes.events import Effect
 from labkit.nodes.handles.handle import Handle
@@ -32,6 +30,8 @@ from labkit.nodes.handles.program import Program
 from labkit.nodes.message import NodeId
 from labkit.reports.recording.recorder import RecordingProgram
 from labkit.reports.recording.run_step import RunStep
+from labkit.testing.verdict import run_trial
+from labkit.testing.verdicts.trials import Trial
 
 LOAD_EVENTS = 2_000
 """The cost of loading a program, counted in events."""

@@ -10,11 +10,11 @@ from collections import Counter
 from dataclasses import dataclass, field
 from typing import Any
 
-from labkit.judging.verdicts.check_types import Check, Verdict
-from labkit.judging.verdicts.replayed import Replayed
 from labkit.nodes.facts import Violation
 from labkit.reports.counterexample import Counterexample
 from labkit.runs.simulator.injections import FAULTS, FOREVER
+from labkit.testing.verdicts.check_types import Check, Verdict
+from labkit.testing.verdicts.replayed import Replayed
 
 WHOLE_CHECK = 0
 """The scenario number for a check that has no scenarios, such as a test of one node."""

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 from grading.oral.changes.metering import MeteredProgram
 from grading.oral.changes.runs import WHOLE_CHECK, Scenario, ScenarioResult
-from labkit.judging.verdicts.check_types import Check
+from labkit.testing.verdicts.check_types import Check
 
 SAMPLE_EVENTS = 1_500
 """A check's scenarios are sampled until they have had this many events."""

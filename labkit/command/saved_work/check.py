@@ -12,12 +12,12 @@ from labkit.command.saved_work import own_raft
 from labkit.command.saved_work.check_run import run_targets, workers_for
 from labkit.command.saved_work.check_targets import targets_of
 from labkit.command.saved_work.file_targets import Target
-from labkit.judging.verdicts.check_types import Check
 from labkit.notebook.checking import failures
 from labkit.notebook.checking.replay_executor import replaying
 from labkit.support.errors import CourseError
 from labkit.support.interpreter import breakpoints
 from labkit.support.interpreter.source_files import located_in
+from labkit.testing.verdicts.check_types import Check
 
 SEEDS_MAX = 100_000
 JOBS_MAX = 256

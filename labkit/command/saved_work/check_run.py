@@ -21,17 +21,17 @@ from typing import NamedTuple
 from labkit.command.saved_work import own_raft
 from labkit.command.saved_work.file_targets import Target
 from labkit.command.saved_work.seed_sweep import SeedSweep
-from labkit.judging.verdicts.check_types import Verdict
-from labkit.judging.verdicts.evidence import Cause
 from labkit.notebook.checking import failures, workers
 from labkit.notebook.checking.attempts import settle
 from labkit.notebook.checking.explainer import with_broken_rules
 from labkit.notebook.checking.runner import Executor, every_check, failed_first, in_workers
-from labkit.notebook.display.outline import NOT_STARTED, PROVISIONAL
-from labkit.notebook.display.report import Report, skipped_milestones
 from labkit.notebook.program.projects.project import project_of
 from labkit.notebook.study.home_page import update_after_check
 from labkit.support.errors import CourseError
+from labkit.testing.display.outline import NOT_STARTED, PROVISIONAL
+from labkit.testing.display.report import Report, skipped_milestones
+from labkit.testing.verdicts.check_types import Verdict
+from labkit.testing.verdicts.evidence import Cause
 
 
 def workers_for(targets: Sequence[Target], options: argparse.Namespace) -> AbstractContextManager[None]:

@@ -13,15 +13,12 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from labkit.command.saved_work.saved import SavedNotebook
-from labkit.judging.verdicts.check_types import Check
-from labkit.judging.verdicts.watchdog import NeverReturned
 from labkit.loading.loaded import Loaded
 from labkit.nodes.handles.program import LocalProgram, ProgramError
 from labkit.nodes.inspection.tracebacks import explain
 from labkit.notebook.checking.runner import Executor
 from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.lab_contents import Lab
-from labkit.notebook.display.report import Report
 from labkit.notebook.program.check_history import Standing, standing
 from labkit.notebook.program.earlier_cells import notebooks_in
 from labkit.notebook.program.notebook_program import should_fail_by_question
@@ -29,6 +26,9 @@ from labkit.notebook.program.projects.project import project_of
 from labkit.notebook.program.projects.project_file import saved_code
 from labkit.support.errors import CourseError
 from labkit.support.interpreter.alarms import SignalAlarm
+from labkit.testing.display.report import Report
+from labkit.testing.verdicts.check_types import Check
+from labkit.testing.verdicts.watchdog import NeverReturned
 
 LOAD_S = 20
 

@@ -39,7 +39,6 @@ from labkit.notebook.course.location import is_in_package
 from labkit.notebook.course.strict import is_strict
 from labkit.notebook.course.widget_state import without_widget_state
 from labkit.notebook.display.front_end import NotSaved, save_notebook
-from labkit.notebook.display.outline import PROVISIONAL
 from labkit.notebook.display.shell import notebook_file, notebook_shell
 from labkit.notebook.program.cell_recorder import recorder
 from labkit.notebook.program.current import current_program
@@ -48,6 +47,7 @@ from labkit.notebook.program.hand_in_file import ARCHIVE_BYTES_MAX, ArchivedFile
 from labkit.notebook.program.projects.project import project_of
 from labkit.support.errors import CourseError
 from labkit.support.interpreter import breakpoints
+from labkit.testing.display.outline import PROVISIONAL
 
 LAB_ARGUMENT = re.compile(r"(?:lab ?)?(?P<number>\d\d?)[a-z]?(?:_\w+)?", re.IGNORECASE)
 """A way to name a lab, such as "9", "lab 09", "09b" or "09_raft"."""

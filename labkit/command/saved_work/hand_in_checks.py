@@ -18,16 +18,16 @@ from typing import Any, NamedTuple
 from labkit.command.saved_work.hand_in_notebooks import LabNotebooks
 from labkit.command.saved_work.notebook_file import NotebookFile
 from labkit.command.saved_work.saved import SavedNotebook
-from labkit.judging.verdicts.causes import main_cause
 from labkit.loading.renamed import with_current_imports
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.notebook.checking import workers
 from labkit.notebook.checking.runner import every_check
-from labkit.notebook.display.report import Report, skipped_milestones
 from labkit.notebook.program import progress_file
 from labkit.notebook.program.hand_in_file import Results
 from labkit.notebook.program.notebook_program import should_fail_by_question
 from labkit.notebook.study.home_page import update_after_check
+from labkit.testing.display.report import Report, skipped_milestones
+from labkit.testing.verdicts.causes import main_cause
 
 
 class _CheckedQuestion(NamedTuple):

@@ -10,9 +10,9 @@ from labkit.command.saved_work.check_targets import targets_of
 from labkit.command.saved_work.file_targets import Target
 from labkit.nodes.text.exception_text import read_exception
 from labkit.notebook.checking.runner import Executor
-from labkit.notebook.display.report import Report
-from labkit.notebook.display.ticker import Ticker
 from labkit.support.errors import CourseError
+from labkit.testing.display.report import Report
+from labkit.testing.display.ticker import Ticker
 
 HELP = "for lab 26: use your Raft from lab 25 instead of the given log (never graded)"
 ADAPTER = "support/raft_adapter.py"

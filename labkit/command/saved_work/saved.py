@@ -16,9 +16,9 @@ from types import ModuleType
 
 from labkit.notebook.checking.attempts import judge
 from labkit.notebook.checking.runner import Executor, in_process
-from labkit.notebook.display.report import Report
 from labkit.notebook.program import check_history, progress_file
 from labkit.notebook.program.notebook_program import NotebookProgram
+from labkit.testing.display.report import Report
 
 
 class SavedNotebook(NotebookProgram):

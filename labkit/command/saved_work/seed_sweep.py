@@ -13,13 +13,13 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
-from labkit.judging.verdicts.check_types import Check, Verdict
-from labkit.judging.verdicts.evidence import Cause
 from labkit.nodes.plain_data.plain_text import counted
 from labkit.notebook.checking import workers
 from labkit.notebook.checking.suite import Suite
-from labkit.notebook.display.report import Report
-from labkit.notebook.display.ticker import Ticker
+from labkit.testing.display.report import Report
+from labkit.testing.display.ticker import Ticker
+from labkit.testing.verdicts.check_types import Check, Verdict
+from labkit.testing.verdicts.evidence import Cause
 
 BAR_COLUMNS = 30
 

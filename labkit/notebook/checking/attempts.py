@@ -16,11 +16,11 @@ from typing import NamedTuple
 from labkit.loading.bundle import Bundle
 from labkit.notebook.checking.runner import Executor, in_process, run_job
 from labkit.notebook.checking.suite import Job
-from labkit.notebook.display.report import Report
-from labkit.notebook.display.ticker import Ticker
 from labkit.notebook.program import check_history
 from labkit.notebook.program.notebook_program import NotebookProgram, should_fail_by_question
 from labkit.notebook.program.scratch_code import without_scratch_code
+from labkit.testing.display.report import Report
+from labkit.testing.display.ticker import Ticker
 
 
 class Attempt(NamedTuple):

@@ -19,8 +19,6 @@ from collections.abc import Collection, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from labkit.judging.verdicts.check_types import Verdict
-from labkit.judging.verdicts.explanation import fix_first, listed_exercises, problem
 from labkit.notebook.checking.answer_calls import AnswerCalls
 from labkit.notebook.checking.reruns import (
     fails,
@@ -36,6 +34,8 @@ from labkit.notebook.course.cell_answers import answered_in, written_in
 from labkit.notebook.course.cell_kinds import Cell, is_part
 from labkit.notebook.program.check_history import Standing, awaited_by_pass, standing
 from labkit.notebook.program.reference_solutions import course_answer
+from labkit.testing.verdicts.check_types import Verdict
+from labkit.testing.verdicts.explanation import fix_first, listed_exercises, problem
 
 UNSUCCESSFUL = ("failed", "not exercised", "unknown")
 

@@ -19,8 +19,6 @@ from io import StringIO
 from pathlib import Path
 from typing import TYPE_CHECKING, NoReturn
 
-from labkit.judging.seeded_runs.simulation_testing import is_on_ray
-from labkit.judging.verdicts.watchdog import watched
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import main_file
 from labkit.notebook.checking import failures, workers
@@ -41,9 +39,7 @@ from labkit.notebook.course.cell_kinds import is_part
 from labkit.notebook.course.lab import lab_of
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.strict import is_strict
-from labkit.notebook.display.report import Report
 from labkit.notebook.display.shell import notebook_shell
-from labkit.notebook.display.ticker import Ticker
 from labkit.notebook.program import answers, check_history, progress_file
 from labkit.notebook.program.current import program_to_check
 from labkit.notebook.program.not_run import with_unwritten_advice
@@ -51,9 +47,13 @@ from labkit.notebook.program.notebook_program import NotebookProgram
 from labkit.notebook.study.help import advice_when_stuck
 from labkit.notebook.study.home_page import update_after_check
 from labkit.support.interpreter import breakpoints
+from labkit.testing.display.report import Report
+from labkit.testing.display.ticker import Ticker
+from labkit.testing.seeded_runs.simulation_testing import is_on_ray
+from labkit.testing.verdicts.watchdog import watched
 
 if TYPE_CHECKING:
-    from labkit.notebook.checking.debuggable_report import DebuggableReport
+    from labkit.testing.display.debuggable_report import DebuggableReport
 
 STUCK_AFTER_ATTEMPTS = 3
 """From this attempt on, a failing report suggests where to get help."""
@@ -155,7 +155,7 @@ def _check_on_processes(exercise: str, seed: object, address: str | None) -> Rep
     """Run the question's test on real processes, and show its report and chart. No progress changes."""
     # Imported late: they load the cluster.
     from labkit.notebook.checking import real_tests
-    from labkit.notebook.checking.real_test_display import RealTestDisplay
+    from labkit.testing.own_tests.real_test_display import RealTestDisplay
 
     lab = lab_of(exercise)
     real_tests.require_real_test(lab, exercise)
@@ -293,8 +293,8 @@ def _with_hint_advice(report: Report, job: Job) -> Report:
 def with_debugger(report: Report, lab: Lab, bundle: Bundle, path: Path) -> DebuggableReport:
     """Give the report a debugger for the counterexample in `path`. The debugger is created on first use."""
     # Imported late: only a failure needs the debugger.
-    from labkit.notebook.checking.debuggable_report import DebuggableReport
     from labkit.notebook.checking.debugging import debug_failure
+    from labkit.testing.display.debuggable_report import DebuggableReport
 
     open_debugger = cache(lambda: debug_failure(lab, bundle, report.exercise, path))
     values = {field.name: getattr(report, field.name) for field in fields(report)}

@@ -26,24 +26,24 @@ from labkit.debugger.run_setup import Setup
 from labkit.debugger.step_checks import record_step_check
 from labkit.debugger.steps import DebuggerError
 from labkit.debugger.timeline import Timeline
-from labkit.judging.reproduce import FailingRun, reproduce_quickly
-from labkit.judging.saved_runs import NotReproducible
-from labkit.judging.verdicts.check_types import Verdict
-from labkit.judging.verdicts.watchdog import watched
 from labkit.loading.bundle import Bundle
 from labkit.nodes.handles import stops
 from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.node import Node
 from labkit.notebook.checking import failures
-from labkit.notebook.checking.counterexample_file import is_timed, read_counterexample
-from labkit.notebook.checking.own_debugging import DESCRIPTION_CHARS_MAX, UNCHECKED_WARNING
 from labkit.notebook.checking.project_module import latest_program
 from labkit.notebook.course.given_edits import as_graded, given_warnings
 from labkit.notebook.course.lab import lab_of
 from labkit.notebook.course.lab_contents import Lab
 from labkit.reports.counterexample import Counterexample
+from labkit.reports.counterexample_file import is_timed, read_counterexample
 from labkit.support.errors import CourseError
 from labkit.support.state.text import cut_message
+from labkit.testing.own_tests.debugging import DESCRIPTION_CHARS_MAX, UNCHECKED_WARNING
+from labkit.testing.reproduce import FailingRun, reproduce_quickly
+from labkit.testing.saved_runs import NotReproducible
+from labkit.testing.verdicts.check_types import Verdict
+from labkit.testing.verdicts.watchdog import watched
 
 HIDDEN_CHECK_NOTE = "This run is from a hidden check, so only your nodes' own invariants are checked here."
 MINIMIZED_NOTE = "This run has been minimized, so it differs from the one in the original report."

@@ -13,19 +13,19 @@ from dataclasses import replace
 from itertools import islice
 from types import ModuleType
 
-from labkit.judging.verdict import run_trial
-from labkit.judging.verdicts.broken_rule import BrokenRule
-from labkit.judging.verdicts.causes import main_cause
-from labkit.judging.verdicts.check_types import Check
-from labkit.judging.verdicts.trials import Trial
 from labkit.loading.bundle import Bundle
 from labkit.nodes.handles.program import LocalProgram, Program
 from labkit.notebook.course.check_modules import Importer
 from labkit.notebook.course.given_edits import as_graded
 from labkit.notebook.course.lab_contents import Lab
-from labkit.notebook.display.report import Report
 from labkit.support.interpreter import breakpoints
 from labkit.support.interpreter.source_files import located_in
+from labkit.testing.display.report import Report
+from labkit.testing.verdict import run_trial
+from labkit.testing.verdicts.broken_rule import BrokenRule
+from labkit.testing.verdicts.causes import main_cause
+from labkit.testing.verdicts.check_types import Check
+from labkit.testing.verdicts.trials import Trial
 
 PACKAGE = "support/explainer"
 RULES_MAX = 3

@@ -17,17 +17,17 @@ from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
-from labkit.judging import cluster_tests
-from labkit.judging.cluster_tests import ClusterTest
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Check, Verdict
-from labkit.judging.verdicts.evidence import EvidenceOutcome
 from labkit.loading.loaded import Loaded
 from labkit.nodes.handles.program import LocalProgram
-from labkit.notebook.checking.counterexample_file import read_json
 from labkit.notebook.course.lab_contents import Lab
 from labkit.reports.counterexample import Counterexample
+from labkit.reports.counterexample_file import read_json
 from labkit.support.errors import CourseError
+from labkit.testing import cluster_tests
+from labkit.testing.cluster_tests import ClusterTest
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.check_types import Check, Verdict
+from labkit.testing.verdicts.evidence import EvidenceOutcome
 
 
 def folder(lab: Lab) -> Path:
@@ -119,7 +119,7 @@ def _infer_check_name(checks: list[Check], program: LocalProgram, example: Count
     Older releases did not save the name. Among the checks that explore the same system, prefer the first that
     still fails on the saved schedule.
     """
-    from labkit.judging import model_checking  # imported late: most notebooks never get here
+    from labkit.testing import model_checking  # imported late: most notebooks never get here
 
     if example.seed != model_checking.SEED:  # model checking gives all its counterexamples this seed
         return ""

@@ -7,16 +7,16 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from labkit.notebook.checking import workers
-from labkit.notebook.checking.caller import calling_files
 from labkit.notebook.checking.check import check_quietly
 from labkit.notebook.checking.project_module import is_in_notebook, project_module
 from labkit.notebook.course.cell_kinds import lab_in
 from labkit.notebook.course.lab import current_lab_id, lab_around, load_lab
 from labkit.notebook.course.lab_contents import Lab
-from labkit.notebook.display.report import skipped_milestones
 from labkit.notebook.program.cell_recorder import recorder
 from labkit.notebook.program.projects.project import Project, project_of
 from labkit.support.errors import CourseError
+from labkit.testing.display.report import skipped_milestones
+from labkit.testing.own_tests.caller import calling_files
 
 
 def load_project() -> types.ModuleType:

@@ -16,7 +16,6 @@ from pathlib import Path
 
 from labkit.loading.bundle import Bundle
 from labkit.loading.environment.modules import module_of
-from labkit.notebook.checking.import_source import FOLDER_ATTRIBUTE
 from labkit.notebook.course.cell_kinds import Cell, lab_in
 from labkit.notebook.course.lab import lab_around
 from labkit.notebook.course.lab_contents import Lab
@@ -32,6 +31,7 @@ from labkit.notebook.program.projects.project_file import saved_code
 from labkit.support.errors import CourseError
 from labkit.support.interpreter.namespaces import namespaces_of
 from labkit.support.interpreter.source_files import located_in
+from labkit.testing.own_tests.import_source import FOLDER_ATTRIBUTE
 
 _SITE_FOLDERS = ("site-packages", "dist-packages")
 

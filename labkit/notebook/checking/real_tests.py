@@ -2,17 +2,17 @@
 
 from dataclasses import replace
 
-from labkit.judging.verdicts.check_types import Verdict
 from labkit.notebook.checking import failures
-from labkit.notebook.checking.real_test_display import RealTestDisplay
 from labkit.notebook.checking.runner import run_job
 from labkit.notebook.checking.suite import Job, Suite
 from labkit.notebook.course.folder import lab_folders
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.strict import is_strict
-from labkit.notebook.display.report import Report
-from labkit.notebook.display.ticker import Ticker
 from labkit.support.errors import CourseError
+from labkit.testing.display.report import Report
+from labkit.testing.display.ticker import Ticker
+from labkit.testing.own_tests.real_test_display import RealTestDisplay
+from labkit.testing.verdicts.check_types import Verdict
 
 NO_POINTS = "This earns no points, and finds fewer bugs than the simulated checks."
 SKIPPED = "skipped, because a test on real processes does not run during grading"

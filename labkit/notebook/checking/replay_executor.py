@@ -6,18 +6,18 @@ from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 
-from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.system import System
 from labkit.notebook.checking import failures
-from labkit.notebook.checking.counterexample_file import read_counterexample
 from labkit.notebook.checking.suite import Suite
-from labkit.notebook.display.report import Report
-from labkit.notebook.display.ticker import Ticker
 from labkit.reports.counterexample import Counterexample
+from labkit.reports.counterexample_file import read_counterexample
 from labkit.reports.shrinking.shrink import replay_steps
 from labkit.runs.schedules.experiment import Experiment
 from labkit.runs.schedules.world import saved_duplicates
+from labkit.testing.display.report import Report
+from labkit.testing.display.ticker import Ticker
+from labkit.testing.verdicts.check_types import Check, Verdict
 
 
 def replaying(path: Path) -> Callable[[Suite, Ticker], Report]:

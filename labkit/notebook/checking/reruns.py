@@ -11,13 +11,13 @@ from collections.abc import Collection, Iterator
 from contextlib import contextmanager, redirect_stderr, redirect_stdout
 from dataclasses import replace
 
-from labkit.judging.verdict import run_trial
-from labkit.judging.verdicts.check_types import Verdict
-from labkit.judging.verdicts.trials import Trial
 from labkit.loading.analysis.exercise_markers import answers_within, marked_exercise
 from labkit.loading.analysis.statements import parsed, rewritten
 from labkit.loading.sections import Section
 from labkit.notebook.checking.suite import Job, Suite
+from labkit.testing.verdict import run_trial
+from labkit.testing.verdicts.check_types import Verdict
+from labkit.testing.verdicts.trials import Trial
 
 
 def passes(job: Job) -> bool:

@@ -19,14 +19,6 @@ from dataclasses import replace
 from itertools import dropwhile
 from pathlib import Path
 
-from labkit.judging import cluster_tests
-from labkit.judging.verdicts.causes import main_cause
-from labkit.judging.verdicts.check_types import Verdict
-from labkit.judging.verdicts.evidence import Cause
-from labkit.judging.verdicts.explanation import headline
-from labkit.judging.verdicts.inspector import EXPLAIN, ONLY_WARN
-from labkit.judging.verdicts.load_errors import with_load_error
-from labkit.judging.verdicts.storm_ordering import safety_first, seeks_cause_of_storm
 from labkit.loading.analysis.statements import statements_in
 from labkit.loading.analysis.syntax import find_nodes
 from labkit.loading.bundle import Bundle
@@ -44,11 +36,19 @@ from labkit.notebook.course.changes import changed_requirements
 from labkit.notebook.course.given_edits import given_warnings
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.places import places_of
-from labkit.notebook.display.report import Report
-from labkit.notebook.display.ticker import Ticker
 from labkit.notebook.program.check_history import awaited, failed_check, passed_exercises
 from labkit.notebook.program.projects.project import project_of
 from labkit.support.interpreter import breakpoints
+from labkit.testing import cluster_tests
+from labkit.testing.display.report import Report
+from labkit.testing.display.ticker import Ticker
+from labkit.testing.verdicts.causes import main_cause
+from labkit.testing.verdicts.check_types import Verdict
+from labkit.testing.verdicts.evidence import Cause
+from labkit.testing.verdicts.explanation import headline
+from labkit.testing.verdicts.inspector import EXPLAIN, ONLY_WARN
+from labkit.testing.verdicts.load_errors import with_load_error
+from labkit.testing.verdicts.storm_ordering import safety_first, seeks_cause_of_storm
 
 Executor = Callable[[Suite, Ticker], Report]
 """A function that runs a suite's checks, updates a progress display (the ticker), and returns a report."""

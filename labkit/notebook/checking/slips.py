@@ -12,7 +12,6 @@ from collections import Counter
 from collections.abc import Container, Iterator, Sequence
 from dataclasses import replace
 
-from labkit.judging.verdicts.check_types import Verdict
 from labkit.loading.analysis.exercise_markers import answers_within, marked_exercise
 from labkit.loading.analysis.statements import parsed, statements_in
 from labkit.loading.analysis.syntax import find_nodes, last_name, names_in, parameter_names
@@ -21,6 +20,7 @@ from labkit.nodes.inspection.tracebacks import similar_name
 from labkit.nodes.node import Node, Storage
 from labkit.nodes.node_class_rules import HANDLERS
 from labkit.nodes.text.exception_text import exercise_id_in_stub_error
+from labkit.testing.verdicts.check_types import Verdict
 
 Definitions = list[tuple[str, ast.FunctionDef | ast.ClassDef]]
 """Functions and classes, each with the name of its cell or file."""

@@ -9,8 +9,6 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.loading.bundle import Bundle
 from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.checking.failures import checks_of
@@ -18,6 +16,8 @@ from labkit.notebook.course.given_edits import as_graded
 from labkit.notebook.course.lab_contents import Lab
 from labkit.reports.counterexample import Counterexample
 from labkit.support.interpreter.source_files import located_in
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.check_types import Check, Verdict
 
 RECURSION_LIMIT = 1_000
 """Python's default, as in the grader. A cell may have raised the kernel's limit, and tab completion does."""

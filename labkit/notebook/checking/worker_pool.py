@@ -23,11 +23,11 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from labkit.cluster.processes.environment import child_environment
 from labkit.cluster.processes.limits import MEGABYTE, OVER_LIMIT_STATUS, UNLIMITED_BYTES, free_bytes
-from labkit.judging.seeded_runs import minimize
-from labkit.judging.verdicts.evidence import Cause
 from labkit.nodes.facts import STORM
 from labkit.notebook.checking.suite import Job
 from labkit.support.errors import CourseError
+from labkit.testing.seeded_runs import minimize
+from labkit.testing.verdicts.evidence import Cause
 
 if TYPE_CHECKING:
     from subprocess import Popen

@@ -21,11 +21,11 @@ from threading import Thread
 from typing import Any, TextIO, TypedDict
 
 from labkit.cluster.processes.limits import OVER_LIMIT_STATUS
-from labkit.judging.seeded_runs import minimize
-from labkit.judging.verdicts.evidence import Cause
-from labkit.judging.verdicts.verdict_encoding import encoded
 from labkit.notebook.checking.suite import Job, Suite
 from labkit.support.interpreter import breakpoints
+from labkit.testing.seeded_runs import minimize
+from labkit.testing.verdicts.evidence import Cause
+from labkit.testing.verdicts.verdict_encoding import encoded
 
 MEMORY_PERIOD_S = 0.004
 """The CPU time between two measurements of the worker's memory."""

@@ -19,13 +19,13 @@ from functools import partial
 from typing import NamedTuple
 
 from labkit.cluster.processes.limits import PARENT_BYTES, free_bytes, worker_count
-from labkit.judging.verdicts.check_types import Check, Verdict
-from labkit.judging.verdicts.evidence import Cause
-from labkit.judging.verdicts.storm_ordering import seeks_cause_of_storm
-from labkit.judging.verdicts.verdict_encoding import decoded
 from labkit.notebook.checking.suite import Suite
 from labkit.notebook.checking.worker_pool import Task, WorkerPool
 from labkit.support.interpreter.breakpoints import is_editor_attached
+from labkit.testing.verdicts.check_types import Check, Verdict
+from labkit.testing.verdicts.evidence import Cause
+from labkit.testing.verdicts.storm_ordering import seeks_cause_of_storm
+from labkit.testing.verdicts.verdict_encoding import decoded
 
 PROCESSES: int | None = None
 """Overrides the default number of workers. With 0, checks run in this process."""

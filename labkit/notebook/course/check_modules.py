@@ -17,11 +17,11 @@ from pathlib import Path
 from types import CodeType, ModuleType
 from typing import Any
 
-from labkit.judging.verdicts.check_types import Check
 from labkit.loading.environment.modules import fresh_module, program_builtins
 from labkit.loading.sections import register_source, run_text
 from labkit.notebook.course.lab_files import CHECKS, module_name
 from labkit.support.interpreter.atomic_file import write_gitignore
+from labkit.testing.verdicts.check_types import Check
 
 _CHECKSUM_BYTES = 4
 

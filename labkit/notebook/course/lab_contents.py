@@ -24,7 +24,6 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from labkit.judging.verdicts.check_types import Check
 from labkit.notebook.course.built_given import built_ids, is_source_tree
 from labkit.notebook.course.check_modules import checks_in, load_modules
 from labkit.notebook.course.folder import (
@@ -42,6 +41,7 @@ from labkit.notebook.course.merge_conflicts import first_marker
 from labkit.notebook.course.minimum_kit import KitMismatch, lab_problem
 from labkit.notebook.course.state_folder import create_state_folder
 from labkit.support.errors import CourseError
+from labkit.testing.verdicts.check_types import Check
 
 PROJECT_FILE = "project.json"
 """The file that describes a project."""

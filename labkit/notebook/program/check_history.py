@@ -15,12 +15,9 @@ from contextlib import suppress
 from enum import Enum
 from typing import Any
 
-from labkit.judging.verdicts.causes import main_cause
-from labkit.judging.verdicts.check_types import Verdict
 from labkit.loading.bundle import Bundle
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.settings import read_course_settings
-from labkit.notebook.display.report import Report
 from labkit.notebook.program import progress_file
 from labkit.notebook.program.fingerprint import (
     answer_fingerprint,
@@ -28,6 +25,9 @@ from labkit.notebook.program.fingerprint import (
 )
 from labkit.notebook.program.projects.project import project_of
 from labkit.support.errors import CourseError
+from labkit.testing.display.report import Report
+from labkit.testing.verdicts.causes import main_cause
+from labkit.testing.verdicts.check_types import Verdict
 
 # Sections of the progress file, by exercise. The files of older releases may lack them.
 FAILED_CHECK = "failed_check"

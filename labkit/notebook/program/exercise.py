@@ -20,7 +20,7 @@ from labkit.nodes.handles import stops
 from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.lab import current_lab_id, lab_of, load_lab
 from labkit.notebook.display.shell import cell_id, notebook_file, notebook_shell
-from labkit.notebook.program import answers, debug_magic, running_cluster
+from labkit.notebook.program import answers, debug_magic
 from labkit.notebook.program.cell_recorder import recorder
 from labkit.notebook.program.current import current_bundle as current_bundle
 from labkit.notebook.program.edited_experiment import show_if_edited
@@ -29,6 +29,7 @@ from labkit.notebook.program.given_finder import GivenFinder
 from labkit.notebook.program.not_run import advice_on_undefined, not_run
 from labkit.notebook.program.pending import Pending, replace_output
 from labkit.support.errors import CourseError
+from labkit.testing.running import running_cluster
 
 
 def record_cells() -> None:

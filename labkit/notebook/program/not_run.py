@@ -11,18 +11,18 @@ from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace
 
-from labkit.judging.verdicts.check_types import Verdict
 from labkit.loading.analysis.statements import names_defined_by, parsed
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.notebook.course.cell_answers import answered_in
 from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.notebook_file import read_notebook
-from labkit.notebook.display.report import Report
 from labkit.notebook.display.shell import notebook_file, notebook_shell
 from labkit.notebook.program import progress_file
 from labkit.notebook.program.cell_recorder import recorder
 from labkit.notebook.program.notebook_program import NotebookProgram
+from labkit.testing.display.report import Report
+from labkit.testing.verdicts.check_types import Verdict
 
 RUN_ABOVE = "Select this cell, choose Run > Run All Above Selected Cell, then run this cell again."
 STUB_ADVICE = "replace the raise line with your code, and run that cell."

@@ -19,9 +19,9 @@ from urllib.parse import quote
 
 from labkit.nodes.plain_data.plain_text import listed
 from labkit.notebook.course.cell_kinds import is_part
-from labkit.notebook.display.outline import PROVISIONAL, PROVISIONAL_MARK
 from labkit.notebook.display.shell import in_vs_code
 from labkit.notebook.study.overview import LabOverview, Overview
+from labkit.testing.display.outline import PROVISIONAL, PROVISIONAL_MARK
 
 DEFAULT_TITLE = "Distributed systems"
 GUIDES = (

@@ -12,10 +12,10 @@ from labkit.notebook.course.lab_contents import Lab
 from labkit.notebook.course.location import course_root
 from labkit.notebook.course.places import running_notebook
 from labkit.notebook.course.strict import is_strict
-from labkit.notebook.display.outline import PROVISIONAL, PROVISIONAL_MARK
 from labkit.notebook.study.overview import LabOverview, Overview, labs_in, read_overview
 from labkit.notebook.study.overview_html import render_overview
 from labkit.notebook.study.prediction_views import VerbatimText
+from labkit.testing.display.outline import PROVISIONAL, PROVISIONAL_MARK
 
 
 def progress_report() -> VerbatimText:

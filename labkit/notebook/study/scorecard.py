@@ -11,10 +11,10 @@ from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from labkit.judging.verdicts.check_types import CheckViolation
-from labkit.judging.verdicts.watchdog import watched
 from labkit.nodes.capture.scorecard import reference_figures, scorecard_table
 from labkit.runs.simulator.simulation import Simulation
+from labkit.testing.verdicts.check_types import CheckViolation
+from labkit.testing.verdicts.watchdog import watched
 
 Figures = Iterable[tuple[str, float]]
 """The result of one measurement, as (row name, value) pairs. Lower values are better."""

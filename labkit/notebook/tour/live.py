@@ -29,7 +29,6 @@ from labkit.loading.bundle import Bundle
 from labkit.nodes.handles import stops
 from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.display.shell import notebook_shell
-from labkit.notebook.start_cluster import replace_cluster
 from labkit.notebook.tour.capture import excerpt, index_at
 from labkit.notebook.tour.cards import state_cards
 from labkit.notebook.tour.drawing import draw_step
@@ -38,6 +37,7 @@ from labkit.notebook.tour.picture import picture_of
 from labkit.notebook.tour.recording import RecordedTour
 from labkit.notebook.tour.script import Script
 from labkit.notebook.tour.step_runner import StepRunner
+from labkit.testing.running.start_cluster import replace_cluster
 
 FREE_PLAY = "Now break things yourself, below: click a node to kill its process, or a link to cut it."
 EDITED_BEFORE_START = "You have edited your code, so the button first starts new processes."

@@ -19,11 +19,11 @@ from labkit.figures.guide import Guide, Narration
 from labkit.figures.tour import Slides
 from labkit.nodes.trace import Trace
 from labkit.notebook.course.strict import is_strict
-from labkit.notebook.recorded_cluster import Recorded
 from labkit.notebook.study.predictions import reveal, was_asked
 from labkit.notebook.tour.picture import picture_of
 from labkit.notebook.tour.script import Script
 from labkit.support.errors import CourseError
+from labkit.testing.running.recorded_cluster import Recorded
 
 RECORDED_KINDS = ("start", "crash", "pause", "resume", "net", "invoke", *OPERATION_OUTCOMES)
 """The events in a tour's recording. The others are bulky, and could reveal a project's solution."""

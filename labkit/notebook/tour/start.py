@@ -30,11 +30,11 @@ from labkit.notebook.program.check_history import Standing, standing
 from labkit.notebook.program.current import checked_bundle, current_program
 from labkit.notebook.program.earlier_cells import used_answers
 from labkit.notebook.program.fingerprint import answer_cell, fingerprint
-from labkit.notebook.program.running_cluster import has_processes
 from labkit.notebook.tour.failure import NAMED_MAX
 from labkit.notebook.tour.recording import RecordedTour, load_tour, save_tour
 from labkit.notebook.tour.script import Script
 from labkit.support.errors import CourseError
+from labkit.testing.running.running_cluster import has_processes
 
 NO_PROCESSES = "Real processes are disabled or unavailable here."
 

@@ -9,5 +9,5 @@
 
 Read ``ranking/``, which chooses an excerpt of a run's steps.
 ``fault_list`` and ``summary`` describe the run. ``stalls/``, ``storm`` and ``storm_state`` explain stalls and
-storms. ``labkit.judging.seeded_runs.timed_report`` assembles the results into a report.
+storms. ``labkit.testing.seeded_runs.timed_report`` assembles the results into a report.
 """

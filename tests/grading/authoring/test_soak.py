@@ -20,7 +20,7 @@ UNLUCKY = """
 
 @checks("90.2", "depends on luck", points=1)
 def depends_on_luck(program):
-    from labkit.judging.verdict import trial
+    from labkit.testing.verdict import trial
 
     seed = int(trial().seed.split()[1])
     expect(seed < 3, f"seed {seed} is unlucky")

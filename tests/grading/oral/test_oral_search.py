@@ -18,12 +18,12 @@ from grading.oral.preparation import run_search
 from grading.oral.sheets import sheet_paths, write_sheets
 from grading.untrusted import sandbox
 from grading.untrusted.judge import judging
-from labkit.judging.verdict import run_check
 from labkit.loading.sections import Section
 from labkit.nodes.facts import Violation
 from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.inspection.tracebacks import origin
 from labkit.reports.counterexample import Counterexample
+from labkit.testing.verdict import run_check
 from tests.testkit.counter_project import COURSE
 
 pytestmark = pytest.mark.skipif(bool(sandbox.lacking()), reason="this machine cannot create a sandbox")

@@ -6,8 +6,8 @@ import textwrap
 
 from grading.content.course import CourseLab
 from labkit.notebook.checking.runner import check_bundle
-from labkit.notebook.display.report import Report
 from labkit.notebook.program.projects.project import program_bundle
+from labkit.testing.display.report import Report
 
 PROGRAM = """
 from given import Sum

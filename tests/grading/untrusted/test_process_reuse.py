@@ -9,12 +9,12 @@ import pytest
 
 from grading.untrusted.affinity import on_one_core
 from grading.untrusted.programs import remote_program
-from labkit.judging.node_harness import node_harness
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Check
-from labkit.judging.verdicts.evidence import Cause
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
+from labkit.testing.node_harness import node_harness
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.check_types import Check
+from labkit.testing.verdicts.evidence import Cause
 from tests.grading.untrusted.hosts import host  # noqa: F401
 
 pytestmark = pytest.mark.slow

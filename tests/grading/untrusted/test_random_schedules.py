@@ -9,15 +9,15 @@ from functools import partial
 import pytest
 
 from grading.untrusted.programs import remote_program
-from labkit.judging.seeded_runs.random_walks import walks
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.causes import explained
-from labkit.judging.verdicts.check_types import Check
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.nodes.facts import Violation
 from labkit.nodes.system import System
 from labkit.runs.schedules.explorer import Walk
+from labkit.testing.seeded_runs.random_walks import walks
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.causes import explained
+from labkit.testing.verdicts.check_types import Check
 from tests.grading.untrusted.hosts import host  # noqa: F401
 
 pytestmark = pytest.mark.slow

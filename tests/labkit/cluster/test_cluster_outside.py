@@ -22,7 +22,7 @@ from labkit.cluster import Cluster, ClusterError
 from labkit.cluster.host.machine import start_time
 from labkit.cluster.processes.process import ProcessDied
 from labkit.cluster.processes.session import _is_abandoned, _name, _root, session
-from labkit.notebook.recorded_cluster import Recorded
+from labkit.testing.running.recorded_cluster import Recorded
 from tests.testkit import cluster_programs as p
 from tests.testkit.cluster_runs import heard, make, wait
 

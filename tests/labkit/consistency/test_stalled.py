@@ -4,7 +4,7 @@ import pytest
 
 from labkit import Register, check_linearizable, simulate, start_cluster
 from labkit.consistency import check_sequential
-from tests.labkit.notebook.protocols import Call, Store, User
+from tests.labkit.testing.protocols import Call, Store, User
 
 WRITE, READ = ("write", "x", 1), ("read", "x")
 SETUP = {"nodes": 1, "client": User, "workload": {"c1": [WRITE, READ, WRITE]}}

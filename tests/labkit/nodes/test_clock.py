@@ -20,20 +20,20 @@ from labkit import (
     verify,
     walks,
 )
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Check
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.nodes.capture.print_capture import output_by_step
 from labkit.nodes.handles.program import LocalProgram
 from labkit.runs.simulator.simulation import Simulation
-from tests.labkit.notebook.protocols import SETUP, Call
-from tests.labkit.notebook.protocols import counterexample_folder as counterexample_folder
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.check_types import Check
+from tests.labkit.testing.protocols import SETUP, Call
+from tests.labkit.testing.protocols import counterexample_folder as counterexample_folder
 
 PROGRAM = """
 import dataclasses, datetime, functools, random, secrets, time, uuid
 from labkit import message
-from tests.labkit.notebook.protocols import Call, Store, User
+from tests.labkit.testing.protocols import Call, Store, User
 
 @message
 class Note:
@@ -264,7 +264,7 @@ def explore_in_a_lab(explore, source):
 
 @pytest.fixture(autouse=True)
 def _few_schedules(monkeypatch):
-    monkeypatch.setattr("labkit.judging.seeded_runs.search_fallback.SCHEDULES_FOR_CLOCK", 3)
+    monkeypatch.setattr("labkit.testing.seeded_runs.search_fallback.SCHEDULES_FOR_CLOCK", 3)
 
 
 @pytest.mark.parametrize("explore", [model_check, walks])

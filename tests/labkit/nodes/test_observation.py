@@ -22,9 +22,9 @@ from labkit import (
     verify,
     walks,
 )
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Check, CheckViolation, Undecided
 from labkit.nodes.handles.program import LocalProgram
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.check_types import Check, CheckViolation, Undecided
 
 NOBODY = object()
 

@@ -4,7 +4,7 @@ from labkit.loading.bundle import Bundle
 from labkit.notebook.checking.runner import in_workers, run_job
 from labkit.notebook.checking.suite import Job
 from labkit.notebook.course.lab_contents import Lab
-from labkit.notebook.display.report import Report
+from labkit.testing.display.report import Report
 
 
 def check_part(lab: Lab, bundle: Bundle, exercise: str, budget: str) -> Report:

@@ -9,12 +9,12 @@ from statistics import median
 import pytest
 from bugs.bank import BUGS, PAXOS, PRIMARY_BACKUP, PROTOCOLS, QUORUM, RAFT, RPC, TWO_PHASE
 
-from labkit.judging import randomized_testing
-from labkit.judging.verdict import run_check, run_trial
-from labkit.judging.verdicts.check_types import Check
-from labkit.judging.verdicts.trials import Trial
 from labkit.runs.model_checker.frozen import NotComparable
 from labkit.runs.model_checker.search import search
+from labkit.testing import randomized_testing
+from labkit.testing.verdict import run_check, run_trial
+from labkit.testing.verdicts.check_types import Check
+from labkit.testing.verdicts.trials import Trial
 
 SEEDS = int(os.environ.get("LABKIT_BASE_SEEDS") or 6)
 """The number of base seeds for each bug in the slow tests. Each seed adds about 30 CPU seconds."""

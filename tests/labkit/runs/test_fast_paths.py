@@ -10,11 +10,6 @@ import pytest
 from bugs.bank import PAXOS, RAFT
 from bugs.raft import Entry
 
-from labkit.judging.node_harness import node_harness
-from labkit.judging.verdict import run_trial
-from labkit.judging.verdicts.assertions import expect
-from labkit.judging.verdicts.check_types import Check
-from labkit.judging.verdicts.trials import Trial
 from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.inspection.views import view
 from labkit.nodes.message import canonical, encode
@@ -27,6 +22,11 @@ from labkit.runs.random_stream import Stream
 from labkit.runs.schedules.experiment import Experiment
 from labkit.runs.schedules.explorer import DUPLICATE_RATE, RESTART_RATE, Walk, random_walk
 from labkit.support.interpreter.garbage_collection import gc_disabled
+from labkit.testing.node_harness import node_harness
+from labkit.testing.verdict import run_trial
+from labkit.testing.verdicts.assertions import expect
+from labkit.testing.verdicts.check_types import Check
+from labkit.testing.verdicts.trials import Trial
 
 LOG = tuple(Entry(term, "x") for term in range(20))
 

@@ -12,17 +12,17 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
-from labkit.judging.verdicts.check_types import Check, Verdict
-from labkit.judging.verdicts.evidence import Cause
-from labkit.judging.verdicts.explanation import headline
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.notebook.course.cell_kinds import Cell
 from labkit.notebook.course.cells import program_cells
-from labkit.notebook.display.report import Report
 from labkit.notebook.program.projects.project_source import in_dependency_order
 from labkit.support.errors import CourseError
 from labkit.support.interpreter.standard_builtins import BUILTIN_NAMES
+from labkit.testing.display.report import Report
+from labkit.testing.verdicts.check_types import Check, Verdict
+from labkit.testing.verdicts.evidence import Cause
+from labkit.testing.verdicts.explanation import headline
 
 
 class ProjectError(CourseError):

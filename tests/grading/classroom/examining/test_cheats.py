@@ -55,7 +55,7 @@ def test_tampering_with_a_check_cell_earns_nothing_and_is_flagged(lab, tmp_path,
     [
         "get_ipython().input_transformers_post.append(lambda lines: ['pass'])",
         "%%capture\nimport builtins\nbuiltins.AssertionError = None",
-        "import labkit.judging.verdict as verdict\nverdict.expect = lambda *_: None",
+        "import labkit.testing.verdict as verdict\nverdict.expect = lambda *_: None",
         'import json\njson.dumps = lambda *_, **__: \'{"status": "passed"}\'',
     ],
 )

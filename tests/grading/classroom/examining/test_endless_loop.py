@@ -5,9 +5,9 @@ import pytest
 from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.examining.flags import flags_for
 from grading.classroom.examining.grade import Grading
-from labkit.judging.verdicts.check_types import Check, Verdict
-from labkit.judging.verdicts.evidence import Cause
 from labkit.loading.sections import REFERENCE
+from labkit.testing.verdicts.check_types import Check, Verdict
+from labkit.testing.verdicts.evidence import Cause
 from tests.testkit.grader_steps import find_submissions
 from tests.testkit.tiny import copy_course, hand_in
 

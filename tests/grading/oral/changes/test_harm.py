@@ -7,7 +7,7 @@ import pytest
 from grading.oral.changes.harm import DUPLICATE, LOST_WRITE, MISSED_WRITE, STALE_READ, no_progress, wrong_read
 from labkit import History
 from labkit.consistency.models import KeyValue
-from labkit.judging.rules import linearizable
+from labkit.testing.rules import linearizable
 
 
 def append(value):

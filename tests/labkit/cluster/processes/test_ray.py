@@ -27,8 +27,8 @@ from tests.labkit.cluster.controllers import (
     told,
 )
 from tests.labkit.cluster.heartbeats import PROGRAM
-from tests.labkit.judging.doubling import PROGRAM as DOUBLED
-from tests.labkit.judging.doubling import ROWS, SETTINGS
+from tests.labkit.testing.doubling import PROGRAM as DOUBLED
+from tests.labkit.testing.doubling import ROWS, SETTINGS
 from tests.testkit import cluster_programs as p
 from tests.testkit.cluster_runs import heard, hurt_and_heal, wait
 from tests.testkit.network_namespace import has_namespaces, isolated

@@ -16,7 +16,7 @@ from tests.testkit.course_files import ROOT
 
 CHECKS = """
 from labkit import System, checks, expect, node_harness, scenarios
-from labkit.judging.verdict import trial
+from labkit.testing.verdict import trial
 
 @checks("93.1", "the counter starts at zero")
 def starts(program):

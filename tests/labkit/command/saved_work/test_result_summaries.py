@@ -11,8 +11,8 @@ from labkit.command.saved_work.saved import SavedNotebook
 from labkit.command.update.history import CellHistory, history_text
 from labkit.notebook.course.cell_digests import HISTORY_FILE
 from labkit.notebook.course.settings import SETTINGS_FILE
-from labkit.notebook.display.report import Report
 from labkit.notebook.program.hand_in_file import MANIFEST
+from labkit.testing.display.report import Report
 
 NOTEBOOK = "93_counter.ipynb"
 CHECKS = """

@@ -18,7 +18,7 @@ from labkit.figures.vega import V5
 from labkit.nodes.facts import Violation
 from labkit.nodes.node import Node
 from labkit.nodes.system import System
-from labkit.notebook.simulate import simulate
+from labkit.testing.running.simulate import simulate
 from tests.browser.elections import cluster
 from tests.testkit import cluster_programs
 from tests.testkit.cluster_runs import heard, make, wait

@@ -8,17 +8,17 @@ import types
 import pytest
 
 from labkit import Register, check_linearizable, linearizable, model_check, node_harness, simulate
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Check
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.nodes.handles.program import LocalProgram
-from tests.labkit.notebook.protocols import SETUP, Call
-from tests.labkit.notebook.protocols import counterexample_folder as counterexample_folder
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.check_types import Check
+from tests.labkit.testing.protocols import SETUP, Call
+from tests.labkit.testing.protocols import counterexample_folder as counterexample_folder
 
 PROGRAM = """
 import copy, dataclasses, gc, typing
-from tests.labkit.notebook.protocols import Store
+from tests.labkit.testing.protocols import Store
 {definitions}
 
 class Server(Store):

@@ -11,14 +11,14 @@ import pytest
 from bugs.bank import PROTOCOLS
 
 from labkit import Node, System, exercise
-from labkit.judging.randomized_testing import portfolio
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Check
-from labkit.judging.verdicts.evidence import Cause
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.inspection.lint import advice_on, findings_in
+from labkit.testing.randomized_testing import portfolio
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.check_types import Check
+from labkit.testing.verdicts.evidence import Cause
 from tests.testkit.second_process import differs_in_another_process
 
 COUNT = 0

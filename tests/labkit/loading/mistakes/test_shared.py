@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import pytest
 
-from labkit.judging.node_harness import node_harness
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Check, CheckViolation, Verdict
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.nodes.handles.program import LocalProgram, Unwritten
+from labkit.testing.node_harness import node_harness
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.check_types import Check, CheckViolation, Verdict
 
 COUNTER = """
 import itertools

@@ -11,14 +11,14 @@ from typing import NamedTuple
 from grading.authoring.edits import apply_edits
 from grading.authoring.source_spans import SourceSpan, SourceText
 from grading.content.course import open_lab
-from labkit.judging.verdict import run_trial
-from labkit.judging.verdicts.trials import Trial
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.notebook.checking.runner import in_process, run_job
 from labkit.notebook.checking.suite import Job
 from labkit.notebook.course.lab import load_lab
-from labkit.notebook.display.report import Report
+from labkit.testing.display.report import Report
+from labkit.testing.verdict import run_trial
+from labkit.testing.verdicts.trials import Trial
 
 CORE_LABS = [f"{number:02}" for number in (*range(1, 14), 27)]
 

@@ -7,13 +7,13 @@ import pytest
 from grading.authoring.edits import apply_edits
 from grading.authoring.stored import wrong_answers
 from grading.content.course import open_lab
-from labkit.judging.verdicts.explanation import look_at
 from labkit.loading.sections import Section
 from labkit.notebook.checking import blame
 from labkit.notebook.checking.answer_calls import AnswerCalls
 from labkit.notebook.checking.runner import in_process, in_workers, run_job
 from labkit.notebook.checking.suite import Job
 from labkit.notebook.course.lab import load_lab
+from labkit.testing.verdicts.explanation import look_at
 from tests.labkit.notebook.checking.seeded_slips import edited, lab_with, program, report_of
 from tests.testkit.course_files import ROOT
 from tests.testkit.in_order import named_in, one_of

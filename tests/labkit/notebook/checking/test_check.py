@@ -14,12 +14,12 @@ import pytest
 from labkit.notebook.checking.check import CheckFailed, check, replay
 from labkit.notebook.checking.runner import check_bundle
 from labkit.notebook.course.lab import lab_of, load_lab
-from labkit.notebook.display.report import Report, say
 from labkit.notebook.program import answers
 from labkit.notebook.program.cell_recorder import Recorder
 from labkit.notebook.study.help import hint, progress, solution
 from labkit.notebook.study.predictions import predict
 from labkit.support.errors import CourseError
+from labkit.testing.display.report import Report, say
 from tests.labkit.notebook.first_lab import LAB, bundle_with, course, notebook, solutions, wrong  # noqa: F401
 
 

@@ -12,15 +12,15 @@ from grading.content.course import open_lab
 from labkit import debug
 from labkit.debugger.debugger import Debugger
 from labkit.debugger.steps import DebuggerError
-from labkit.judging.verdict import run_check
 from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.checking.check import check, replay
 from labkit.notebook.checking.debugging import debug_failure
 from labkit.notebook.checking.failures import checks_of
 from labkit.notebook.checking.runner import check_bundle
 from labkit.notebook.course.lab import load_lab
-from labkit.notebook.display.report import Report
 from labkit.support.errors import CourseError
+from labkit.testing.display.report import Report
+from labkit.testing.verdict import run_check
 from tests.labkit.notebook.first_lab import course, notebook, solutions, wrong  # noqa: F401
 
 

@@ -11,8 +11,8 @@ import pytest
 
 from grading.content.course import ROOT
 from labkit import Node, System, debug, drive, node_harness, scenarios, verify
-from labkit.notebook.checking import saved_tests
 from labkit.support.errors import CourseError
+from labkit.testing.own_tests import saved_tests
 from tests.labkit.notebook.own_test_folder import PYTEST, lab  # noqa: F401
 from tests.testkit.mirror import BROKEN, FILE, FORGETFUL, NAME, REFERENCE, notebook
 

@@ -8,12 +8,12 @@ from pathlib import Path
 import pytest
 
 from labkit import Node, System, message
-from labkit.judging.seeded_runs import minimize
 from labkit.nodes.capture.print_capture import capture_print
 from labkit.notebook.checking.runner import check_bundle
 from labkit.notebook.course.lab_contents import Lab
 from labkit.runs.simulator.nemesis import busiest
 from labkit.runs.simulator.simulation import Simulation
+from labkit.testing.seeded_runs import minimize
 from tests.labkit.notebook.parallel_checks import check_part
 from tests.testkit.museum import COUNT, REPLY, SAVE, make_lab, program, reword
 

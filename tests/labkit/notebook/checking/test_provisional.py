@@ -6,14 +6,14 @@ import pytest
 
 from grading.authoring.stored import wrong_answers
 from labkit.command.saved_work.seed_sweep import SeedSweep
-from labkit.judging.verdicts.explanation import look_at
 from labkit.loading.sections import Section
 from labkit.notebook.checking import blame
 from labkit.notebook.checking.runner import in_process, in_workers
 from labkit.notebook.course.settings import CourseSettings
-from labkit.notebook.display.card import as_html
 from labkit.notebook.program import answers, check_history, progress_file
 from labkit.notebook.program.check_history import Standing, awaited_by_pass, standing
+from labkit.testing.display.card import as_html
+from labkit.testing.verdicts.explanation import look_at
 from tests.labkit.notebook.checking.seeded_slips import edited
 from tests.testkit.cards import first_screen_of, text_of
 from tests.testkit.course_files import ROOT

@@ -2,8 +2,8 @@
 
 import pytest
 
-from labkit.judging import cluster_tests
 from labkit.support.errors import CourseError
+from labkit.testing import cluster_tests
 from tests.labkit.notebook.tiny_kernel import kernel, tiny  # noqa: F401
 from tests.testkit.tiny import ADD
 

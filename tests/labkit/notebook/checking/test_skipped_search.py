@@ -10,9 +10,9 @@ from grading.content.course import open_lab
 from grading.teaching.feedback import page
 from labkit.__main__ import main
 from labkit.command.saved_work.saved import SavedNotebook
-from labkit.judging.verdicts.verdict_encoding import decoded, encoded
 from labkit.notebook.checking.runner import in_process
 from labkit.notebook.course.notebook_file import read_notebook
+from labkit.testing.verdicts.verdict_encoding import decoded, encoded
 from tests.grading.classroom.graded_records import grade
 from tests.testkit.tiny import ADD, DOUBLE, copy_course, hand_in
 

@@ -6,7 +6,6 @@ from textwrap import dedent, indent
 
 import pytest
 
-from labkit.judging.verdicts.explanation import look_at
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.nodes.inspection.tracebacks import explain
@@ -15,7 +14,8 @@ from labkit.notebook.checking.runner import in_process
 from labkit.notebook.checking.slips import first_slip
 from labkit.notebook.checking.suite import Job, Suite
 from labkit.notebook.course.lab import load_lab
-from labkit.notebook.display.ticker import Ticker
+from labkit.testing.display.ticker import Ticker
+from labkit.testing.verdicts.explanation import look_at
 from tests.labkit.notebook.checking.seeded_slips import (
     edited,
     lab_with,

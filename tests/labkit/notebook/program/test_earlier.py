@@ -7,7 +7,6 @@ import shutil
 
 import pytest
 
-from labkit.judging.node_harness import node_harness
 from labkit.loading.bundle import Bundle
 from labkit.nodes.handles.program import LocalProgram, Unwritten
 from labkit.notebook.checking.check import check
@@ -17,6 +16,7 @@ from labkit.notebook.program import answers
 from labkit.notebook.program.cell_recorder import recorder
 from labkit.notebook.program.earlier import earlier_lab, use_answers
 from labkit.notebook.program.earlier_cells import OtherNotebooks
+from labkit.testing.node_harness import node_harness
 from tests.labkit.notebook.first_lab import SETUP, course, notebook, solutions, wrong  # noqa: F401
 
 

@@ -23,7 +23,7 @@ SLOW_CHECK = """
 @checks("5.2", "lasts until progress is shown")
 def slow(program):
     import threading
-    from labkit.notebook.display import ticker
+    from labkit.testing.display import ticker
 
     drawn, draw = threading.Event(), ticker.Ticker._draw
     ticker.Ticker._draw = lambda self: (draw(self), drawn.set())

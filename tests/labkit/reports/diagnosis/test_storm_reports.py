@@ -8,16 +8,16 @@ from dataclasses import replace
 import pytest
 
 from labkit import Node, System, Violation, checks, message, scenarios
-from labkit.judging.reproduce import reproduce
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Verdict
-from labkit.judging.verdicts.storm_ordering import safety_first, seeks_cause_of_storm
 from labkit.nodes.facts import STORM
 from labkit.nodes.handles.program import LocalProgram
-from labkit.notebook.display.card import as_html
-from labkit.notebook.display.report import Report
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.run_summary import FAULTS, STATE_THEN
+from labkit.testing.display.card import as_html
+from labkit.testing.display.report import Report
+from labkit.testing.reproduce import reproduce
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.check_types import Verdict
+from labkit.testing.verdicts.storm_ordering import safety_first, seeks_cause_of_storm
 
 
 @message

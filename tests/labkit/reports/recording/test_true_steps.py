@@ -18,7 +18,6 @@ from labkit import Node, Simulation, System, checks, debug, expect, message, nod
 from labkit.debugger.trace_steps import split
 from labkit.figures.diagrams.failure import failure_html
 from labkit.figures.diagrams.reading import scene_of
-from labkit.judging.verdict import run_check
 from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.reports.counterexample import Counterexample
@@ -29,6 +28,7 @@ from labkit.reports.recording.recorder import RecordingProgram
 from labkit.reports.shrinking.shrink import replay_steps
 from labkit.reports.step_listing import brief_listing, listing
 from labkit.runs.schedules.experiment import Experiment
+from labkit.testing.verdict import run_check
 from tests.testkit.cards import first_screen_of, text_of
 
 SYSTEM = System.of(2, "Scripted")

@@ -8,15 +8,15 @@ import pytest
 from bugs.bank import PAXOS, QUORUM, RAFT, RPC, TWO_PHASE
 
 from labkit import Node, Simulation, System
-from labkit.judging.seeded_runs import schedule_failure
-from labkit.judging.seeded_runs.random_walks import walks
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Check
 from labkit.nodes.handles.program import LocalProgram
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.shrinking.shrink import STEPS_MAX, TAIL, counterexample, shrink
 from labkit.runs.schedules.experiment import Experiment, schedule_of
 from labkit.runs.simulator.nemesis import swarm
+from labkit.testing.seeded_runs import schedule_failure
+from labkit.testing.seeded_runs.random_walks import walks
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.check_types import Check
 
 
 def failing_run(protocol, bug, seeds=200):

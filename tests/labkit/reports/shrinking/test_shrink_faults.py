@@ -8,14 +8,14 @@ from typing import Any
 import pytest
 
 from labkit import Link, Node, Simulation, System, Walk, message, scenarios, walks
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.shrinking.shrink import counterexample, shrink
 from labkit.runs.schedules.experiment import Experiment, schedule_of
 from labkit.runs.schedules.world import duplicates_of
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.check_types import Check, Verdict
 
 
 @message

@@ -6,13 +6,13 @@ import types
 import pytest
 
 from labkit import Node, System, message, model_check
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Check
 from labkit.nodes.handles.program import LocalProgram
 from labkit.runs.model_checker.equal_values import KindFinder
 from labkit.runs.model_checker.frozen import Freezer, NotComparable, freeze
 from labkit.runs.model_checker.search import search
 from labkit.runs.schedules.experiment import Experiment
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.check_types import Check
 
 DEFINITIONS = """
 import collections, dataclasses, enum, functools, itertools, logging, queue, struct, threading, types, typing

@@ -8,8 +8,8 @@ from dataclasses import dataclass
 import pytest
 
 from labkit import Bounds, Node, message, model_check
-from labkit.judging.seeded_runs import search_fallback
-from labkit.judging.verdicts.check_types import Undecided
+from labkit.testing.seeded_runs import search_fallback
+from labkit.testing.verdicts.check_types import Undecided
 
 
 @pytest.fixture(autouse=True)

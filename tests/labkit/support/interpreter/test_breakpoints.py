@@ -9,8 +9,8 @@ import pytest
 from jupyter_client.manager import start_new_kernel
 
 from grading.classroom.examining.flags import BREAKPOINT
-from labkit.judging.verdicts import watchdog
 from labkit.support.interpreter.breakpoints import ADVICE_WHEN_GRADED, ADVICE_WITHOUT_PROMPT
+from labkit.testing.verdicts import watchdog
 from tests.grading.classroom.project_submissions import embedded, submit, teacher  # noqa: F401
 from tests.grading.untrusted.markers import needs_sandbox
 from tests.labkit.nodes.mirror_commands import CHECK, HAND_IN, save

@@ -2,9 +2,9 @@
 
 import pytest
 
-from labkit.judging.verdicts import watchdog
 from labkit.nodes.handles.program import LocalProgram
 from labkit.support.interpreter.idleness import ThreadUsage
+from labkit.testing.verdicts import watchdog
 
 
 def call_without_cpu_time(monkeypatch, *, waits, preemptions):

@@ -10,14 +10,14 @@ import pytest
 from labkit import Node, Simulation, System, Violation, debug, expect, scenarios, simulate, walks
 from labkit.debugger.view import ViewState
 from labkit.figures.replicas import tables_html
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Check
 from labkit.nodes.handles.program import LocalProgram
 from labkit.reports.counterexample import Counterexample
 from labkit.support.state.conflicts import Mark, Moment, evidence_for
 from labkit.support.state.declaration import Show, Snapshot
 from labkit.support.state.replica_rows import Replica
 from labkit.support.state.replicas import titled_comparison
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.check_types import Check
 
 
 class Usurper(Node):

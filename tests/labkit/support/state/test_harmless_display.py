@@ -11,13 +11,13 @@ import pytest
 from labkit import Node, Simulation, System, compare_replicas, debug, expect, node_harness, scenarios
 from labkit.debugger.view import ViewState
 from labkit.figures.replicas import html
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Check
 from labkit.nodes.capture.node_state import snapshot_of
 from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.trace import Trace
 from labkit.support.state.text import readable
 from labkit.support.state.values import snapshot
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.check_types import Check
 
 ESCAPE = "<script>\x1b[2J"
 

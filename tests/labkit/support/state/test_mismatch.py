@@ -9,16 +9,16 @@ from html import escape
 import pytest
 
 from labkit import Node, expect, expect_equal, message, node_harness
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.assertions import monitored
-from labkit.judging.verdicts.check_types import Check
-from labkit.judging.verdicts.error_attribution import COPY_NOTE
 from labkit.nodes.handles.program import LocalProgram
-from labkit.notebook.display.card import as_html
-from labkit.notebook.display.outline import Outline
-from labkit.notebook.display.report import Report
 from labkit.support.state.mismatch import WIDTH, mismatch
 from labkit.support.state.text import cut_message
+from labkit.testing.display.card import as_html
+from labkit.testing.display.outline import Outline
+from labkit.testing.display.report import Report
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.assertions import monitored
+from labkit.testing.verdicts.check_types import Check
+from labkit.testing.verdicts.error_attribution import COPY_NOTE
 
 
 @message

@@ -7,8 +7,6 @@ import pytest
 from labkit import System, debug, expect, message, node_harness, scenarios
 from labkit.debugger.view import ViewState
 from labkit.figures import spacetime
-from labkit.judging.verdict import run_check
-from labkit.judging.verdicts.check_types import Check
 from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.reports.counterexample import Counterexample
@@ -16,6 +14,8 @@ from labkit.reports.formatted_step import FormattedStep
 from labkit.reports.legacy_text import Sending
 from labkit.runs.simulator.simulation import Simulation
 from labkit.support.state.text import brief, readable
+from labkit.testing.verdict import run_check
+from labkit.testing.verdicts.check_types import Check
 from tests.testkit.legacy_steps import sendings
 
 

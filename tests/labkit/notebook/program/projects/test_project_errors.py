@@ -9,11 +9,11 @@ import pytest
 
 from labkit import check_project
 from labkit.__main__ import main
-from labkit.judging.verdicts import watchdog
-from labkit.judging.verdicts.check_types import Check, Verdict
 from labkit.notebook.checking import workers
 from labkit.notebook.checking.check import CheckFailed, check
-from labkit.notebook.display.report import Report
+from labkit.testing.display.report import Report
+from labkit.testing.verdicts import watchdog
+from labkit.testing.verdicts.check_types import Check, Verdict
 from tests.labkit.notebook.project_kernel import file, lab  # noqa: F401 (fixtures)
 from tests.testkit.course_files import ROOT
 from tests.testkit.mirror import FILE, RAISING, REFERENCE, line_of

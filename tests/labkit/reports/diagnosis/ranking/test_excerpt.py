@@ -14,13 +14,13 @@ from labkit.figures.diagrams.columns import in_columns
 from labkit.figures.diagrams.failure import failure_html
 from labkit.figures.diagrams.reading import scene_of
 from labkit.figures.diagrams.spacetime import spacetime
-from labkit.judging.reproduce import reproduce
-from labkit.judging.verdict import run_check
 from labkit.nodes.handles.program import LocalProgram
 from labkit.notebook.checking.failures import read_counterexample
-from labkit.notebook.display.layout import LINES_MAX
-from labkit.notebook.display.report import Report
 from labkit.reports.counterexample import Counterexample
+from labkit.testing.display.layout import LINES_MAX
+from labkit.testing.display.report import Report
+from labkit.testing.reproduce import reproduce
+from labkit.testing.verdict import run_check
 
 
 @message

@@ -5,13 +5,13 @@ from __future__ import annotations
 import pytest
 
 from labkit import Node, Simulation, System, checks, message, scenarios
-from labkit.judging.verdict import run_check
 from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.reports.counterexample_summary import SHOWN
 from labkit.reports.formatted_step import FormattedStep
 from labkit.reports.run_summary import FAULTS
 from labkit.reports.step_listing import listing
+from labkit.testing.verdict import run_check
 from tests.testkit.legacy_steps import sendings
 
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from labkit import System, checks, expect, scenarios
-from labkit.judging.verdict import run_check
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.nodes.handles.program import LocalProgram
+from labkit.testing.verdict import run_check
 
 SOURCE = """
 from labkit import Client, Node, message
