@@ -31,7 +31,7 @@ SOLVE_LAB_01 = """
 import sys, nbformat
 sys.path.append(sys.argv[2])  # last, so that labkit is the installed one
 from grading.content.course import open_lab
-from labkit.notebook.course.cells import exercise_of, kind_of
+from labkit.course.files.cells import exercise_of, kind_of
 notebook, exercises = nbformat.read(sys.argv[1], as_version=4), open_lab("01").exercises
 for cell in notebook.cells:
     if kind_of(cell.id) == "ex":

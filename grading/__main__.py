@@ -49,9 +49,9 @@ from grading.teaching import usage
 from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import HOSTS
 from grading.untrusted.process_pool import DEFAULT_JOBS_HELP, WorkerLost, default_jobs
-from labkit.notebook.course.built_given import WORKING_COPY
-from labkit.notebook.course.changes import CHANGED, RELAXED, REWORDED, Change
-from labkit.notebook.display.console import print_anything, until_pipe_closes
+from labkit.command.console import print_anything, until_pipe_closes
+from labkit.course.files.built_given import WORKING_COPY
+from labkit.course.files.changes import CHANGED, RELAXED, REWORDED, Change
 from labkit.support.errors import CourseError
 from labkit.support.interpreter import breakpoints
 from labkit.support.interpreter.garbage_collection import gc_disabled

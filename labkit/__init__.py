@@ -68,23 +68,23 @@ if TYPE_CHECKING:
     from labkit.figures.diagrams.history import history_figure as history_figure
     from labkit.figures.replicas import compare_replicas as compare_replicas
     from labkit.testing.running.live_panel import panel as panel
-    from labkit.notebook.program.source_listing import show_source as show_source
+    from labkit.course.program.source_listing import show_source as show_source
 
     # Exercises, checks and hints
-    from labkit.notebook.program.decorator import exercise as exercise
-    from labkit.notebook.checking.check import check as check
-    from labkit.notebook.checking.check import replay as replay
-    from labkit.notebook.study.help import hint as hint
-    from labkit.notebook.study.help import solution as solution
-    from labkit.notebook.study.help import progress as progress
-    from labkit.notebook.study.predictions import predict as predict
-    from labkit.notebook.study.predictions import reveal as reveal
-    from labkit.notebook.demonstrations import your_code as your_code
-    from labkit.notebook.program.earlier import use_answers as use_answers
-    from labkit.notebook.study.practice import practice as practice
-    from labkit.command.saved_work.hand_in import hand_in as hand_in
-    from labkit.notebook.checking.milestones import check_project as check_project
-    from labkit.notebook.checking.milestones import load_project as load_project
+    from labkit.course.program.decorator import exercise as exercise
+    from labkit.course.checking.check import check as check
+    from labkit.course.checking.check import replay as replay
+    from labkit.course.study.help import hint as hint
+    from labkit.course.study.help import solution as solution
+    from labkit.course.study.help import progress as progress
+    from labkit.course.study.predictions import predict as predict
+    from labkit.course.study.predictions import reveal as reveal
+    from labkit.course.study.demonstrations import your_code as your_code
+    from labkit.course.program.earlier import use_answers as use_answers
+    from labkit.course.study.practice import practice as practice
+    from labkit.course.saved_work.hand_in import hand_in as hand_in
+    from labkit.course.checking.milestones import check_project as check_project
+    from labkit.course.checking.milestones import load_project as load_project
 
     # Histories and data
     from labkit.nodes.history import History as History
@@ -95,7 +95,7 @@ if TYPE_CHECKING:
     from labkit.consistency.models import Model as Model
     from labkit.consistency.models import ILLEGAL as ILLEGAL
     from labkit.consistency.isolation import check_isolation as check_isolation
-    from labkit.notebook.datasets import dataset as dataset
+    from labkit.course.files.datasets import dataset as dataset
 
     # Test your own protocol
     from labkit.testing.own_tests.verify import verify as verify
@@ -118,15 +118,15 @@ if TYPE_CHECKING:
     from labkit.nodes.facts import Violation as Violation
     from labkit.testing.verdicts.trials import seeded_random as seeded_random
     from labkit.testing.verdicts.check_types import CheckViolation as CheckViolation
-    from labkit.notebook.checking.check import CheckFailed as CheckFailed
+    from labkit.course.checking.check import CheckFailed as CheckFailed
 
     # Write a lab
-    from labkit.notebook.program.decorator import unwritten as unwritten
-    from labkit.notebook.program.earlier import earlier_lab as earlier_lab
-    from labkit.notebook.course.lab import load_lab as load_lab
+    from labkit.course.program.decorator import unwritten as unwritten
+    from labkit.course.program.earlier import earlier_lab as earlier_lab
+    from labkit.course.files.lab import load_lab as load_lab
     from labkit.testing.verdicts.assertions import checks as checks
     from labkit.testing.verdicts.check_types import Requirement as Requirement
-    from labkit.notebook.tour.start import Tour as Tour
+    from labkit.course.tour.start import Tour as Tour
 
 _NEED_CELL_HISTORY = (
     "exercise",
@@ -160,7 +160,7 @@ def _draw_charts_offline() -> None:
 
 def _record_cells_for(name: str) -> None:
     if name in _NEED_CELL_HISTORY and "IPython" in sys.modules:  # a node's process has no cells
-        import_module("labkit.notebook.program.exercise").record_cells()
+        import_module("labkit.course.program.exercise").record_cells()
 
 
 _draw_charts_offline()

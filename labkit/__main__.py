@@ -12,7 +12,7 @@ from labkit.command.interruption import until_interrupted
 
 DELEGATED_COMMANDS = {
     "lab": "labkit.command.open",
-    "check": "labkit.command.saved_work.check",
+    "check": "labkit.course.saved_work.check",
     "check-history": "labkit.command.history",
     "serve": "labkit.command.serve.main",
 }
@@ -26,7 +26,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def _dispatch_and_print_errors(argv: Sequence[str]) -> int:
     # The kit is imported inside functions, so that Ctrl-C is already handled while it loads.
-    from labkit.notebook.display.console import print_anything, until_pipe_closes
+    from labkit.command.console import print_anything, until_pipe_closes
     from labkit.support.errors import CourseError
 
     print_anything()  # printing must not fail on a character that the terminal cannot encode
@@ -48,12 +48,12 @@ def _dispatch(argv: Sequence[str]) -> int:
 def _run(arguments: argparse.Namespace) -> int:
     """Run a subcommand that has no parser of its own: hand-in, progress, doctor or demo."""
     if arguments.command == "hand-in":
-        from labkit.command.saved_work.hand_in import write_and_check
+        from labkit.course.saved_work.hand_in import write_and_check
 
         return write_and_check(arguments.what, arguments.to, arguments.budget)
     if arguments.command == "progress":
-        from labkit.notebook.course.location import course_around, renamed_course
-        from labkit.notebook.study.help import progress
+        from labkit.course.files.location import course_around, renamed_course
+        from labkit.course.study.help import progress
 
         nearby_course = course_around(Path.cwd())
         if nearby_course is None:
@@ -64,7 +64,7 @@ def _run(arguments: argparse.Namespace) -> int:
         from labkit.command.doctor import main as doctor
 
         return doctor()
-    from labkit.notebook.demo import main as demo
+    from labkit.command.demo import main as demo
 
     return demo(arguments.launcher)
 
@@ -73,7 +73,7 @@ class _PrintVersion(argparse.Action):
     """Like argparse's "version" action, but looks up the version only if it is asked for."""
 
     def __call__(self, parser: argparse.ArgumentParser, *_: object, **__: object) -> None:
-        from labkit.command.update.folder import installed_version
+        from labkit.course.update.folder import installed_version
 
         print("labkit", installed_version() or "(not installed)")
         parser.exit()

@@ -21,7 +21,7 @@ def debug(source: Any = None, name: str = "", *, file: str | Path | None = None)
     opens the run that your own test has reported, and so does ``debug(report)``.
     """
     if isinstance(source, str):
-        from labkit.notebook.checking.debugging import debug_question
+        from labkit.course.checking.debugging import debug_question
 
         return debug_question(source, name, file)
 
@@ -38,6 +38,6 @@ def debug(source: Any = None, name: str = "", *, file: str | Path | None = None)
 
 def _load_project(folder: Path) -> ModuleType:
     """Load the program that a saved test ran. Only a project's test needs the course."""
-    from labkit.notebook.checking.project_module import project_in
+    from labkit.course.checking.project_module import project_in
 
     return project_in(folder)

@@ -45,7 +45,7 @@ UNAVOIDABLE_SKIPS = {"needs writable v1 cgroups"}
 @pytest.fixture(autouse=True, scope="module")
 def no_cells_have_run() -> None:
     """Forget the cells that other test modules ran. With them, the kit would act as it does in a notebook."""
-    if module := sys.modules.get("labkit.notebook.program.cell_recorder"):
+    if module := sys.modules.get("labkit.course.program.cell_recorder"):
         module.recorder.__init__()
 
 

@@ -10,10 +10,10 @@ from typing import NamedTuple
 
 from docs.website import ROOT, SiteError
 from grading.authoring.course_map import HEADINGS
-from labkit.command.update.history import read_history
-from labkit.command.update.notes import notes_for
-from labkit.notebook.course.notebook_file import read_notebook
-from labkit.notebook.course.prerequisites import read_listing
+from labkit.course.files.notebook_file import read_notebook
+from labkit.course.files.prerequisites import read_listing
+from labkit.course.update.history import read_history
+from labkit.course.update.notes import notes_for
 
 MANUAL_INDEX = "docs/README.md"
 PAGE_ROW = re.compile(r"\| *\[([^]]+)\]\(([^)#]+)\) *\| *(.*?) *\|")

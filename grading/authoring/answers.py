@@ -31,9 +31,9 @@ from typing import Any
 from grading.authoring.edits import EditError, apply_edits, is_edit_list, without_docstrings
 from grading.content.course import CourseLab
 from grading.content.source_cells import exercise_functions
+from labkit.course.files.cell_answers import Definition, parameters
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.notebook.course.cell_answers import Definition, parameters
 from labkit.support.interpreter.decoding import NotUnicode, read_text
 
 Names = str | tuple[str, ...]

@@ -29,15 +29,15 @@ from grading.content.backups import keep_backup
 from grading.content.cell_ids import extended_history
 from grading.content.course import CourseLab
 from grading.content.source_cells import SourceCell
-from labkit.command.update.history import history_text, read_history
-from labkit.command.update.revisions import REVISIONS_FILE
+from labkit.course.files.built_given import GIVEN_RECORD, object_id
+from labkit.course.files.cell_digests import HISTORY_FILE, cell_digest
+from labkit.course.files.changes import Change
+from labkit.course.files.lab_contents import PROJECT_FILE
+from labkit.course.files.lab_files import files_of
+from labkit.course.files.notebook_file import read_notebook
+from labkit.course.update.history import history_text, read_history
+from labkit.course.update.revisions import REVISIONS_FILE
 from labkit.nodes.text.phrases import NOT_WRITTEN, WAITS_FOR
-from labkit.notebook.course.built_given import GIVEN_RECORD, object_id
-from labkit.notebook.course.cell_digests import HISTORY_FILE, cell_digest
-from labkit.notebook.course.changes import Change
-from labkit.notebook.course.lab_contents import PROJECT_FILE
-from labkit.notebook.course.lab_files import files_of
-from labkit.notebook.course.notebook_file import read_notebook
 from labkit.support.errors import CourseError
 from labkit.testing.verdicts.check_types import Check
 

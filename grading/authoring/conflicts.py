@@ -11,12 +11,12 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from grading.content.course import CourseLab
-from labkit.command.update.history import read_history
-from labkit.command.update.revisions import REVISIONS_FILE
-from labkit.notebook.course.built_given import GIVEN_RECORD
-from labkit.notebook.course.cell_digests import HISTORY_FILE
-from labkit.notebook.course.lab_contents import HINTS_FILE, PROJECT_FILE
-from labkit.notebook.course.merge_conflicts import first_marker
+from labkit.course.files.built_given import GIVEN_RECORD
+from labkit.course.files.cell_digests import HISTORY_FILE
+from labkit.course.files.lab_contents import HINTS_FILE, PROJECT_FILE
+from labkit.course.files.merge_conflicts import first_marker
+from labkit.course.update.history import read_history
+from labkit.course.update.revisions import REVISIONS_FILE
 from labkit.support.errors import CourseError
 
 TEXT_SUFFIXES = (".py", ".ipynb", ".json", ".toml", ".md")

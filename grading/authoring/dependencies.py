@@ -14,7 +14,7 @@ from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
 from grading.content.course import CourseLab
-from labkit.command.update.course_files import UNWANTED
+from labkit.course.update.course_files import UNWANTED
 
 MAGIC = re.compile(r"^([ \t]*)[%!][%a-z].*", re.MULTILINE)
 OPTIONAL_IMPORT = re.compile(r"ImportError|ModuleNotFoundError|TYPE_CHECKING")

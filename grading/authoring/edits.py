@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from functools import lru_cache
 from typing import Any
 
-from labkit.notebook.course.cell_answers import Definition
+from labkit.course.files.cell_answers import Definition
 
 
 class EditError(ValueError):

@@ -18,7 +18,7 @@ from grading.authoring.claims import kernel_code
 from grading.authoring.kernel_setup import course_copy, environment
 from grading.content.course import CourseLab
 from grading.content.source_cells import Claim
-from labkit.notebook.course.cell_kinds import OUTCOME_SUFFIX
+from labkit.course.files.cell_kinds import OUTCOME_SUFFIX
 
 CELL_TIMEOUT_S = 300
 

@@ -15,8 +15,8 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from grading.content.course import CourseLab, open_lab
-from labkit.notebook.course.location import SOLUTIONS
-from labkit.notebook.program.answers import earlier_labs
+from labkit.course.files.location import SOLUTIONS
+from labkit.course.program.answers import earlier_labs
 
 UNWANTED = shutil.ignore_patterns(".ipynb_checkpoints", "__pycache__", ".labkit", "answers.json")
 """Files to omit from the copy. If ``answers.json`` were hard-linked, a run would overwrite the original."""

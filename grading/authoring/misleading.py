@@ -13,8 +13,8 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from grading.authoring.execute import Executed
 from grading.content.source_cells import SourceCell
-from labkit.notebook.program.dataflow import Dataflow
-from labkit.notebook.program.pending import RESULT_KINDS
+from labkit.course.program.dataflow import Dataflow
+from labkit.course.program.pending import RESULT_KINDS
 
 EXPLAINED = re.compile(r"\bexercises? \d{1,2}\.\d{1,2}\b|\brecord(ed run|ing)", re.IGNORECASE)
 """Matches output that names an exercise, or says that it is a recording of the reference solution."""

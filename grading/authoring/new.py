@@ -8,7 +8,7 @@ from pathlib import Path
 
 from grading.content.lint import FIRST_OWN_LAB
 from grading.content.source import read_source
-from labkit.notebook.course.prerequisites import LISTING_FILE
+from labkit.course.files.prerequisites import LISTING_FILE
 from labkit.support.errors import CourseError
 
 SKELETON = Path(__file__).parents[1] / "skeleton"

@@ -19,12 +19,12 @@ from pathlib import Path
 
 from grading.authoring.answers import AnswersError, parse_file
 from grading.content.course import ROOT, CourseLab, sources_of
+from labkit.course.files.lab import load_lab
+from labkit.course.program.projects.project import program_bundle
+from labkit.course.program.projects.project_code import ProjectError
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.nodes.handles.program import LocalProgram
-from labkit.notebook.course.lab import load_lab
-from labkit.notebook.program.projects.project import program_bundle
-from labkit.notebook.program.projects.project_code import ProjectError
 from labkit.support.errors import CourseError
 from labkit.testing.verdict import run_trial
 from labkit.testing.verdicts.check_types import Check, Verdict

@@ -16,8 +16,8 @@ from dataclasses import asdict
 
 from grading.authoring.new import skeleton_stub
 from grading.content.course import CourseLab
-from labkit.command.update.revisions import Revision, read_revisions, revision_of
-from labkit.notebook.course.changes import CHANGED, Change
+from labkit.course.files.changes import CHANGED, Change
+from labkit.course.update.revisions import Revision, read_revisions, revision_of
 from labkit.support.errors import CourseError
 
 ADVICE = """\

@@ -20,13 +20,13 @@ from pathlib import Path
 from grading.authoring.programs import bundle_of, designs, is_project, read_program
 from grading.authoring.stored import wrong_answers
 from grading.content.course import CourseLab, open_lab
+from labkit.course.files.built_given import WORKING_COPY
+from labkit.course.study.predictions import predict
+from labkit.course.tour import Run, Tour
+from labkit.course.tour.live import LiveTour
+from labkit.course.tour.recording import RecordedTour, save_tour
+from labkit.course.tour.script import TourStep
 from labkit.loading.bundle import Bundle
-from labkit.notebook.course.built_given import WORKING_COPY
-from labkit.notebook.study.predictions import predict
-from labkit.notebook.tour import Run, Tour
-from labkit.notebook.tour.live import LiveTour
-from labkit.notebook.tour.recording import RecordedTour, save_tour
-from labkit.notebook.tour.script import TourStep
 from labkit.support.errors import CourseError
 
 READING_S = 2

@@ -20,7 +20,7 @@ from grading.content.course import CourseLab
 from grading.content.lint import SourceError, read_checked
 from grading.content.source import HEADS, LOOSE_MARKER, numbered_lines, read_source, source_text
 from grading.content.source_cells import SourceCell
-from labkit.command.update.course_files import UNWANTED
+from labkit.course.update.course_files import UNWANTED
 
 CHECK_CALL = re.compile(
     r"""^[^#\n]*?(?<![\w.])(?:labkit\.)?check\(\s*(?:\w+\s*=\s*)?["']([\w.]+)["']""", re.MULTILINE

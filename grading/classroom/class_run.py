@@ -50,7 +50,7 @@ from grading.classroom.staleness import Staleness, settings_digest
 from grading.classroom.workers import Worker, in_processes
 from grading.content.course import open_lab
 from grading.untrusted.process_pool import WorkerLost
-from labkit.notebook.program.projects.student_files import ascii_outline
+from labkit.course.program.projects.student_files import ascii_outline
 from labkit.support.errors import CourseError
 
 BAR = "{n} of {total} |{bar}| {elapsed} elapsed, {remaining} left"

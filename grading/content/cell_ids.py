@@ -28,11 +28,11 @@ from pathlib import Path
 from typing import NamedTuple
 
 from grading.content.source_cells import SourceCell
-from labkit.command.update.history import CellHistory, combined, read_history
-from labkit.notebook.course.cell_digests import cell_digest
-from labkit.notebook.course.cell_kinds import OUTCOME_SUFFIX, Cell, exercise_of, kind_of
-from labkit.notebook.course.links import LINKS_ID
-from labkit.notebook.course.notebook_file import read_notebook
+from labkit.course.files.cell_digests import cell_digest
+from labkit.course.files.cell_kinds import OUTCOME_SUFFIX, Cell, exercise_of, kind_of
+from labkit.course.files.links import LINKS_ID
+from labkit.course.files.notebook_file import read_notebook
+from labkit.course.update.history import CellHistory, combined, read_history
 
 KINDS = {"markdown": "text", "exercise": "ex", "hints": "hint"}
 """The prefix of a cell's id, for each kind of source cell whose prefix is not simply its kind."""

@@ -19,7 +19,7 @@ from dataclasses import replace
 from functools import lru_cache
 
 from grading.content.source_cells import Part, SourceCell
-from labkit.notebook.course.cell_answers import Definition
+from labkit.course.files.cell_answers import Definition
 
 QUESTION = "# Run this cell (Shift+Enter) to make a prediction."
 OUTCOME = "# Run this cell to compare your prediction with the outcome."

@@ -28,19 +28,19 @@ from grading.content.navigation import with_links
 from grading.content.notebook import notebook_name, notebook_text
 from grading.content.repeated_checks import repetitions
 from grading.content.source_cells import Claim, Part, SourceCell, exercise_functions
-from labkit.command.update.history import CellHistory
+from labkit.course.files.cell_kinds import Cell, kind_of
+from labkit.course.files.cells import program_cells
+from labkit.course.files.check_modules import checks_in, load_modules
+from labkit.course.files.folder import is_course
+from labkit.course.files.lab import load_lab
+from labkit.course.files.lab_contents import Lab
+from labkit.course.files.lab_files import files_of, ignored_checks
+from labkit.course.files.location import PACKED
+from labkit.course.program.answers import earlier_labs
+from labkit.course.program.projects.project import Project
+from labkit.course.update.history import CellHistory
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import REFERENCE, Section
-from labkit.notebook.course.cell_kinds import Cell, kind_of
-from labkit.notebook.course.cells import program_cells
-from labkit.notebook.course.check_modules import checks_in, load_modules
-from labkit.notebook.course.folder import is_course
-from labkit.notebook.course.lab import load_lab
-from labkit.notebook.course.lab_contents import Lab
-from labkit.notebook.course.lab_files import files_of, ignored_checks
-from labkit.notebook.course.location import PACKED
-from labkit.notebook.program.answers import earlier_labs
-from labkit.notebook.program.projects.project import Project
 from labkit.support.errors import CourseError
 from labkit.testing.verdicts.check_types import Check
 

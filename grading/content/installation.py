@@ -5,7 +5,7 @@ from __future__ import annotations
 from importlib import metadata
 
 from grading.content.course import ROOT
-from labkit.notebook.course.location import PACKED
+from labkit.course.files.location import PACKED
 from labkit.support.errors import CourseError
 
 

@@ -2,7 +2,7 @@
 A notebook with checks also ends by saying how to hand in.
 
 No stored link leads to another lab, so a notebook is the same in every handout; the student's server adds the
-next lab (``labkit.notebook.home_link``). The links have their own cells, and the title remains the first
+next lab (``labkit.course.study.home_link``). The links have their own cells, and the title remains the first
 cell.
 """
 
@@ -14,8 +14,8 @@ from dataclasses import replace
 
 from grading.content.notebook import notebook_name
 from grading.content.source_cells import Part, SourceCell
-from labkit.command.update.notes import lab_of_notes, linked_notes
-from labkit.notebook.course.links import MAP_LINK, SEPARATOR
+from labkit.course.files.links import MAP_LINK, SEPARATOR
+from labkit.course.update.notes import lab_of_notes, linked_notes
 
 TITLE = re.compile(r"^# (?:Lab \w+: )?(.+)", re.MULTILINE)
 """Captures "CAP and PACELC" in the heading "# Lab 07: CAP and PACELC"."""

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
 from pathlib import Path
 
-from labkit.notebook.course.lab_files import module_name
+from labkit.course.files.lab_files import module_name
 from labkit.testing.verdicts.check_types import Check
 
 

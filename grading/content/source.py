@@ -27,7 +27,7 @@ from itertools import pairwise
 from pathlib import Path
 
 from grading.content.source_cells import Claim, Part, SourceCell, milestone_ids
-from labkit.notebook.program.reference_solutions import REFERENCE_PROGRAM
+from labkit.course.program.reference_solutions import REFERENCE_PROGRAM
 from labkit.support.errors import CourseError
 from labkit.support.interpreter.decoding import NotUnicode, read_text
 

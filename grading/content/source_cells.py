@@ -21,7 +21,7 @@ from dataclasses import dataclass
 
 from grading.content.solution_stubs import is_mark, without_solution
 from labkit.command.nbval_outputs import IGNORE_OUTPUT
-from labkit.notebook.course.cell_answers import Definition
+from labkit.course.files.cell_answers import Definition
 
 CLASS_EXERCISE = re.compile(r"^@exercise\(.*\nclass ", re.MULTILINE)
 """Matches ``@exercise("21.1")`` if the next line starts a class."""

@@ -27,8 +27,8 @@ from grading.exams.provenance import GENERATOR, Provenance
 from grading.exams.reuse import QuestionOptions, reconcile_with_earlier, select_kinds
 from grading.questions.kind import Kind
 from grading.teaching.handouts.handout_labs import selected_labs
+from labkit.course.study.question_format import Question
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.notebook.study.question_format import Question
 from labkit.support.errors import CourseError
 
 DEFAULT_TITLE = "Distributed Systems Exam"

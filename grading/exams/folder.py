@@ -19,8 +19,8 @@ from pathlib import Path
 
 from grading.classroom.records.safe_output import replacing
 from grading.exams.provenance import Provenance
-from labkit.notebook.course.folder import HANDOUT, is_course
-from labkit.notebook.course.location import KIT_FOLDER
+from labkit.course.files.folder import HANDOUT, is_course
+from labkit.course.files.location import KIT_FOLDER
 from labkit.support.errors import CourseError
 
 RECORD = "used-questions.json"

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from grading.questions.drafting import choice, subset
-from labkit.notebook.study.question_format import Block, Listing, Part, Question
+from labkit.course.study.question_format import Block, Listing, Part, Question
 from labkit.support.errors import CourseError
 from labkit.support.interpreter.decoding import read_text
 

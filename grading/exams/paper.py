@@ -24,7 +24,7 @@ from grading.questions.catalog import KINDS, variants
 from grading.questions.drafting import Draw, RuleParagraph
 from grading.questions.kind import Kind
 from grading.questions.practice_files import practice_fingerprints
-from labkit.notebook.study.question_format import Part, Question
+from labkit.course.study.question_format import Part, Question
 from labkit.support.errors import CourseError
 
 SeedFunction = Callable[..., str]

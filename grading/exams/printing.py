@@ -16,8 +16,8 @@ import jinja2
 from grading.exams.paper import Version
 from grading.questions.catalog import KINDS
 from grading.questions.kind import has_half_credit
+from labkit.course.study.question_format import Block, Figure, Part, Question, Table
 from labkit.nodes.plain_data.plain_text import counted
-from labkit.notebook.study.question_format import Block, Figure, Part, Question, Table
 from labkit.support.errors import CourseError
 
 MAX_SHEET_ROWS = 36

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from grading.exams.planning import Slot
-from labkit.command.update.folder import installed_version
+from labkit.course.update.folder import installed_version
 from labkit.support.errors import CourseError
 
 GENERATOR = 2

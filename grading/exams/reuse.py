@@ -23,7 +23,7 @@ from grading.exams.paper import Version
 from grading.exams.planning import Slot, choose_kinds, eligible
 from grading.exams.provenance import Provenance
 from grading.questions.kind import Kind
-from labkit.notebook.study.question_format import Question
+from labkit.course.study.question_format import Question
 from labkit.support.errors import CourseError
 
 

@@ -21,7 +21,7 @@ from grading.content.course import GRADING, ROOT
 from grading.hub.accounts import students_can
 from grading.hub.namespaces import PRIVATE_FOLDERS
 from grading.hub.wheel import write_wheel
-from labkit.notebook.course.location import KIT_FOLDER, PACKED
+from labkit.course.files.location import KIT_FOLDER, PACKED
 from labkit.support.errors import CourseError
 
 HERE = Path(__file__).parent

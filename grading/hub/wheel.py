@@ -12,7 +12,7 @@ import zipfile
 from importlib import metadata
 from pathlib import Path
 
-from labkit.notebook.course.location import KIT_FOLDER, PACKED
+from labkit.course.files.location import KIT_FOLDER, PACKED
 from labkit.support.errors import CourseError
 
 WHEEL = b"Wheel-Version: 1.0\nGenerator: labkit-grader\nRoot-Is-Purelib: true\nTag: py3-none-any\n"

@@ -26,11 +26,11 @@ import labkit
 from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.records.safe_output import require_replaceable
 from grading.content.course import GRADING, CourseLab, open_lab
-from labkit.command.update.course_files import learners_files
+from labkit.course.files.location import PACKED
+from labkit.course.program.answers import earlier_labs
+from labkit.course.program.reference_solutions import REFERENCE_PROGRAM
+from labkit.course.update.course_files import learners_files
 from labkit.loading.environment import sandbox_rules
-from labkit.notebook.course.location import PACKED
-from labkit.notebook.program.answers import earlier_labs
-from labkit.notebook.program.reference_solutions import REFERENCE_PROGRAM
 from labkit.support.errors import CourseError
 from labkit.support.interpreter.decoding import read_text
 

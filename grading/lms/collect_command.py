@@ -30,7 +30,7 @@ from grading.lms.downloads.files import Download
 from grading.lms.downloads.folder_listing import FILES_MAX
 from grading.lms.rosters.roster import Roster
 from grading.lms.rosters.times import read_times
-from labkit.notebook.course.notebook_file import NOTEBOOK_BYTES_MAX
+from labkit.course.files.notebook_file import NOTEBOOK_BYTES_MAX
 from labkit.support.errors import CourseError
 
 

@@ -19,9 +19,9 @@ from grading.lms.downloads.contents import Examiner
 from grading.lms.downloads.download import notebook_file
 from grading.lms.downloads.files import Content, File, is_ignored, normal
 from grading.lms.downloads.folder_listing import DEPTH_MAX
-from labkit.notebook.course.cell_kinds import Cell, exercise_of, lab_in
-from labkit.notebook.course.notebook_file import cells_in, read_notebook
-from labkit.notebook.program.hand_in_file import notebooks_in
+from labkit.course.files.cell_kinds import Cell, exercise_of, lab_in
+from labkit.course.files.notebook_file import cells_in, read_notebook
+from labkit.course.program.hand_in_file import notebooks_in
 
 GRADABLE_SUFFIXES = (".ipynb", ".zip")
 NO_FILE = "*"

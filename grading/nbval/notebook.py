@@ -32,13 +32,13 @@ from labkit.command.nbval_items import CourseCell, Unreadable
 from labkit.command.nbval_kernel import WatchedKernel, slowdown
 from labkit.command.nbval_notebook import CourseNotebook
 from labkit.command.nbval_outputs import names_read
+from labkit.course.files.cell_digests import cell_digest
+from labkit.course.files.cell_kinds import Cell, kind_of
+from labkit.course.files.cells import PROGRAM_KINDS, is_in_program
+from labkit.course.program.dataflow import Dataflow
+from labkit.course.program.projects.embedding import embedded_in, embedded_modules
 from labkit.loading.analysis.statements import parsed
 from labkit.loading.renamed import with_current_imports
-from labkit.notebook.course.cell_digests import cell_digest
-from labkit.notebook.course.cell_kinds import Cell, kind_of
-from labkit.notebook.course.cells import PROGRAM_KINDS, is_in_program
-from labkit.notebook.program.dataflow import Dataflow
-from labkit.notebook.program.projects.embedding import embedded_in, embedded_modules
 
 TIMEOUTS_PER_NOTEBOOK = 5
 STARTING_S = 60

@@ -16,12 +16,12 @@ from dataclasses import replace
 
 from grading.content.course import CourseLab
 from labkit.command.nbval_outputs import IGNORE_OUTPUT
+from labkit.course.files.cell_digests import cell_digest
+from labkit.course.files.cell_kinds import Cell
 from labkit.loading.analysis.def_use import TopLevelStatement
 from labkit.loading.analysis.statement_kinds import DEFINITIONS
 from labkit.loading.analysis.statements import parsed, rewritten, statements_in
 from labkit.loading.analysis.syntax import find_nodes
-from labkit.notebook.course.cell_digests import cell_digest
-from labkit.notebook.course.cell_kinds import Cell
 
 NEED_SAVED_STATE = frozenset({"debug", "practice", "replay", "solution"})
 """labkit's functions that can fail without the student's counterexamples, attempts or installed solutions."""

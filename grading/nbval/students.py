@@ -32,7 +32,7 @@ from grading.lms.downloads.homes import holds_only_homes, is_home, is_shared, su
 from grading.nbval.files import NO_FILE, describe_files, paths_below
 from grading.nbval.student_files import MERGED_DOUBT, ClassFolder, Student
 from labkit.command.pytest_paths import HAND_IN_NAME, has_course_file
-from labkit.notebook.course.location import COURSE
+from labkit.course.files.location import COURSE
 
 COURSE_FOLDERS = ("labs", COURSE)
 UNNAMED_DOUBT = "the path does not identify a student"

@@ -28,8 +28,8 @@ from grading.lms.downloads.files import Content
 from grading.nbval.files import NO_FILE, is_regular, on_disk
 from grading.nbval.student_files import ClassFolder, Student
 from grading.nbval.students import lab_of
-from labkit.notebook.course.notebook_file import NOTEBOOK_BYTES_MAX
-from labkit.notebook.program.projects.missing_program import may_be_program
+from labkit.course.files.notebook_file import NOTEBOOK_BYTES_MAX
+from labkit.course.program.projects.missing_program import may_be_program
 
 ANY_LAB = ""
 COURSE_ADVICE = "If the lab is in your fork, pass --course FORK"

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 
 from grading.questions.drafting import Draft, Draw, RuleParagraph, integer, numbered, numbers, subset
 from grading.questions.kind import AnswersByPart, Kind, QuestionCase
-from labkit.notebook.study.question_format import Question
+from labkit.course.study.question_format import Question
 
 
 @dataclass

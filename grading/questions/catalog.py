@@ -30,7 +30,7 @@ from grading.questions import (
 )
 from grading.questions.drafting import Draft, Draw
 from grading.questions.kind import Kind, QuestionCase
-from labkit.notebook.study.question_format import Question
+from labkit.course.study.question_format import Question
 
 _TOPICS = (
     retries,

@@ -20,7 +20,7 @@ from grading.questions.drafting import (
     subset,
 )
 from grading.questions.kind import AnswersByPart, Kind, QuestionCase
-from labkit.notebook.study.question_format import Question
+from labkit.course.study.question_format import Question
 
 
 class _LoggedCommand(TypedDict):

@@ -13,7 +13,7 @@ from grading.questions.drafting import Draft, Draw, RuleParagraph, listing, subs
 from grading.questions.execution import Cut, Execution
 from grading.questions.kind import AnswersByPart, Kind, QuestionCase
 from grading.questions.random_execution import EVENTS, MESSAGES, draw_execution
-from labkit.notebook.study.question_format import Part, Question
+from labkit.course.study.question_format import Part, Question
 
 
 def consistent_cuts(draw: Draw) -> Draft | None:

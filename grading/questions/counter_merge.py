@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 from grading.questions.crdt_steps import REPLICAS, CrdtStep, steps_table
 from grading.questions.drafting import Draft, Draw, RuleParagraph, integer, vector
 from grading.questions.kind import AnswersByPart, Kind, QuestionCase
-from labkit.notebook.study.question_format import Part, Question
+from labkit.course.study.question_format import Part, Question
 
 
 @dataclass

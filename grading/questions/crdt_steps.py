@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from grading.questions.drafting import numbered
-from labkit.notebook.study.question_format import Table
+from labkit.course.study.question_format import Table
 
 REPLICAS = ["A", "B", "C"]
 

@@ -18,7 +18,7 @@ import random
 from collections.abc import Container, Iterable, Sequence
 from typing import Any, NamedTuple
 
-from labkit.notebook.study.question_format import Block, Part, Table
+from labkit.course.study.question_format import Block, Part, Table
 
 
 class Draw:

@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from grading.questions.drafting import Draft, Draw, RuleParagraph, addition, integer, numbers, subset, table
 from grading.questions.kind import AnswersByPart, Kind, QuestionCase
-from labkit.notebook.study.question_format import Part, Question
+from labkit.course.study.question_format import Part, Question
 
 _WINDOW_MINUTES = 10
 

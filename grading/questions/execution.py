@@ -19,7 +19,7 @@ from typing import Any
 
 from grading.questions import figures
 from grading.questions.drafting import listing
-from labkit.notebook.study.question_format import Figure
+from labkit.course.study.question_format import Figure
 
 Cut = tuple[int, ...]
 """The number of events that a cut includes from each process: (2, 1, 3) has P1's first two, and so on."""

@@ -13,8 +13,8 @@ from grading.questions.kind import Kind, QuestionCase
 from grading.questions.placeholders import random_renaming
 from grading.schedules import bank
 from grading.schedules.checking import solutions
-from labkit.notebook.study.practice_schedule import Schedule
-from labkit.notebook.study.question_format import Part
+from labkit.course.study.practice_schedule import Schedule
+from labkit.course.study.question_format import Part
 
 VERDICT = "Is the changed protocol safe: do both properties hold in every schedule? Ignore liveness."
 JUSTIFICATION = (

@@ -19,7 +19,7 @@ from grading.questions.drafting import (
     table,
 )
 from grading.questions.kind import AnswersByPart, Kind, QuestionCase
-from labkit.notebook.study.question_format import Question
+from labkit.course.study.question_format import Question
 
 _READ = 0
 """Stands in for the written value in a request that only reads."""

@@ -6,7 +6,7 @@ import math
 from html import escape
 from typing import Any
 
-from labkit.notebook.study.question_format import Figure
+from labkit.course.study.question_format import Figure
 
 # All lengths are in pixels.
 _FULL_WIDTH = 620

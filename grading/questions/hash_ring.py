@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 from grading.questions import figures
 from grading.questions.drafting import Draft, Draw, RuleParagraph, listing, subset, table
 from grading.questions.kind import AnswersByPart, Kind, QuestionCase
-from labkit.notebook.study.question_format import Part, Question
+from labkit.course.study.question_format import Part, Question
 
 _RING_SIZE = 100
 

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from grading.questions.drafting import Draft, Draw, RuleParagraph, integer, listing, numbered, table, vector
 from grading.questions.kind import AnswersByPart, Kind, QuestionCase
-from labkit.notebook.study.question_format import Question
+from labkit.course.study.question_format import Question
 
 FOLLOWERS = ["B2", "B3", "B4"]
 

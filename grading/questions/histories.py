@@ -13,7 +13,7 @@ from grading.questions import figures
 from grading.questions.drafting import Draft, Draw, RuleParagraph, choice
 from grading.questions.kind import AnswersByPart, Kind, QuestionCase, WrongSolver
 from grading.questions.random_history import random_history
-from labkit.notebook.study.question_format import Question
+from labkit.course.study.question_format import Question
 
 MODELS = ["linearizable", "sequential", "causal", "none of these"]
 MODELS_BY_CASE = {

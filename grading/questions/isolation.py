@@ -19,7 +19,7 @@ from grading.questions.serialization_graph import (
     dependency_graph,
     serial_order,
 )
-from labkit.notebook.study.question_format import Part, Question
+from labkit.course.study.question_format import Part, Question
 
 ANOMALIES = {
     "G0": "It has only ww edges, so the anomaly is G0 (dirty write).",

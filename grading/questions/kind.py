@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from grading.questions.drafting import Draft, Draw
-from labkit.notebook.study.question_format import Part, Question
+from labkit.course.study.question_format import Part, Question
 
 MIN_OPTIONS_FOR_PARTIAL_CREDIT = 4
 """With fewer options, at least half of all guesses would be within one mistake of the answer."""

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from grading.questions.crdt_steps import REPLICAS, CrdtStep, steps_table
 from grading.questions.drafting import Draft, Draw, RuleParagraph, listing, subset
 from grading.questions.kind import AnswersByPart, Kind, QuestionCase
-from labkit.notebook.study.question_format import Part, Question
+from labkit.course.study.question_format import Part, Question
 
 ELEMENTS = ["eggs", "milk", "rice", "tea"]
 _INITIAL_TAGS = (101, 102, 103)

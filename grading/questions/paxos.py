@@ -6,7 +6,7 @@ from typing import TypedDict
 
 from grading.questions.drafting import Draft, Draw, choice, listing, subset, table
 from grading.questions.kind import AnswersByPart, Kind, QuestionCase
-from labkit.notebook.study.question_format import Part, Question
+from labkit.course.study.question_format import Part, Question
 
 ACCEPTORS = ["A1", "A2", "A3", "A4", "A5"]
 VALUES = ["blue", "green", "red", "white"]

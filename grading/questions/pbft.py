@@ -27,7 +27,7 @@ from grading.questions.pbft_messages import (
     draw_replies,
     has_equivocation,
 )
-from labkit.notebook.study.question_format import Block, Part, Question
+from labkit.course.study.question_format import Block, Part, Question
 
 # The PBFT cluster has 7 replicas, of which f = 2 may be Byzantine.
 _PREPARE_QUORUM = 5  # 2f + 1

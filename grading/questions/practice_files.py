@@ -13,8 +13,8 @@ from pathlib import Path
 from grading.questions.catalog import KINDS, generate, kinds_of
 from grading.schedules import bank
 from grading.schedules.checking import solutions
-from labkit.notebook.study.practice_puzzles import PUZZLE_FILE, Puzzle, puzzle_text
-from labkit.notebook.study.question_format import PRACTICE_FILE, Question, practice_text
+from labkit.course.study.practice_puzzles import PUZZLE_FILE, Puzzle, puzzle_text
+from labkit.course.study.question_format import PRACTICE_FILE, Question, practice_text
 
 QUESTIONS_PER_KIND = 20
 

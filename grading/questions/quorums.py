@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 from grading.questions.drafting import Draft, Draw, RuleParagraph, integer, listing, subset, table
 from grading.questions.kind import AnswersByPart, Kind, QuestionCase
-from labkit.notebook.study.question_format import Part, Question
+from labkit.course.study.question_format import Part, Question
 
 REPLICAS = ["n1", "n2", "n3", "n4", "n5"]
 

@@ -22,7 +22,7 @@ from grading.questions.raft_logs import (
     count_distinct,
     simulate_terms,
 )
-from labkit.notebook.study.question_format import Question
+from labkit.course.study.question_format import Question
 
 
 class _CommitProgress(Enum):

@@ -20,7 +20,7 @@ from grading.questions.raft_logs import (
     simulate_terms,
     voters_for,
 )
-from labkit.notebook.study.question_format import Part, Question
+from labkit.course.study.question_format import Part, Question
 
 
 def raft_election(draw: Draw) -> Draft | None:

@@ -10,7 +10,7 @@ from typing import Any
 
 from grading.questions.drafting import Draft, Draw, RuleParagraph, addition, integer, numbered
 from grading.questions.kind import AnswersByPart, Kind, QuestionCase
-from labkit.notebook.study.question_format import Block, Part, Question
+from labkit.course.study.question_format import Block, Part, Question
 
 FATES = {
     "request lost": "The request is lost.",

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from grading.questions.drafting import Draft, Draw, RuleParagraph, choice, integer, numbered, subset
 from grading.questions.kind import AnswersByPart, Kind, QuestionCase
-from labkit.notebook.study.question_format import Question
+from labkit.course.study.question_format import Question
 
 STATUSES = ["alive", "suspect", "dead"]
 """A member's possible statuses, from best to worst."""

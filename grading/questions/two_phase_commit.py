@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from grading.questions.drafting import Draft, Draw, listing, subset, table
 from grading.questions.kind import AnswersByPart, Kind, QuestionCase
-from labkit.notebook.study.question_format import Question
+from labkit.course.study.question_format import Question
 
 _PARTICIPANTS = ["P1", "P2", "P3"]
 

@@ -14,7 +14,7 @@ from grading.questions.drafting import Draft, Draw, RuleParagraph, integer, list
 from grading.questions.execution import Execution
 from grading.questions.kind import AnswersByPart, Kind, QuestionCase
 from grading.questions.random_execution import EVENTS, draw_execution
-from labkit.notebook.study.question_format import Part, Question
+from labkit.course.study.question_format import Part, Question
 
 # The bounds on the number of events in the answer to part (c).
 CONCURRENT_MIN = 2

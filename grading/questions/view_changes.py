@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from grading.questions.drafting import Draft, Draw, RuleParagraph, choice, listing, numbered, numbers, subset
 from grading.questions.kind import AnswersByPart, Kind, QuestionCase
 from grading.questions.view_service import ViewService
-from labkit.notebook.study.question_format import Part, Question
+from labkit.course.study.question_format import Part, Question
 
 SERVERS = ["n1", "n2", "n3", "n4"]
 _VIEW_EVENTS = 7

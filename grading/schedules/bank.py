@@ -24,7 +24,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from labkit.notebook.study.practice_model import ProtocolModel
+from labkit.course.study.practice_model import ProtocolModel
 
 FOLDER = Path(__file__).parent
 PLACEHOLDER = re.compile(r"\b(?:[A-Z]\d|tea|jam|[12]\d\d)\b")

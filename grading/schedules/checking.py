@@ -24,9 +24,9 @@ from contextlib import closing
 from functools import cache
 
 from grading.schedules.bank import load
+from labkit.course.study.practice_model import ProtocolModel
+from labkit.course.study.practice_schedule import Move, Schedule
 from labkit.nodes.handles.schedule_step import ScheduleStep
-from labkit.notebook.study.practice_model import ProtocolModel
-from labkit.notebook.study.practice_schedule import Move, Schedule
 from labkit.runs.model_checker.breadth_first import Search
 from labkit.runs.model_checker.frozen import thaw
 from labkit.runs.model_checker.member_graph import Edge, LocalState

@@ -21,7 +21,7 @@ from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.configuration.settings import named_secret, read_settings, settings_file
 from grading.classroom.records.store import STORE
 from grading.content.course import GRADING, sources_of
-from labkit.notebook.course.location import PACKED
+from labkit.course.files.location import PACKED
 from labkit.support.errors import CourseError
 from labkit.support.interpreter.decoding import read_text
 

@@ -26,7 +26,7 @@ from typing import IO
 import labkit
 from grading.untrusted.sandbox_advice import NO_PYTHON, ON_WINDOWS, advice, read_system
 from grading.untrusted.seccomp import FORBIDDEN, MACHINES, filter_for
-from labkit.notebook.course.location import SOLUTIONS
+from labkit.course.files.location import SOLUTIONS
 from labkit.support.errors import CourseError
 
 ROOT = Path(__file__).resolve().parents[2]

@@ -16,7 +16,7 @@ from labkit.cluster.processes.ray_refusals import run_preflight_checks
 from labkit.cluster.processes.session import session
 from labkit.cluster.processes.settings import default_address, default_launcher, idle_seconds
 from labkit.command.machines import MACHINES, PROCESSES, RAY, Machine, this_machine
-from labkit.notebook.course.location import KIT_FOLDER, course_around
+from labkit.course.files.location import KIT_FOLDER, course_around
 
 PACKAGES = (
     "altair",

@@ -13,7 +13,7 @@ import pytest
 from nbval.plugin import IPyNbCell
 
 from labkit.command.nbval_kernel import KernelDied, slowdown
-from labkit.notebook.course.cell_kinds import Cell
+from labkit.course.files.cell_kinds import Cell
 
 REPORT_CHARS_MAX = 20_000
 """The limit on a failed cell's report. pytest keeps every report until the run ends."""

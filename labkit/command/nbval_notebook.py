@@ -25,10 +25,10 @@ from nbval.plugin import IPyNbFile, NbCellError, find_comment_markers, find_meta
 from labkit.command.nbval_items import CourseCell, CourseCheck
 from labkit.command.nbval_kernel import KernelDied, WatchedKernel, run_quietly, start_kernel
 from labkit.command.nbval_outputs import IGNORE_OUTPUT_TAG, varying_cells
+from labkit.course.files.cell_kinds import OWN, Cell, exercise_of, kind_of
+from labkit.course.files.cells import is_in_program
+from labkit.course.program.earlier_cells import used_answers
 from labkit.loading.renamed import with_current_imports
-from labkit.notebook.course.cell_kinds import OWN, Cell, exercise_of, kind_of
-from labkit.notebook.course.cells import is_in_program
-from labkit.notebook.program.earlier_cells import used_answers
 
 __all__ = ["CourseCell", "CourseCheck", "CourseNotebook"]
 

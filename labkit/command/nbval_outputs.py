@@ -9,10 +9,10 @@ from __future__ import annotations
 import ast
 from collections.abc import Container, Iterator, Sequence
 
+from labkit.course.files.cell_kinds import Cell, kind_of
+from labkit.course.files.cells import is_in_program
 from labkit.loading.analysis.statement_kinds import IMPORTS
 from labkit.loading.analysis.statements import parsed
-from labkit.notebook.course.cell_kinds import Cell, kind_of
-from labkit.notebook.course.cells import is_in_program
 
 VARYING_KINDS = ("setup", "hint", "predict")
 """A cell's kind is the start of its id, as in ``hint-09-1``."""

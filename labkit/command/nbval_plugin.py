@@ -15,12 +15,12 @@ from nbval.plugin import IPyNbFile
 
 from labkit.command.nbval_kernel import slowdown
 from labkit.command.nbval_notebook import CourseNotebook
-from labkit.notebook.course.cell_answers import answered_in
-from labkit.notebook.course.cell_kinds import OWN, Cell, exercise_of, kind_of, lab_in
-from labkit.notebook.course.location import course_around, installed_course
-from labkit.notebook.course.notebook_file import read_notebook
-from labkit.notebook.course.settings import read_course_settings
-from labkit.notebook.program.projects.embedding import is_embedded
+from labkit.course.files.cell_answers import answered_in
+from labkit.course.files.cell_kinds import OWN, Cell, exercise_of, kind_of, lab_in
+from labkit.course.files.location import course_around, installed_course
+from labkit.course.files.notebook_file import read_notebook
+from labkit.course.files.settings import read_course_settings
+from labkit.course.program.projects.embedding import is_embedded
 from labkit.support.errors import CourseError
 
 CELL_TIMEOUT_S = 120

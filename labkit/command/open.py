@@ -14,16 +14,16 @@ from pathlib import Path
 from typing import NamedTuple
 
 from labkit.command.server import start as _open
-from labkit.command.update.course_files import learners_files
-from labkit.command.update.folder import installed_version, renew, require_kit_for, update
-from labkit.command.update.folder_update import BACKUPS
-from labkit.command.update.notices import Notice
-from labkit.notebook.course.folder import has_record, is_course, lab_folders, uses_labkit
-from labkit.notebook.course.lab import lab_around, lab_at
-from labkit.notebook.course.lab_contents import Lab
-from labkit.notebook.course.lab_files import notebooks_of
-from labkit.notebook.course.location import COURSE, KIT_FOLDER, PACKED, course_around, renamed_course
-from labkit.notebook.course.minimum_kit import kit_problem, lab_problem
+from labkit.course.files.folder import has_record, is_course, lab_folders, uses_labkit
+from labkit.course.files.lab import lab_around, lab_at
+from labkit.course.files.lab_contents import Lab
+from labkit.course.files.lab_files import notebooks_of
+from labkit.course.files.location import COURSE, KIT_FOLDER, PACKED, course_around, renamed_course
+from labkit.course.files.minimum_kit import kit_problem, lab_problem
+from labkit.course.update.course_files import learners_files
+from labkit.course.update.folder import installed_version, renew, require_kit_for, update
+from labkit.course.update.folder_update import BACKUPS
+from labkit.course.update.notices import Notice
 from labkit.support.errors import CourseError
 
 ROUTINE_NOTICES_MAX = 10

@@ -9,10 +9,10 @@ import sys
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
-from labkit.notebook.course.cell_kinds import lab_in
-from labkit.notebook.course.folder import lab_folders
-from labkit.notebook.course.location import installed_course
-from labkit.notebook.course.notebook_file import NOTEBOOK_BYTES_MAX, read_notebook
+from labkit.course.files.cell_kinds import lab_in
+from labkit.course.files.folder import lab_folders
+from labkit.course.files.location import installed_course
+from labkit.course.files.notebook_file import NOTEBOOK_BYTES_MAX, read_notebook
 
 HAND_IN_NAME = re.compile(r"lab(\d\d)-hand-in")
 """Matches the name of the archive that ``labkit hand-in`` writes, and captures the lab's number."""

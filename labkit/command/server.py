@@ -16,10 +16,10 @@ from tempfile import TemporaryFile
 from typing import Any
 from urllib.parse import quote
 
-from labkit.notebook.course.folder import HOME_PAGE
-from labkit.notebook.course.minimum_kit import KitMismatch
-from labkit.notebook.study.home_page import write_home_page
-from labkit.notebook.study.overview import labs_in, read_overview
+from labkit.course.files.folder import HOME_PAGE
+from labkit.course.files.minimum_kit import KitMismatch
+from labkit.course.study.home_page import write_home_page
+from labkit.course.study.overview import labs_in, read_overview
 from labkit.support.errors import CourseError
 from labkit.support.interpreter.atomic_file import open_atomic
 

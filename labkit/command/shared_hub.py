@@ -21,9 +21,9 @@ from jupyterlab_server.workspaces_handler import WorkspacesManager
 from tornado.web import authenticated
 
 from labkit.command.singleuser import COURSE_URL, first_page, shorten_runtime_folder, update_course
-from labkit.command.update.notices import Notice
-from labkit.notebook.course.folder import has_record
-from labkit.notebook.course.location import COURSE
+from labkit.course.files.folder import has_record
+from labkit.course.files.location import COURSE
+from labkit.course.update.notices import Notice
 from labkit.support.errors import CourseError
 
 START_WORKSPACE = f"{COURSE}-start"

@@ -26,10 +26,10 @@ from labkit.command.server import (
     continued_notebook,
     prepare_start_page,
 )
-from labkit.command.update import files
-from labkit.command.update.notices import Notice
-from labkit.notebook.course.folder import has_record
-from labkit.notebook.course.location import COURSE
+from labkit.course.files.folder import has_record
+from labkit.course.files.location import COURSE
+from labkit.course.update import files
+from labkit.course.update.notices import Notice
 from labkit.support.errors import CourseError
 
 HUB_SETTINGS = Path(__file__).with_name("hub_settings")

@@ -63,10 +63,10 @@ RENAMED = {
     "labkit.nodes.instrumentation": "labkit.nodes.capture.instrumentation",
     "labkit.nodes.plain": "labkit.nodes.plain_data.plain",
     "labkit.nodes.telling": "labkit.reports.formatting",
-    "labkit.notebook.answers": "labkit.notebook.program.answers",
-    "labkit.notebook.exercise": "labkit.notebook.program.exercise",
-    "labkit.notebook.lab": "labkit.notebook.course.lab",
-    "labkit.notebook.predictions": "labkit.notebook.study.predictions",
+    "labkit.notebook.answers": "labkit.course.program.answers",
+    "labkit.notebook.exercise": "labkit.course.program.exercise",
+    "labkit.notebook.lab": "labkit.course.files.lab",
+    "labkit.notebook.predictions": "labkit.course.study.predictions",
     "labkit.runs.explorer": "labkit.runs.schedules.explorer",
     "labkit.runs.frozen": "labkit.runs.model_checker.frozen",
     "labkit.runs.interception": "labkit.runs.simulator.interception",
@@ -79,6 +79,9 @@ RENAMED = {
     "labkit.nodes.handle": "labkit.nodes.handles.handle",
     "labkit.nodes.program": "labkit.nodes.handles.program",
     "labkit.judging": "labkit.testing",
+    "labkit.notebook.tour": "labkit.course.tour",
+    "labkit.notebook.datasets": "labkit.course.files.datasets",
+    "labkit.notebook.demonstrations": "labkit.course.study.demonstrations",
 }
 """The current dotted name of each module or function that learners may have copied into their own code.
 

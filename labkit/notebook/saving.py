@@ -9,8 +9,8 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-from labkit.notebook import home_link
-from labkit.notebook.course.widget_state import drop_dead_widgets
+from labkit.course.files.widget_state import drop_dead_widgets
+from labkit.course.study import home_link
 
 LAB_EXTENSIONS = Path(__file__).with_name("labextensions")
 EXPORT_PREPROCESSOR = "labkit.notebook.html_export.ReadableExport"

@@ -172,27 +172,27 @@ if TYPE_CHECKING:
     from labkit.nodes.inspection.tracebacks import origin as origin
 
     # Demonstrations
-    from labkit.notebook.demonstrations import Outcome as Outcome
-    from labkit.notebook.demonstrations import reveal_from as reveal_from
-    from labkit.notebook.scripted_runs import scripted as scripted
-    from labkit.notebook.scripted_runs import Scripted as Scripted
-    from labkit.notebook.scripted_runs import Step as Step
+    from labkit.course.study.demonstrations import Outcome as Outcome
+    from labkit.course.study.demonstrations import reveal_from as reveal_from
+    from labkit.course.study.scripted_runs import scripted as scripted
+    from labkit.course.study.scripted_runs import Scripted as Scripted
+    from labkit.course.study.scripted_runs import Step as Step
     from labkit.nodes.handles.stops import report as report
     from labkit.nodes.handles.stops import ignored as ignored
-    from labkit.notebook.study.guesses import read_guess as read_guess
-    from labkit.notebook.study.scorecard import Scorecard as Scorecard
-    from labkit.notebook.study.scorecard import Figures as Figures
-    from labkit.notebook.study.scorecard import measuring as measuring
-    from labkit.notebook.datasets import dataset_path as dataset_path
-    from labkit.notebook.datasets import one_way_ms as one_way_ms
-    from labkit.notebook.display.shell import notebook_shell as notebook_shell
-    from labkit.notebook.display.shell import cell_id as cell_id
+    from labkit.course.study.guesses import read_guess as read_guess
+    from labkit.course.study.scorecard import Scorecard as Scorecard
+    from labkit.course.study.scorecard import Figures as Figures
+    from labkit.course.study.scorecard import measuring as measuring
+    from labkit.course.files.datasets import dataset_path as dataset_path
+    from labkit.course.files.datasets import one_way_ms as one_way_ms
+    from labkit.notebook.shell import notebook_shell as notebook_shell
+    from labkit.notebook.shell import cell_id as cell_id
 
     # Tours
-    from labkit.notebook.tour.run import Run as Run
-    from labkit.notebook.tour.run import Batch as Batch
-    from labkit.notebook.tour.failure import StepFailed as StepFailed
-    from labkit.notebook.tour.run import one_per_link as one_per_link
+    from labkit.course.tour.run import Run as Run
+    from labkit.course.tour.run import Batch as Batch
+    from labkit.course.tour.failure import StepFailed as StepFailed
+    from labkit.course.tour.run import one_per_link as one_per_link
 
     # Real processes
     from labkit.cluster.processes.process import ClusterError as ClusterError
@@ -211,19 +211,19 @@ if TYPE_CHECKING:
     from labkit.command.serve import Service as Service
 
     # Labs and the learner's source code
-    from labkit.notebook.course.lab_contents import Lab as Lab
-    from labkit.notebook.course.lab import lab_of as lab_of
+    from labkit.course.files.lab_contents import Lab as Lab
+    from labkit.course.files.lab import lab_of as lab_of
     from labkit.support.errors import CourseError as CourseError
-    from labkit.notebook.course.strict import is_strict as is_strict
-    from labkit.notebook.course.lab_package import lab_package as lab_package
+    from labkit.course.files.strict import is_strict as is_strict
+    from labkit.course.files.lab_package import lab_package as lab_package
     from labkit.loading.bundle import Bundle as Bundle
     from labkit.loading.sections import Section as Section
     from labkit.loading.bundle import base_module as base_module
     from labkit.loading.loaded import loading as loading
     from labkit.loading.bundle import module_from as module_from
     from labkit.nodes.inspection.tracebacks import is_given as is_given
-    from labkit.notebook.program.current import current_bundle as current_bundle
-    from labkit.notebook.program.progress_file import kept as kept
-    from labkit.notebook.program.answers import program as program
+    from labkit.course.program.current import current_bundle as current_bundle
+    from labkit.course.program.progress_file import kept as kept
+    from labkit.course.program.answers import program as program
 
 export_lazily(__name__)

@@ -29,8 +29,8 @@ sys.path.insert(0, str(ROOT))
 
 from grading.authoring.stored import wrong_answers  # noqa: E402
 from grading.content.course import open_lab  # noqa: E402
-from labkit.notebook.checking.reruns import fails, passes  # noqa: E402
-from labkit.notebook.checking.suite import Job  # noqa: E402
+from labkit.course.checking.reruns import fails, passes  # noqa: E402
+from labkit.course.checking.suite import Job  # noqa: E402
 from tests.testkit.in_order import Student, named_in  # noqa: E402
 
 LABS = [f"{number:02}" for number in range(1, 14)]

@@ -27,10 +27,10 @@ sys.path.insert(0, str(ROOT))
 from grading.authoring.execute import execute, executed_path  # noqa: E402
 from grading.authoring.stored import wrong_answers  # noqa: E402
 from grading.content.course import all_labs, open_lab  # noqa: E402
-from labkit.notebook.checking.runner import in_process, run_job  # noqa: E402
-from labkit.notebook.checking.suite import Job  # noqa: E402
-from labkit.notebook.course.cell_kinds import kind_of  # noqa: E402
-from labkit.notebook.course.cells import PROGRAM_KINDS  # noqa: E402
+from labkit.course.checking.runner import in_process, run_job  # noqa: E402
+from labkit.course.checking.suite import Job  # noqa: E402
+from labkit.course.files.cell_kinds import kind_of  # noqa: E402
+from labkit.course.files.cells import PROGRAM_KINDS  # noqa: E402
 
 
 def check_seconds(lab, name, text):

@@ -21,8 +21,8 @@ sys.path.insert(0, str(ROOT))
 
 from grading.authoring.kernel_setup import course_copy, environment  # noqa: E402
 from grading.content.course import open_lab  # noqa: E402
-from labkit.notebook.course.cell_kinds import kind_of  # noqa: E402
-from labkit.notebook.course.cells import PROGRAM_KINDS  # noqa: E402
+from labkit.course.files.cell_kinds import kind_of  # noqa: E402
+from labkit.course.files.cells import PROGRAM_KINDS  # noqa: E402
 
 FIRST, LAST = 300, 1_000
 GROWTH_MAX_MB = 20

@@ -29,13 +29,13 @@ from grading.authoring.programs import Runner, designs, open_project, public_che
 from grading.untrusted import sandbox  # noqa: E402
 from labkit.cluster.processes.environment import child_environment  # noqa: E402
 from labkit.cluster.processes.limits import worker_count  # noqa: E402
-from labkit.notebook.checking.workers import WORKER_BYTES  # noqa: E402
+from labkit.course.checking.workers import WORKER_BYTES  # noqa: E402
 from tests.benchmarks.bench_grading import cpu_clock, solved_s  # noqa: E402
 
 COMMANDS = {
     "labkit check": "from labkit.__main__ import main; main(['check'])",
     "check_project()": "from labkit import check_project\n"
-    "from labkit.notebook.program.cell_recorder import recorder\n"
+    "from labkit.course.program.cell_recorder import recorder\n"
     "recorder.note('from given import *', 'setup'); check_project()",
     "labkit hand-in": "from labkit.__main__ import main; main(['hand-in'])",
 }
@@ -64,7 +64,7 @@ def main(labs):
 
 def run_command(code, folder, processes):
     """Return a command's output, its elapsed seconds, and the peak memory of its largest process in MB."""
-    setup = f"from labkit.notebook.checking import workers; workers.PROCESSES = {processes}\n"
+    setup = f"from labkit.course.checking import workers; workers.PROCESSES = {processes}\n"
     command = [sys.executable, "-c", setup + code]
     started = time.perf_counter()
     with subprocess.Popen(command, cwd=folder, env=child_environment(), stdout=subprocess.PIPE) as process:

@@ -9,7 +9,7 @@ from playwright.sync_api import expect
 from tests.browser.acts import output_of
 from tests.browser.course import copy_course
 from tests.browser.harness import chromium, jupyterlab, open_notebook
-from tests.labkit.notebook.first_lab import LAB, solutions
+from tests.labkit.course.first_lab import LAB, solutions
 
 pytestmark = pytest.mark.browser
 

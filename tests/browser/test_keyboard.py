@@ -3,7 +3,7 @@
 import pytest
 from playwright.sync_api import expect
 
-from labkit.notebook.program.edited_experiment import NOTICE
+from labkit.course.program.edited_experiment import NOTICE
 from tests.browser.course import copy_course
 from tests.browser.harness import READY_S, WHOLE, chromium, jupyterlab, open_notebook
 

@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Page
 
+from labkit.course.checking.runner import check_bundle
+from labkit.course.study.help import hint
 from labkit.figures.listing import HighlightedCode
-from labkit.notebook.checking.runner import check_bundle
-from labkit.notebook.study.help import hint
 from tests.browser.harness import chromium
 from tests.testkit.museum import COUNT, REPLY, make_lab, program
 

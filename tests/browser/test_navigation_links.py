@@ -6,8 +6,8 @@ from playwright.sync_api import expect
 
 from grading.content.course import ROOT
 from grading.teaching.handouts.handout import hand_out
-from labkit.notebook.course.folder import HOME_PAGE
-from labkit.notebook.course.notebook_file import read_notebook
+from labkit.course.files.folder import HOME_PAGE
+from labkit.course.files.notebook_file import read_notebook
 from tests.browser.harness import chromium, jupyterlab, open_notebook
 
 pytestmark = pytest.mark.browser

@@ -7,7 +7,7 @@ import shutil
 import pytest
 from playwright.sync_api import expect
 
-from labkit.notebook.study.question_format import PRACTICE_FILE, read_practice
+from labkit.course.study.question_format import PRACTICE_FILE, read_practice
 from tests.browser.acts import output_of, write_notebook
 from tests.browser.harness import ROOT, chromium, jupyterlab, open_notebook
 

@@ -12,8 +12,8 @@ from playwright.sync_api import expect
 
 from grading.authoring.stored import wrong_answers
 from grading.content.course import open_lab
-from labkit.notebook.checking.explainer import with_broken_rules
-from labkit.notebook.checking.suite import Job, Suite
+from labkit.course.checking.explainer import with_broken_rules
+from labkit.course.checking.suite import Job, Suite
 from labkit.testing.display.card import as_html
 from labkit.testing.display.report import Report
 from labkit.testing.verdicts.check_types import Check, Verdict

@@ -13,7 +13,7 @@ from playwright.sync_api import expect
 from tests.browser.acts import evaluate
 from tests.browser.course import copy_course
 from tests.browser.harness import ROOT, chromium, jupyterlab, open_notebook
-from tests.labkit.notebook.first_lab import LAB, solutions
+from tests.labkit.course.first_lab import LAB, solutions
 
 pytestmark = pytest.mark.browser
 
@@ -226,7 +226,7 @@ def test_a_save_in_flight_does_not_hide_a_later_edit(window):
 
 
 def test_an_unconfirmed_save_is_reported_and_the_next_check_asks_again(window):
-    timeout = "setattr(__import__('sys').modules['labkit.notebook.display.front_end'], 'SAVE_TIMEOUT_S', {})"
+    timeout = "setattr(__import__('sys').modules['labkit.notebook.front_end'], 'SAVE_TIMEOUT_S', {})"
     window.run(EXERCISE, RIGHT)
     evaluate(window.notebook, timeout.format(0))
     assert "JupyterLab did not confirm that it saved the notebook" in window.run(CHECK)

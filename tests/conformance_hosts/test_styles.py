@@ -29,13 +29,13 @@ from grading.untrusted.programs import TrustedProgram, remote_program
 from labkit import model_check, scenarios, simulate, start_cluster, walks
 from labkit.cluster.cluster import Cluster
 from labkit.cluster.recording import load_recording
-from labkit.command.update.history import CellHistory, history_text
+from labkit.course.files.cell_digests import HISTORY_FILE
+from labkit.course.update.history import CellHistory, history_text
 from labkit.nodes.handles.program import Program
 from labkit.nodes.inspection.containers import flatten_state
 from labkit.nodes.message import canonical, encode
 from labkit.nodes.plain_data.plain_text import words
 from labkit.nodes.system import System
-from labkit.notebook.course.cell_digests import HISTORY_FILE
 from labkit.runs.network import Link
 from labkit.runs.simulator.simulation import Simulation
 from labkit.testing.verdict import run_check

@@ -9,9 +9,9 @@ from grading.authoring.answers import read_answers
 from grading.authoring.bugs import read_bugs
 from grading.authoring.programs import bundle_of, designs, is_project, read_program
 from grading.content.course import CourseLab
+from labkit.course.checking.failures import cluster_tests_of
 from labkit.loading.bundle import Bundle
 from labkit.nodes.handles.program import LocalProgram
-from labkit.notebook.checking.failures import cluster_tests_of
 from labkit.testing.verdict import run_trial
 from labkit.testing.verdicts.check_types import Check, Verdict
 from labkit.testing.verdicts.trials import Trial

@@ -6,9 +6,9 @@ from types import SimpleNamespace
 import pytest
 
 from labkit.cluster import ClusterError
+from labkit.course.files.lab_package import lab_package
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.notebook.course.lab_package import lab_package
 from tests.testkit.cap_explorer import load
 from tests.testkit.tiny import copy_course
 

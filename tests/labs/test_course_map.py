@@ -13,10 +13,10 @@ from grading.authoring.course_map import (
     hours,
     write_map,
 )
-from labkit.notebook.course.lab import load_lab
-from labkit.notebook.course.notebook_file import read_notebook
-from labkit.notebook.course.prerequisites import ancestors, read_listing
-from labkit.notebook.program.answers import earlier_labs
+from labkit.course.files.lab import load_lab
+from labkit.course.files.notebook_file import read_notebook
+from labkit.course.files.prerequisites import ancestors, read_listing
+from labkit.course.program.answers import earlier_labs
 from labkit.support.errors import CourseError
 from tests.labs.routes import PAGE, ROOT, description
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from labkit.notebook.datasets import dataset, dataset_path
+from labkit.course.files.datasets import dataset, dataset_path
 from labkit.support.errors import CourseError
 
 ROOT = Path(__file__).resolve().parents[2]

@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from grading.authoring.edits import apply_edits
+from labkit.course.files.notebook_file import read_notebook
 from labkit.loading.sections import Section
 from labkit.nodes.handles.program import LocalProgram
-from labkit.notebook.course.notebook_file import read_notebook
 from labkit.testing.display.outline import MARKS, PROVISIONAL_MARK
 from labkit.testing.verdict import run_check
 from labkit.testing.verdicts.check_types import Verdict

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from labkit.command.update.folder import lay
+from labkit.course.update.folder import lay
 from tests.labs.glossary import LABS, ROOT, TERMS, TEXT, words
 
 IDENTIFIERS = re.findall(r"(?m)^\| (\d\d) \| ([^|]+) \| [^|]+ \|$", TEXT)

@@ -24,8 +24,8 @@ from grading.classroom.examining.work import Work
 from grading.classroom.reading.answer_cells import repaired
 from grading.content.course import CourseLab, open_lab
 from grading.untrusted.judge import judging
-from labkit.notebook.course.cell_kinds import Cell, exercise_of, kind_of
-from labkit.notebook.course.notebook_file import cells_in, read_notebook
+from labkit.course.files.cell_kinds import Cell, exercise_of, kind_of
+from labkit.course.files.notebook_file import cells_in, read_notebook
 from tests.grading.untrusted.markers import needs_sandbox
 from tests.testkit.course_files import ROOT
 from tests.testkit.repeats import sampled

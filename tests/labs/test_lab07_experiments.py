@@ -14,10 +14,10 @@ import pytest
 
 from grading.content.course import ROOT, open_lab
 from labkit import Link, Simulation, System
+from labkit.course.checking.runner import check_bundle
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.nodes.handles.program import LocalProgram
-from labkit.notebook.checking.runner import check_bundle
 
 LAB = open_lab("07")
 SEMESTER_ROUTE = ("04", "05")

@@ -9,7 +9,7 @@ from grading.classroom.examining.examiner import Examiner
 from grading.classroom.examining.work import Work
 from grading.content.course import CourseLab, open_lab
 from grading.untrusted.judge import LabJudge
-from labkit.notebook.course.cell_kinds import Cell
+from labkit.course.files.cell_kinds import Cell
 
 
 def submission(lab: CourseLab, wrong: Answer) -> Work:

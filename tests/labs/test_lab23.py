@@ -12,10 +12,10 @@ import pytest
 from grading.authoring.answers import read_answers
 from grading.authoring.attempt import try_answers
 from grading.content.course import open_lab
+from labkit.course.files.check_modules import load_modules
+from labkit.course.files.datasets import one_way_ms
 from labkit.loading.sections import Section
 from labkit.nodes.handles import stops
-from labkit.notebook.course.check_modules import load_modules
-from labkit.notebook.datasets import one_way_ms
 
 LAB = open_lab("23")
 EXERCISES = [f"23.{number}" for number in range(1, 8)]

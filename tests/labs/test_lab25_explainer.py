@@ -10,9 +10,9 @@ from grading.authoring.bugs import read_bugs
 from grading.authoring.edits import apply_edits
 from grading.authoring.programs import bundle_of, designs, open_project
 from grading.authoring.variants import Variants
+from labkit.course.checking.explainer import load_explainer, with_broken_rules
 from labkit.loading.sections import Section
 from labkit.nodes.handles.program import LocalProgram
-from labkit.notebook.checking.explainer import load_explainer, with_broken_rules
 from labkit.testing.display.card import as_html
 from labkit.testing.display.report import Report
 from labkit.testing.display.verdict_fields import CHECK_HEADING

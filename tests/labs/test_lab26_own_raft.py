@@ -7,8 +7,8 @@ import pytest
 
 from grading.authoring.programs import designs, open_project
 from labkit import Link, Simulation, System
-from labkit.command.saved_work.check_targets import targets_of
-from labkit.command.saved_work.own_raft import stacked
+from labkit.course.saved_work.check_targets import targets_of
+from labkit.course.saved_work.own_raft import stacked
 from tests.testkit.project_folders import program_of, python, student_folder
 from tests.testkit.served_stores import solved
 

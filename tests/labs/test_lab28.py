@@ -18,9 +18,9 @@ import pytest
 from grading.authoring.answers import read_answers
 from labkit import History, Model, check_linearizable, debug
 from labkit.consistency.models import ANYTHING, ILLEGAL
+from labkit.course.checking.reruns import passes
+from labkit.course.checking.suite import Job
 from labkit.nodes.handles.program import LocalProgram
-from labkit.notebook.checking.reruns import passes
-from labkit.notebook.checking.suite import Job
 from labkit.testing.verdict import run_check
 from tests.labs.loaded_labs import lab_of
 from tests.testkit.project_folders import program_of, python, student_folder

@@ -9,12 +9,12 @@ import time
 import pytest
 
 from grading.content.course import open_lab
-from labkit.command.saved_work.check import main
-from labkit.notebook.course.cell_kinds import exercise_of, kind_of
-from labkit.notebook.course.cells import is_in_program
-from labkit.notebook.course.notebook_file import read_notebook
-from tests.labkit.notebook.first_lab import course  # noqa: F401
-from tests.labkit.notebook.shells import shell  # noqa: F401
+from labkit.course.files.cell_kinds import exercise_of, kind_of
+from labkit.course.files.cells import is_in_program
+from labkit.course.files.notebook_file import read_notebook
+from labkit.course.saved_work.check import main
+from tests.labkit.course.first_lab import course  # noqa: F401
+from tests.labkit.course.shells import shell  # noqa: F401
 from tests.testkit.course_files import NOTEBOOKS, ROOT
 from tests.testkit.repeats import last_of_each_lab, sampled
 

@@ -9,8 +9,8 @@ import pytest
 from grading.authoring.course_map import course_map
 from grading.authoring.notes import EXAMPLE, generated_files
 from grading.content.course import ROOT, open_lab
-from labkit.notebook.course.links import without_links
-from labkit.notebook.course.notebook_file import read_notebook
+from labkit.course.files.links import without_links
+from labkit.course.files.notebook_file import read_notebook
 
 NOTES = ROOT / "labs" / "notes"
 FOLDERS = {path.name[:2]: path for path in ROOT.glob("labs/[0-9][0-9]_*")}

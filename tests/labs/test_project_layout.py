@@ -7,8 +7,8 @@ from graphlib import TopologicalSorter
 
 import pytest
 
-from labkit.notebook.course.folder import uses_labkit
-from labkit.notebook.course.lab import load_lab
+from labkit.course.files.folder import uses_labkit
+from labkit.course.files.lab import load_lab
 from tests.testkit.course_files import ROOT
 
 pytestmark = pytest.mark.parametrize("id", ["24", "25", "26", "27"])

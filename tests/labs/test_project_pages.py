@@ -8,7 +8,7 @@ import pytest
 
 from grading.authoring.programs import bundle_of, designs, open_project, read_program
 from labkit import Simulation
-from labkit.notebook.program.projects.module_search import MODULES_MAX, PROGRAM_BYTES_MAX
+from labkit.course.program.projects.module_search import MODULES_MAX, PROGRAM_BYTES_MAX
 from labkit.testing.verdicts.watchdog import CPU_S
 from tests.testkit.project_folders import program_of, python, student_folder
 

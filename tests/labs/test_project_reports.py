@@ -18,10 +18,10 @@ from grading.untrusted.channel import Template
 from grading.untrusted.judge import judging
 from grading.untrusted.programs import TrustedProgram, remote_program
 from labkit import expect, node_harness
+from labkit.course.checking.runner import in_process, in_workers, run_job
+from labkit.course.checking.suite import Job
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.notebook.checking.runner import in_process, in_workers, run_job
-from labkit.notebook.checking.suite import Job
 from labkit.reports.counterexample import Counterexample
 from labkit.reports.run_summary import FAULTS, STATE_THEN
 from labkit.testing.display.report import Report
@@ -147,7 +147,7 @@ def report_on_replication(edits, executor, names):
 
 @pytest.fixture
 def unsaved(monkeypatch):
-    monkeypatch.setattr("labkit.notebook.checking.failures.save", lambda *_: None)
+    monkeypatch.setattr("labkit.course.checking.failures.save", lambda *_: None)
 
 
 @pytest.mark.lab("25")

@@ -11,11 +11,11 @@ import pytest
 
 from grading.authoring.bugs import read_bugs
 from grading.authoring.programs import bundle_of, open_project
+from labkit.course.checking.debugging import debug_failure
 from labkit.debugger.view import ViewState
 from labkit.figures.diagrams.failure import failure_html
 from labkit.loading.bundle import Bundle
 from labkit.nodes.handles.program import LocalProgram
-from labkit.notebook.checking.debugging import debug_failure
 from labkit.reports.counterexample import Counterexample
 from labkit.testing.display.report import Report
 from labkit.testing.verdict import run_check

@@ -6,7 +6,7 @@ import math
 
 import pytest
 
-from labkit.notebook.datasets import dataset, one_way_ms
+from labkit.course.files.datasets import dataset, one_way_ms
 from labkit.support.errors import CourseError
 
 FIBRE_KM_PER_MS = 200

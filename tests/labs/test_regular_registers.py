@@ -7,9 +7,9 @@ from itertools import permutations
 
 import pytest
 
+from labkit.course.files.lab import load_lab
 from labkit.loading.bundle import Bundle
 from labkit.nodes.history import History
-from labkit.notebook.course.lab import load_lab
 
 pytestmark = pytest.mark.lab("05")
 

@@ -17,10 +17,10 @@ from grading.teaching.feedback import failures_of
 from grading.untrusted.judge import judging
 from labkit import Cluster, Node, System, compare_replicas, panel
 from labkit.cluster.recording import load_recording
+from labkit.course.checking.debugging import debug_failure
+from labkit.course.checking.failures import checks_of
 from labkit.debugger.view import ViewState
 from labkit.nodes.handles.program import LocalProgram
-from labkit.notebook.checking.debugging import debug_failure
-from labkit.notebook.checking.failures import checks_of
 from labkit.reports.counterexample import Counterexample
 from labkit.testing.display.layout import LINES_MAX
 from labkit.testing.display.report import Report

@@ -9,9 +9,9 @@ import pytest
 
 from grading.content.course import CourseLab, open_lab
 from grading.content.source_cells import Part
+from labkit.course.checking.runner import check_bundle
+from labkit.course.program.answers import earlier_labs
 from labkit.loading.bundle import Bundle
-from labkit.notebook.checking.runner import check_bundle
-from labkit.notebook.program.answers import earlier_labs
 from tests.labs.routes import PAGE, description
 from tests.testkit.course_files import NOTEBOOKS
 

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 import pytest
 
 from grading.content.course import ROOT, CourseLab, all_labs, open_lab
-from labkit.notebook.course.prerequisites import read_listing
+from labkit.course.files.prerequisites import read_listing
 
 RUN = 4
 OVERLAP_MAX = 0.55

@@ -5,9 +5,9 @@ from itertools import groupby
 
 import pytest
 
-from labkit.notebook.course.notebook_file import read_notebook
-from labkit.notebook.course.places import places_of
-from labkit.notebook.program.notebook_program import should_fail_by_question
+from labkit.course.files.notebook_file import read_notebook
+from labkit.course.files.places import places_of
+from labkit.course.program.notebook_program import should_fail_by_question
 from tests.labs.loaded_labs import lab_of, unloading_programs
 from tests.testkit.course_files import LABS, ROOT
 from tests.testkit.in_order import Student

@@ -20,10 +20,10 @@ from grading.classroom.examining.work import Work
 from grading.content.course import CourseLab, all_labs
 from grading.untrusted.judge import LabJudge
 from grading.untrusted.programs import TrustedProgram
+from labkit.course.files.cell_kinds import Cell
 from labkit.figures import spacetime
 from labkit.loading.sections import Section
 from labkit.nodes.handles.program import LocalProgram
-from labkit.notebook.course.cell_kinds import Cell
 from labkit.reports.counterexample_summary import SHOWN
 from labkit.testing.display.card import as_html
 from labkit.testing.display.report import Report

@@ -12,10 +12,10 @@ from typing import Any
 
 from grading.authoring.tours import program_of, tours_of
 from grading.content.course import open_lab
+from labkit.course.tour import Tour
 from labkit.figures.cluster_panel.client_form import ClientForm
 from labkit.figures.cluster_panel.form_rules import FormRules
 from labkit.nodes.handles.program import LocalProgram
-from labkit.notebook.tour import Tour
 from labkit.runs.simulator.simulation import Simulation
 
 

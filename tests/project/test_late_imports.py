@@ -13,14 +13,14 @@ import pytest
 
 from grading.content.course import all_labs, open_lab
 from labkit.cluster.processes.environment import child_environment
-from labkit.notebook.checking.suite import Job
+from labkit.course.checking.suite import Job
 
 ROOT = Path(__file__).resolve().parents[2]
 
 LOADED_BY_FAILURE = (
     "labkit.figures.diagrams.failure",
     "labkit.testing.seeded_runs.timed_failure",
-    "labkit.notebook.checking.debugging",
+    "labkit.course.checking.debugging",
     "labkit.reports.shrinking.annotated_replay",
 )
 EXPLAINS_FAILURES = (*LOADED_BY_FAILURE, "labkit.debugger", "labkit.reports.diagnosis", "labkit_explainer")
@@ -40,8 +40,8 @@ assert shell.run_cell('check("1.1")').result.passed
 JOB = """
 import json, pathlib
 from labkit import check
-from labkit.notebook.checking.runner import in_process, run_job
-from labkit.notebook.checking.suite import Job
+from labkit.course.checking.runner import in_process, run_job
+from labkit.course.checking.suite import Job
 report = run_job(Job.from_encoded(json.loads(pathlib.Path("job.json").read_text())), in_process)
 assert report.passed, str(report)
 report._repr_mimebundle_()
@@ -76,7 +76,7 @@ def test_a_command_of_the_grader_does_not_load_unrelated_ones(arguments):
 
 def test_a_node_does_not_load_the_checks():
     modules = modules_after("import labkit.cluster.host.piped; from labkit import Node, exercise, unwritten")
-    assert within(modules, "labkit.testing", "labkit.notebook.course") == []
+    assert within(modules, "labkit.testing", "labkit.course.files") == []
 
 
 @pytest.mark.slow
@@ -90,7 +90,7 @@ def test_a_passing_check_in_a_notebook_does_not_load_what_explains_failures(tmp_
 @pytest.mark.slow
 def test_the_commands_that_check_do_not_load_what_explains_failures():
     modules = modules_after(
-        "import labkit.command.saved_work.check; from labkit import check_project, hand_in"
+        "import labkit.course.saved_work.check; from labkit import check_project, hand_in"
     )
     assert within(modules, *EXPLAINS_FAILURES) == []
 

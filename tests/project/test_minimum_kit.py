@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from labkit.notebook.course.folder import lab_folders
-from labkit.notebook.course.location import installed_course
-from labkit.notebook.course.minimum_kit import (
+from labkit.course.files.folder import lab_folders
+from labkit.course.files.location import installed_course
+from labkit.course.files.minimum_kit import (
     DECLARATION,
     INTERFACE_VERSION,
     OLDEST_INTERFACE,

@@ -16,9 +16,9 @@ import pytest
 from grading.content.course import all_labs, open_lab
 from grading.content.solution_stubs import is_mark
 from labkit.command.server import SETTINGS
-from labkit.command.update.course_files import learners_files
-from labkit.notebook.course.lab import load_lab
-from labkit.notebook.program import answers, reference_solutions
+from labkit.course.files.lab import load_lab
+from labkit.course.program import answers, reference_solutions
+from labkit.course.update.course_files import learners_files
 
 ROOT = Path(__file__).resolve().parents[2]
 COURSE = "labkit/course/bundled/"

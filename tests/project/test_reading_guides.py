@@ -10,7 +10,7 @@ from hatchling.builders.sdist import SdistBuilder
 from hatchling.builders.wheel import WheelBuilder
 
 from grading.teaching.handouts.handout import hand_out
-from labkit.notebook.course.notebook_file import read_notebook
+from labkit.course.files.notebook_file import read_notebook
 
 ROOT = Path(__file__).resolve().parents[2]
 CORE_LABS = [f"{number:02}" for number in range(1, 14)]

@@ -10,7 +10,7 @@ import pytest
 
 from grading.authoring.build import verify_notebooks
 from grading.content.course import ROOT, open_lab
-from labkit.notebook.datasets import dataset
+from labkit.course.files.datasets import dataset
 from tests.testkit.released_data import copy_released
 
 DATA_SETS = [path.parent.name for path in ROOT.glob("datasets/*/README.md")]

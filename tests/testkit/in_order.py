@@ -5,12 +5,12 @@ from __future__ import annotations
 import re
 
 from grading.content.course import open_lab
+from labkit.course.checking.check import _save_progress
+from labkit.course.checking.runner import in_process, run_job
+from labkit.course.checking.suite import Job
+from labkit.course.files.lab import load_lab
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.notebook.checking.check import _save_progress
-from labkit.notebook.checking.runner import in_process, run_job
-from labkit.notebook.checking.suite import Job
-from labkit.notebook.course.lab import load_lab
 
 
 class Student:

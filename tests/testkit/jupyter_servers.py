@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from labkit.notebook.course.widget_state import VIEW
+from labkit.course.files.widget_state import VIEW
 from tests.testkit.direct_http import fetch
 
 TOKEN = "labkit-tests"

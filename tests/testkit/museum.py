@@ -7,9 +7,9 @@ from pathlib import Path
 from grading.authoring.build import build
 from grading.authoring.new import write_skeleton
 from grading.content.course import open_lab
+from labkit.course.files.lab_contents import Lab
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.notebook.course.lab_contents import Lab
 
 SETUP = "from labkit import check, exercise, hint\nfrom given import *"
 COUNT = "self.guests += 1"

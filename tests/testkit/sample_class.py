@@ -19,7 +19,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from grading.content.course import open_lab
-from labkit.notebook.program.hand_in_file import ArchivedFile, packed
+from labkit.course.program.hand_in_file import ArchivedFile, packed
 from tests.testkit.released_data import RELEASED, unpack
 
 LABS = ("01", "02", "11")

@@ -13,9 +13,9 @@ from unittest import mock
 from grading.content.cell_ids import assign_ids, extended_history
 from grading.content.notebook import notebook_text
 from grading.content.source_cells import Part, SourceCell
-from labkit.command.update.folder import update
-from labkit.command.update.history import history_text
-from labkit.notebook.course.cell_digests import HISTORY_FILE
+from labkit.course.files.cell_digests import HISTORY_FILE
+from labkit.course.update.folder import update
+from labkit.course.update.history import history_text
 
 ROOT = Path(__file__).resolve().parents[2]
 LAB = "labs/01_messages_and_failures"

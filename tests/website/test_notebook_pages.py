@@ -20,9 +20,9 @@ from docs.website.notebooks.projects import WITHHELD
 from grading.authoring.build import build
 from grading.content.course import open_lab
 from labkit import Node, compare_replicas, message, simulate, spacetime
+from labkit.course.study.scripted_runs import scripted
 from labkit.figures.listing import HighlightedCode
 from labkit.figures.live import VIEW
-from labkit.notebook.scripted_runs import scripted
 from tests.testkit.course_files import ROOT
 from tests.testkit.tiny import copy_course
 

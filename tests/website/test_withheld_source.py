@@ -28,7 +28,7 @@ from docs.website.notebooks.page import page_of
 from grading.content.course import all_labs, open_lab
 from grading.content.source import read_source
 from labkit import show_source
-from labkit.notebook.course.cell_kinds import kind_of
+from labkit.course.files.cell_kinds import kind_of
 from tests.testkit.course_files import ROOT
 
 NOTEBOOKS = {path.name[:3]: path for path in sorted(ROOT.glob("labs/*/[0-9][0-9]*.ipynb"))}

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from docs.website.demos.layout import page
-from labkit.notebook.course.lab_package import lab_package
+from labkit.course.files.lab_package import lab_package
 
 Command = tuple[str, ...]
 

@@ -21,8 +21,8 @@ from docs.website.demos.raft import faulty_program
 from grading.authoring.tours import tours_of
 from grading.content.course import open_lab
 from labkit import load_lab
-from labkit.notebook.checking.runner import in_process, run_job
-from labkit.notebook.checking.suite import Job
+from labkit.course.checking.runner import in_process, run_job
+from labkit.course.checking.suite import Job
 
 FOLDER = ROOT / "docs" / "pictures"
 SCALE = 1.5

@@ -17,7 +17,7 @@ from docs.website.notebooks.projects import Reference
 from grading.content.course import CourseLab, open_lab
 from grading.content.notebook import METADATA
 from grading.content.source_cells import exercise_functions
-from labkit.notebook.course.cell_kinds import OUTCOME_SUFFIX, kind_of
+from labkit.course.files.cell_kinds import OUTCOME_SUFFIX, kind_of
 
 WIDGET_STATE = "application/vnd.jupyter.widget-state+json"
 NO_GUESS = "Your guess: none yet\n"

@@ -14,10 +14,10 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from functools import lru_cache
 
 from grading.classroom.reading.answer_cells import Answer, answers_in
+from labkit.course.files.cell_answers import answered_in
 from labkit.loading.analysis.needed_names import closure
 from labkit.loading.analysis.statements import parsed, rewritten
 from labkit.loading.sections import Section
-from labkit.notebook.course.cell_answers import answered_in
 
 
 def all_answers(sections: Iterable[Section]) -> Iterator[Answer]:

@@ -26,8 +26,8 @@ from grading.classroom.examining.work import Work, do_nothing, reference_work
 from grading.content.course import CourseLab
 from grading.untrusted.judge import LabJudge, judging
 from grading.untrusted.remote_judge import Seed
+from labkit.course.program.scratch_code import without_scratch_code
 from labkit.loading.bundle import Bundle
-from labkit.notebook.program.scratch_code import without_scratch_code
 from labkit.testing.verdicts.check_types import Check, Verdict
 from labkit.testing.verdicts.evidence import Cause
 

@@ -35,12 +35,12 @@ from grading.content.course import CourseLab
 from grading.untrusted.channel import HostFailed
 from grading.untrusted.judge import LabJudge, judging
 from grading.untrusted.limits import NOT_LOADED
+from labkit.course.checking.slips import with_slips
+from labkit.course.files.document import Document
+from labkit.course.program.hand_in_file import kit_version
 from labkit.loading.bundle import Bundle
 from labkit.nodes.message import canonical
 from labkit.nodes.text.phrases import NOT_WRITTEN
-from labkit.notebook.checking.slips import with_slips
-from labkit.notebook.course.document import Document
-from labkit.notebook.program.hand_in_file import kit_version
 from labkit.testing.verdicts.check_types import Check, Verdict
 from labkit.testing.verdicts.explanation import listed_exercises
 

@@ -11,8 +11,8 @@ from collections.abc import Mapping, Sequence
 
 from grading.classroom.examining.work import Work
 from grading.classroom.reading.local_results import LocalResults, minor_version
+from labkit.course.program.projects.project_source import syntax_error
 from labkit.nodes.text.exception_text import read_exception
-from labkit.notebook.program.projects.project_source import syntax_error
 from labkit.testing.verdicts.check_types import Verdict
 from labkit.testing.verdicts.evidence import Cause
 

@@ -10,12 +10,12 @@ from collections.abc import Iterable, Iterator
 from grading.classroom.reading.submissions import Submission
 from grading.classroom.records.record import CodeCell
 from grading.content.course import CourseLab
-from labkit.notebook.course.cell_answers import answered_in
-from labkit.notebook.course.cell_digests import cell_digest
-from labkit.notebook.course.cell_kinds import Cell, exercise_of, kind_of
-from labkit.notebook.course.links import without_links
-from labkit.notebook.course.settings import is_settings_note
-from labkit.notebook.program.projects.embedding import embedded_in, embedded_modules, is_embedded
+from labkit.course.files.cell_answers import answered_in
+from labkit.course.files.cell_digests import cell_digest
+from labkit.course.files.cell_kinds import Cell, exercise_of, kind_of
+from labkit.course.files.links import without_links
+from labkit.course.files.settings import is_settings_note
+from labkit.course.program.projects.embedding import embedded_in, embedded_modules, is_embedded
 
 
 def own_code(submission: Submission, lab: CourseLab) -> Iterator[CodeCell]:

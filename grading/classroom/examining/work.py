@@ -28,14 +28,14 @@ from grading.classroom.reading.optional import ignored_notebooks
 from grading.content.course import CourseLab
 from grading.content.roles import roles_in
 from grading.content.source_cells import SourceCell, exercise_functions
+from labkit.course.files.cell_kinds import Cell
+from labkit.course.files.cells import program_cells
+from labkit.course.program.projects.embedding import embedded_code
+from labkit.course.program.run_order import RunOrder
 from labkit.loading.analysis.statement_kinds import IMPORTS
 from labkit.loading.analysis.statements import uses
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.notebook.course.cell_kinds import Cell
-from labkit.notebook.course.cells import program_cells
-from labkit.notebook.program.projects.embedding import embedded_code
-from labkit.notebook.program.run_order import RunOrder
 
 IDLE_NODE = "def on_message(self, *_): pass\ndef on_invoke(self, *_): pass"
 """The body of a node class that ignores all messages and operations."""

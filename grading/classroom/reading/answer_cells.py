@@ -20,14 +20,14 @@ from typing import NamedTuple
 
 from grading.content.course import CourseLab
 from grading.content.source_cells import exercise_functions
+from labkit.course.files.cell_answers import Definition, answered_in, is_stub, parameters
+from labkit.course.files.cell_digests import cell_digest
+from labkit.course.files.cell_kinds import OWN, Cell, exercise_of, kind_of
+from labkit.course.files.cells import PROGRAM_KINDS
+from labkit.course.program.projects.embedding import is_embedded
 from labkit.loading.analysis.exercise_markers import answers_within, marked_exercise
 from labkit.loading.analysis.statement_kinds import first_line
 from labkit.loading.analysis.statements import parsed, statements, uses
-from labkit.notebook.course.cell_answers import Definition, answered_in, is_stub, parameters
-from labkit.notebook.course.cell_digests import cell_digest
-from labkit.notebook.course.cell_kinds import OWN, Cell, exercise_of, kind_of
-from labkit.notebook.course.cells import PROGRAM_KINDS
-from labkit.notebook.program.projects.embedding import is_embedded
 
 SOURCE_CHARS_MAX = 300_000
 """The maximum number of characters of code in a notebook. Solved notebooks contain under a tenth as many."""

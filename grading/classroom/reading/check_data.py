@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from grading.content.course import CourseLab
-from labkit.command.update.course_files import SYSTEM_FILES
+from labkit.course.update.course_files import SYSTEM_FILES
 
 NOT_DATA = (
     "*.py", "*.ipynb*", "*.md", "*.png", "*.svg", "*~", "*.bak", "lab??-hand-in.zip",

@@ -18,9 +18,9 @@ from grading.classroom.reading.notebooks import NOTEBOOKS_MAX, gradable_files
 from grading.classroom.reading.program_files import python_files
 from grading.classroom.reading.unread_files import unread_files
 from grading.content.course import GRADING, CourseLab, open_lab
-from labkit.notebook.course.location import is_in_package
-from labkit.notebook.course.notebook_file import NOTEBOOK_BYTES_MAX
-from labkit.notebook.program.answers import earlier_labs
+from labkit.course.files.location import is_in_package
+from labkit.course.files.notebook_file import NOTEBOOK_BYTES_MAX
+from labkit.course.program.answers import earlier_labs
 
 KIT_PACKAGES = (
     "command",  # recognizes the released cells

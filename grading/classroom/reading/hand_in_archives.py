@@ -12,7 +12,7 @@ from tempfile import mkdtemp
 from typing import NamedTuple
 
 from grading.classroom.reading.local_results import save_manifest
-from labkit.notebook.program.hand_in_file import unpacked
+from labkit.course.program.hand_in_file import unpacked
 
 
 class ExtractionFolder:

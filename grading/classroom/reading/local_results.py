@@ -18,7 +18,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from labkit.notebook.program.hand_in_file import MANIFEST, MANIFEST_BYTES_MAX, Results, parsed_manifest
+from labkit.course.program.hand_in_file import MANIFEST, MANIFEST_BYTES_MAX, Results, parsed_manifest
 
 MANIFESTS_MAX = 100
 

@@ -22,9 +22,9 @@ from grading.classroom.reading.program_files import copy_python_files, python_fi
 from grading.classroom.reading.submitted_notebook import Notebook, handout_name, is_edited, own_work, read
 from grading.classroom.reading.unread_files import NAMES_SHOWN, other_files, unread_files, wrong_format
 from grading.content.course import CourseLab
-from labkit.notebook.course.cell_answers import written_in
-from labkit.notebook.course.cell_kinds import lab_in
-from labkit.notebook.course.notebook_file import read_notebook
+from labkit.course.files.cell_answers import written_in
+from labkit.course.files.cell_kinds import lab_in
+from labkit.course.files.notebook_file import read_notebook
 
 NOTEBOOKS_MAX = 50
 """The maximum number of files read from one submission."""

@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from grading.content.course import CourseLab
-from labkit.notebook.course.cell_answers import answered_in, written_in
-from labkit.notebook.course.cell_kinds import Cell
-from labkit.notebook.course.cells import is_in_program
-from labkit.notebook.program.earlier_cells import used_answers
+from labkit.course.files.cell_answers import answered_in, written_in
+from labkit.course.files.cell_kinds import Cell
+from labkit.course.files.cells import is_in_program
+from labkit.course.program.earlier_cells import used_answers
 
 
 def is_ungraded(lab: CourseLab, number: int, cells: Sequence[Cell]) -> bool:

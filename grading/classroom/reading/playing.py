@@ -16,13 +16,13 @@ from collections.abc import Mapping, Sequence, Set
 
 from grading.classroom.reading.optional import ignored_notebooks
 from grading.content.course import CourseLab
+from labkit.course.files.cell_answers import answered_in
+from labkit.course.files.cell_kinds import OWN, Cell, kind_of
+from labkit.course.files.cells import is_in_program
+from labkit.course.program.projects.embedding import embedded_code
 from labkit.loading.analysis.selection import SKIP_SILENTLY, Choice, select
 from labkit.loading.analysis.statements import names_read_by, parsed, uses
 from labkit.loading.analysis.syntax import package_of
-from labkit.notebook.course.cell_answers import answered_in
-from labkit.notebook.course.cell_kinds import OWN, Cell, kind_of
-from labkit.notebook.course.cells import is_in_program
-from labkit.notebook.program.projects.embedding import embedded_code
 
 
 def without_play(lab: CourseLab, notebooks: Mapping[int, Sequence[Cell]], number: int) -> list[Cell]:

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
 
-from labkit.notebook.program.projects.missing_program import CANDIDATES_MAX, may_be_program, programs_in
-from labkit.notebook.program.projects.project import Project
-from labkit.notebook.program.projects.student_files import FILE_BYTES_MAX, read_for_comparison
+from labkit.course.program.projects.missing_program import CANDIDATES_MAX, may_be_program, programs_in
+from labkit.course.program.projects.project import Project
+from labkit.course.program.projects.student_files import FILE_BYTES_MAX, read_for_comparison
 
 
 class ProgramFile(NamedTuple):

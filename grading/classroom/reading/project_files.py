@@ -20,17 +20,17 @@ from pathlib import Path
 
 from grading.classroom.reading.answer_cells import Repaired, syntax_errors
 from grading.classroom.reading.program_files import ProgramFile, named_program, read_programs
-from labkit.notebook.course.cell_kinds import Cell
-from labkit.notebook.course.cells import is_in_program
-from labkit.notebook.program.projects.embedding import (
+from labkit.course.files.cell_kinds import Cell
+from labkit.course.files.cells import is_in_program
+from labkit.course.program.projects.embedding import (
     embedded_cells,
     embedded_in,
     embedded_modules,
     is_embedded,
 )
-from labkit.notebook.program.projects.project import Project
-from labkit.notebook.program.projects.project_code import ProjectCode
-from labkit.notebook.program.projects.student_files import (
+from labkit.course.program.projects.project import Project
+from labkit.course.program.projects.project_code import ProjectCode
+from labkit.course.program.projects.student_files import (
     FILE_BYTES_MAX,
     ModuleFiles,
     encoding_problem,

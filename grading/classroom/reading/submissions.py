@@ -18,7 +18,7 @@ from grading.classroom.reading.submitted_notebook import Notebook
 from grading.classroom.reading.timestamps import submission_time
 from grading.classroom.reading.unread_files import NAMES_SHOWN, unread_flag
 from grading.content.course import FORK_ADVICE, CourseLab
-from labkit.notebook.course.cell_kinds import Cell
+from labkit.course.files.cell_kinds import Cell
 from labkit.support.errors import CourseError
 from labkit.support.interpreter.decoding import NOT_UTF8
 

@@ -19,12 +19,12 @@ from grading.classroom.reading.hand_in_archives import ExtractionFolder
 from grading.classroom.reading.playing import without_play
 from grading.classroom.reading.project_files import with_project_file
 from grading.content.course import CourseLab
-from labkit.command.update.cells import cells_of, was_released_as
-from labkit.notebook.course.cell_digests import cell_digest
-from labkit.notebook.course.cell_kinds import Cell, exercise_of, kind_of, lab_in
-from labkit.notebook.course.links import without_links
-from labkit.notebook.course.notebook_file import read_notebook
-from labkit.notebook.course.settings import is_settings_note
+from labkit.course.files.cell_digests import cell_digest
+from labkit.course.files.cell_kinds import Cell, exercise_of, kind_of, lab_in
+from labkit.course.files.links import without_links
+from labkit.course.files.notebook_file import read_notebook
+from labkit.course.files.settings import is_settings_note
+from labkit.course.update.cells import cells_of, was_released_as
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,7 +13,7 @@ import re
 from itertools import islice
 from pathlib import Path
 
-from labkit.notebook.program.hand_in_file import MANIFEST
+from labkit.course.program.hand_in_file import MANIFEST
 
 GRADED_SUFFIXES = (".ipynb", ".zip")
 SUSPECT = re.compile(r"(?i).*\.(?:ipynb\.\w+|tar|tgz|gz|bz2|xz|rar|7z)")

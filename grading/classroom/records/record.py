@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from datetime import datetime
 from typing import Any, NotRequired, TypedDict
 
-from labkit.notebook.course.document import DocumentFigure
+from labkit.course.files.document import DocumentFigure
 
 EXCUSED = "EX"
 """The mark of an excused student: in a mark sheet, in ``summary.csv``, and in Canvas."""

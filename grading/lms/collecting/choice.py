@@ -19,7 +19,7 @@ from grading.content.course import CourseLab
 from grading.lms.attribution.uploads import Upload
 from grading.lms.collecting.safe_names import safe_name
 from grading.lms.collecting.upload_details import content, notebook_path, original_name
-from labkit.notebook.course.cell_kinds import Cell
+from labkit.course.files.cell_kinds import Cell
 
 _NOTEBOOK_EXTENSIONS = re.compile(r"(?i)\.ipynb(?:\.\w+)*$")  # such as ".ipynb" or ".ipynb.json"
 _PROGRAM_EXTENSIONS = re.compile(r"(?i)\.py(?:\.txt)?$")  # ".py" or ".py.txt"

@@ -33,13 +33,13 @@ from grading.lms.collecting.upload_details import (
     work_in_other_formats,
 )
 from grading.lms.downloads.files import File
-from labkit.notebook.course.cell_kinds import Cell
-from labkit.notebook.course.cells import is_in_program
-from labkit.notebook.course.notebook_file import read_notebook
-from labkit.notebook.program.projects.embedding import embedded_modules, is_embedded
-from labkit.notebook.program.projects.import_statements import imports_in
-from labkit.notebook.program.projects.project import Project
-from labkit.notebook.program.projects.student_files import read_for_comparison
+from labkit.course.files.cell_kinds import Cell
+from labkit.course.files.cells import is_in_program
+from labkit.course.files.notebook_file import read_notebook
+from labkit.course.program.projects.embedding import embedded_modules, is_embedded
+from labkit.course.program.projects.import_statements import imports_in
+from labkit.course.program.projects.project import Project
+from labkit.course.program.projects.student_files import read_for_comparison
 
 
 def choose_submission(

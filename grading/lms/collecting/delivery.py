@@ -53,7 +53,7 @@ from grading.lms.collecting.resubmission import (
     replacement_warnings,
     uploaded_files,
 )
-from labkit.notebook.program.projects.student_files import (
+from labkit.course.program.projects.student_files import (
     ascii_outline,
     encoding_problem,
     read_file,

@@ -21,16 +21,16 @@ from grading.classroom.reading.submissions import Submission
 from grading.classroom.reading.submitted_notebook import Notebook, is_edited, own_documents
 from grading.content.course import CourseLab
 from grading.lms.attribution.uploads import joined, listed
-from labkit.command.update.old_imports import RENAMED_IN_LABS
+from labkit.course.files.cell_answers import answered_in
+from labkit.course.files.cell_digests import cell_digest, normalised
+from labkit.course.files.cell_kinds import Cell, kind_of
+from labkit.course.files.cells import is_in_program
+from labkit.course.files.links import without_links
+from labkit.course.files.settings import is_settings_note
+from labkit.course.program.projects.embedding import is_embedded
+from labkit.course.program.run_order import RunOrder
+from labkit.course.update.old_imports import RENAMED_IN_LABS
 from labkit.loading.renamed import RENAMED, with_current_imports
-from labkit.notebook.course.cell_answers import answered_in
-from labkit.notebook.course.cell_digests import cell_digest, normalised
-from labkit.notebook.course.cell_kinds import Cell, kind_of
-from labkit.notebook.course.cells import is_in_program
-from labkit.notebook.course.links import without_links
-from labkit.notebook.course.settings import is_settings_note
-from labkit.notebook.program.projects.embedding import is_embedded
-from labkit.notebook.program.run_order import RunOrder
 
 Notebooks = Mapping[int, Sequence[Cell]]
 """The cells of each notebook, by its index."""

@@ -14,7 +14,7 @@ from grading.content.course import CourseLab
 from grading.lms.attribution.uploads import Upload, listed
 from grading.lms.collecting.strays import is_in_course_copy
 from grading.lms.downloads.files import Content
-from labkit.notebook.program.hand_in_file import MANIFEST
+from labkit.course.program.hand_in_file import MANIFEST
 
 
 def content(upload: Upload) -> Content:

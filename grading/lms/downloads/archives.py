@@ -21,7 +21,7 @@ from typing import Any
 
 from grading.lms.downloads.download import in_archive
 from grading.lms.downloads.files import Download, File, member, refuse, require_size
-from labkit.notebook.course.notebook_file import NOTEBOOK_BYTES_MAX
+from labkit.course.files.notebook_file import NOTEBOOK_BYTES_MAX
 
 ARCHIVE_BYTES_MAX = 200_000_000
 ARCHIVE_FILES_MAX = 5_000

@@ -32,12 +32,12 @@ from grading.lms.downloads.archives import (
     is_json,
 )
 from grading.lms.downloads.files import Content, File
-from labkit.notebook.course.cell_answers import answered_in
-from labkit.notebook.course.cell_kinds import exercise_of, lab_in
-from labkit.notebook.course.notebook_file import read_notebook
-from labkit.notebook.program.hand_in_file import MANIFEST, is_manifest
-from labkit.notebook.program.projects.missing_program import may_be_program
-from labkit.notebook.program.projects.student_files import FILE_BYTES_MAX
+from labkit.course.files.cell_answers import answered_in
+from labkit.course.files.cell_kinds import exercise_of, lab_in
+from labkit.course.files.notebook_file import read_notebook
+from labkit.course.program.hand_in_file import MANIFEST, is_manifest
+from labkit.course.program.projects.missing_program import may_be_program
+from labkit.course.program.projects.student_files import FILE_BYTES_MAX
 from labkit.support.errors import CourseError
 
 NOTEBOOK_SUFFIX = re.compile(r"(?i)\.ipynb(?:\.json|\.txt)?$")

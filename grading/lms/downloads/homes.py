@@ -19,7 +19,7 @@ from pathlib import Path
 from grading.classroom.reading.program_files import python_files
 from grading.lms.downloads.files import File, is_ignored
 from grading.lms.downloads.safe_reading import read_regular_file
-from labkit.notebook.course.lab_contents import PROJECT_FILE
+from labkit.course.files.lab_contents import PROJECT_FILE
 
 COURSE_DEPTH_MAX = 3
 """The maximum depth of the course folder below a home directory."""

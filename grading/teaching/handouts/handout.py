@@ -31,15 +31,15 @@ from grading.teaching.handouts.handout_conflicts import HandoutConflict
 from grading.teaching.handouts.handout_labs import choose_labs
 from grading.teaching.handouts.handout_solutions import solutions_to_release
 from grading.teaching.handouts.handout_writing import HandoutPlan, write_handout
-from labkit.command.update.course_files import learners_files
-from labkit.command.update.notes import lab_of_notes, notes_for
-from labkit.command.update.unreleased import lab_of
-from labkit.notebook.course.folder import HANDOUT, lab_folders
-from labkit.notebook.course.lab_files import files_of
-from labkit.notebook.course.minimum_kit import missing_import_in
-from labkit.notebook.course.prerequisites import read_listing
-from labkit.notebook.program.answers import earlier_labs
-from labkit.notebook.program.earlier_cells import used_answers
+from labkit.course.files.folder import HANDOUT, lab_folders
+from labkit.course.files.lab_files import files_of
+from labkit.course.files.minimum_kit import missing_import_in
+from labkit.course.files.prerequisites import read_listing
+from labkit.course.program.answers import earlier_labs
+from labkit.course.program.earlier_cells import used_answers
+from labkit.course.update.course_files import learners_files
+from labkit.course.update.notes import lab_of_notes, notes_for
+from labkit.course.update.unreleased import lab_of
 from labkit.support.errors import CourseError
 
 NEEDS_FILE = "needs.toml"

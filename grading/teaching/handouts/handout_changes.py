@@ -16,13 +16,13 @@ from pathlib import Path
 from typing import Literal
 
 from grading.teaching.handouts.handout_fingerprints import have_same_content, released_cells
-from labkit.command.update.course_files import learners_files
-from labkit.command.update.notes import lab_of_notes
-from labkit.command.update.record import WHOLE_FILE, UpdateRecord, read_record
-from labkit.command.update.unreleased import lab_of
-from labkit.notebook.course.cell_digests import digest_of
-from labkit.notebook.course.cell_kinds import exercise_of, kind_of
-from labkit.notebook.course.folder import lab_folders
+from labkit.course.files.cell_digests import digest_of
+from labkit.course.files.cell_kinds import exercise_of, kind_of
+from labkit.course.files.folder import lab_folders
+from labkit.course.update.course_files import learners_files
+from labkit.course.update.notes import lab_of_notes
+from labkit.course.update.record import WHOLE_FILE, UpdateRecord, read_record
+from labkit.course.update.unreleased import lab_of
 
 
 @dataclass(frozen=True)

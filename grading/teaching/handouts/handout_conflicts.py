@@ -14,11 +14,11 @@ from grading.teaching.handouts.handout_changes import FileChange, lab_ids
 from grading.teaching.handouts.handout_fingerprints import fingerprint, released_cells
 from grading.teaching.handouts.handout_source import CLONE, PACKAGE_FILE, HandoutSource, stored_source
 from grading.teaching.handouts.withheld_hints import PLACEHOLDER
-from labkit.command.update.history import read_history
-from labkit.command.update.record import is_newer, read_record
-from labkit.notebook.course.folder import lab_folders
-from labkit.notebook.course.lab_contents import HINTS_FILE
-from labkit.notebook.course.minimum_kit import has_old_labs
+from labkit.course.files.folder import lab_folders
+from labkit.course.files.lab_contents import HINTS_FILE
+from labkit.course.files.minimum_kit import has_old_labs
+from labkit.course.update.history import read_history
+from labkit.course.update.record import is_newer, read_record
 from labkit.support.errors import CourseError
 
 PUBLISHED = Path(__file__).with_name("published_files.txt")

@@ -15,9 +15,9 @@ from collections.abc import Mapping
 from grading.teaching.handouts.handout_pages import page_fingerprint
 from grading.teaching.handouts.handout_setting_notes import NOTE_ID
 from grading.teaching.handouts.withheld_hints import PLACEHOLDER
-from labkit.command.update.stamp import read_stamp
-from labkit.notebook.course.cell_digests import cell_digest, digest_of
-from labkit.notebook.course.lab_contents import HINTS_FILE, WITHHELD_KEY
+from labkit.course.files.cell_digests import cell_digest, digest_of
+from labkit.course.files.lab_contents import HINTS_FILE, WITHHELD_KEY
+from labkit.course.update.stamp import read_stamp
 
 DAMAGED_JSON = (ValueError, LookupError, TypeError, AttributeError)
 """The exceptions from reading JSON that is invalid or has an unexpected structure."""

@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from grading.content.course import CourseLab, all_labs, open_lab
 from grading.teaching.handouts.handout_changes import lab_ids
-from labkit.notebook.program.answers import earlier_labs
+from labkit.course.program.answers import earlier_labs
 from labkit.support.errors import CourseError
 
 FIRST_LAB = "00"

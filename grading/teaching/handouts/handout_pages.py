@@ -11,9 +11,9 @@ from collections.abc import Collection, Iterator
 from pathlib import Path
 
 from grading.authoring.course_map import write_map
-from labkit.notebook.course.cell_digests import digest_of
-from labkit.notebook.course.folder import lab_folders
-from labkit.notebook.course.settings import read_course_settings
+from labkit.course.files.cell_digests import digest_of
+from labkit.course.files.folder import lab_folders
+from labkit.course.files.settings import read_course_settings
 
 MAP = "README.md"
 GLOSSARY = "GLOSSARY.md"

@@ -15,7 +15,7 @@ from grading.classroom.configuration.weights import Weights
 from grading.content.course import CourseLab
 from grading.content.notebook import notebook_text
 from grading.content.source_cells import Part, SourceCell
-from labkit.notebook.course.settings import NOTE_PREFIX
+from labkit.course.files.settings import NOTE_PREFIX
 
 NOTE_ID = "-setting_"
 """The id of each cell that states a setting contains this text."""

@@ -22,8 +22,8 @@ from grading.classroom.configuration.adaptation import Adaptation, parse_adaptat
 from grading.classroom.configuration.weights import DIGITS, questions_in
 from grading.content.course import CourseLab, open_lab
 from grading.teaching.handouts.handout_setting_notes import points_text
-from labkit.command.update import files
-from labkit.notebook.course.settings import SETTINGS_FILE, CourseSettings
+from labkit.course.files.settings import SETTINGS_FILE, CourseSettings
+from labkit.course.update import files
 from labkit.support.errors import CourseError
 
 CHANGED_NOTICE = (

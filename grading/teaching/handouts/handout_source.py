@@ -13,9 +13,9 @@ from pathlib import Path
 from urllib.parse import urlsplit
 from urllib.request import url2pathname
 
-from labkit.command.update import files
-from labkit.notebook.course.cell_digests import digest_of
-from labkit.notebook.course.location import is_in_package
+from labkit.course.files.cell_digests import digest_of
+from labkit.course.files.location import is_in_package
+from labkit.course.update import files
 
 SOURCE_FILE = Path(".labkit", "source.json")
 CLONE = "a clone"

@@ -24,15 +24,15 @@ from grading.teaching.handouts.handout_pages import adapt_pages, link_warnings
 from grading.teaching.handouts.handout_setting_notes import add_setting_notes
 from grading.teaching.handouts.handout_solutions import write_solutions
 from grading.teaching.handouts.handout_source import HandoutSource, source_of, store_source, stored_source
-from labkit.command.update.folder import installed_version, update
-from labkit.notebook.course.folder import HANDOUT, lab_folders
-from labkit.notebook.course.minimum_kit import (
+from labkit.course.files.folder import HANDOUT, lab_folders
+from labkit.course.files.minimum_kit import (
     DECLARATION,
     INTERFACE_VERSION,
     DamagedDeclaration,
     declaration_text,
     minimum_kit,
 )
+from labkit.course.update.folder import installed_version, update
 from labkit.support.errors import CourseError
 
 MARKER_TEXT = "This course comes from an instructor's handout, and only a newer handout updates it.\n"

@@ -22,9 +22,9 @@ from pathlib import Path
 
 from grading.classroom.configuration.hint_policy import LEVELS, SETTING, HintPolicy
 from grading.content.course import CourseLab
-from labkit.command.update import files
-from labkit.notebook.course.folder import lab_folders
-from labkit.notebook.course.lab_contents import HINTS_FILE, WITHHELD_KEY
+from labkit.course.files.folder import lab_folders
+from labkit.course.files.lab_contents import HINTS_FILE, WITHHELD_KEY
+from labkit.course.update import files
 from labkit.support.errors import CourseError
 
 POLICY_FILE = Path(".labkit", "hint_policy.json")

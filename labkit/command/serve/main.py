@@ -17,18 +17,18 @@ from labkit.cluster.processes.launchers import close_all
 from labkit.cluster.processes.process import ClusterError
 from labkit.cluster.service import Servers
 from labkit.command import history as check_history
-from labkit.command.saved_work import own_raft
-from labkit.command.saved_work.check_targets import parse_arguments, targets_of
-from labkit.command.saved_work.file_targets import Target
-from labkit.command.saved_work.work_folder import work_folder
 from labkit.command.serve import Service, prompt
 from labkit.command.serve.endpoint import Endpoint, listening
 from labkit.command.serve.gateway import CONNECTIONS_MAX
 from labkit.command.serve.store import LIMITS, RecordedStore
 from labkit.command.serve.supervisor import Supervisor
+from labkit.course.files.lab_contents import Lab
+from labkit.course.saved_work import own_raft
+from labkit.course.saved_work.check_targets import parse_arguments, targets_of
+from labkit.course.saved_work.file_targets import Target
+from labkit.course.saved_work.work_folder import work_folder
 from labkit.loading.bundle import module_from
 from labkit.nodes.system import System
-from labkit.notebook.course.lab_contents import Lab
 from labkit.support.errors import CourseError
 
 DECLARATIONS = ("support/serving.py", "serving.py")

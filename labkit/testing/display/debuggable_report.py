@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from labkit.debugger.debugger import Debugger
-from labkit.notebook.display.shell import notebook_shell
+from labkit.notebook.shell import notebook_shell
 from labkit.testing.display.report import Report
 
 

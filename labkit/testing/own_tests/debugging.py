@@ -18,7 +18,7 @@ from labkit.nodes.facts import Violation
 from labkit.nodes.handles import stops
 from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.node import Client, Node
-from labkit.notebook.display.shell import notebook_shell
+from labkit.notebook.shell import notebook_shell
 from labkit.reports.counterexample_file import is_timed
 from labkit.support.errors import CourseError
 from labkit.support.state.text import cut_message

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from labkit.cluster.scripted_cluster import ScriptedCluster
-from labkit.notebook.display.shell import notebook_shell
+from labkit.notebook.shell import notebook_shell
 from labkit.support.errors import CourseError
 from labkit.testing.display.ticker import Ticker
 from labkit.testing.running.running_cluster import close_cluster, has_processes

@@ -20,7 +20,7 @@ from types import ModuleType
 from typing import Any
 
 from labkit.nodes.handles.program import LocalProgram
-from labkit.notebook.display.shell import notebook_shell
+from labkit.notebook.shell import notebook_shell
 from labkit.reports.counterexample_file import read_counterexample
 from labkit.support.errors import CourseError
 from labkit.support.interpreter.atomic_file import write_gitignore

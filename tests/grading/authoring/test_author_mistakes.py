@@ -17,7 +17,7 @@ from grading.authoring.build import stale_files
 from grading.classroom.reading.fingerprints import of_checks
 from grading.content.course import open_lab
 from grading.untrusted import sandbox
-from labkit.notebook.program.reference_solutions import course_answer
+from labkit.course.program.reference_solutions import course_answer
 from tests.testkit.tiny import ADD, DOUBLE, copy_course, hand_in
 
 SOURCE = "grading/90_tiny/source.py"

@@ -11,7 +11,7 @@ from grading.authoring.build import generated_files
 from grading.authoring.claims import FalseClaim, evaluate
 from grading.content.course import CourseLab
 from grading.content.lint import SourceError, read_checked
-from labkit.notebook.program.reference_solutions import course_answer
+from labkit.course.program.reference_solutions import course_answer
 from tests.testkit.tiny import copy_course
 
 LAST = "# %% check=90.E"
@@ -67,7 +67,7 @@ assert double(3) == 6
 assert double(4) == 9
 
 # %% run
-from labkit.notebook.program.exercise import recorder
+from labkit.course.program.exercise import recorder
 assert total == 6 and "private" not in globals()
 assert not any("assert" in section.source for section in recorder.sections())
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from grading.__main__ import main
-from labkit.notebook.course.notebook_file import read_notebook
+from labkit.course.files.notebook_file import read_notebook
 from tests.testkit.tiny import copy_course
 
 

@@ -8,10 +8,10 @@ from grading.authoring.build import stale_files, verify_notebooks
 from grading.content.course import open_lab
 from grading.content.lint import SourceError
 from grading.teaching.handouts.handout import hand_out
-from labkit.command.update.course_files import learners_files
-from labkit.command.update.folder import update
-from labkit.notebook.program.projects.project import project_of
-from labkit.notebook.program.reference_solutions import course_answer
+from labkit.course.program.projects.project import project_of
+from labkit.course.program.reference_solutions import course_answer
+from labkit.course.update.course_files import learners_files
+from labkit.course.update.folder import update
 from tests.testkit.mirror import FILE, NAME, REFERENCE, copy_project
 
 SECRET = "self.tell_mirror(Action.STORE)"

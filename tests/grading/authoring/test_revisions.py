@@ -6,7 +6,7 @@ import pytest
 
 from grading.authoring.build import stale_files
 from grading.content.course import open_lab
-from labkit.command.update.revisions import read_revisions
+from labkit.course.update.revisions import read_revisions
 from labkit.support.errors import CourseError
 from tests.testkit.instructor import instructor  # noqa: F401
 

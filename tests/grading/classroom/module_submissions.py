@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from labkit.__main__ import main as labkit
-from labkit.notebook.program.cell_recorder import recorder
+from labkit.course.program.cell_recorder import recorder
 from tests.testkit.instructor import Instructor, write_files
 from tests.testkit.mirror import NAME, copy_project
 from tests.testkit.mirror_modules import with_addition

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from labkit.notebook.program.cell_recorder import recorder
-from labkit.notebook.program.projects.embedding import with_embedded
+from labkit.course.program.cell_recorder import recorder
+from labkit.course.program.projects.embedding import with_embedded
 from tests.testkit.instructor import Instructor, write_files
 from tests.testkit.mirror import (
     NAME,

@@ -55,7 +55,7 @@ def earlier_release():
         return data.decode("cp1252")
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("labkit.notebook.program.projects.student_files.decode", decode)
+        patch.setattr("labkit.course.program.projects.student_files.decode", decode)
         patch.setattr("grading.classroom.records.tables.decode", decode)
         patch.setattr("grading.classroom.reading.fingerprints._of_engine", lambda: "earlier")
         yield

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from labkit.notebook.course.cell_digests import HISTORY_FILE
+from labkit.course.files.cell_digests import HISTORY_FILE
 from labkit.support.errors import CourseError
 from tests.testkit.updates import LAB, NOTEBOOK, build_release, exercise_cells, run_cell, snapshot, text_cell
 

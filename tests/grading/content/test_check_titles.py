@@ -15,7 +15,7 @@ from grading.authoring.build import build
 from grading.authoring.kill_matrix import witnesses
 from grading.content.course import CourseLab, open_lab
 from grading.teaching.feedback import page
-from labkit.notebook.checking.runner import check_bundle
+from labkit.course.checking.runner import check_bundle
 from tests.testkit.tiny import ADD, DOUBLE, copy_course, hand_in
 
 

@@ -7,13 +7,13 @@ import pytest
 
 from grading.classroom.reading.submitted_notebook import own_documents, read
 from grading.content.course import ROOT, all_labs, open_lab
-from labkit.command.update.cells import DigestedCell, cells_of
-from labkit.command.update.merge import merge
-from labkit.notebook.course.cell_digests import cell_digest
-from labkit.notebook.course.cell_kinds import Cell
-from labkit.notebook.course.document import Document
-from labkit.notebook.course.links import LINKS_ID, without_links
-from labkit.notebook.course.notebook_file import read_notebook
+from labkit.course.files.cell_digests import cell_digest
+from labkit.course.files.cell_kinds import Cell
+from labkit.course.files.document import Document
+from labkit.course.files.links import LINKS_ID, without_links
+from labkit.course.files.notebook_file import read_notebook
+from labkit.course.update.cells import DigestedCell, cells_of
+from labkit.course.update.merge import merge
 
 PROJECT = ROOT / "labs/25_raft_project/25_raft_project.ipynb"
 BORROWED_NOTES = {"24": ["04"], "25": ["09", "10"], "26": ["10", "12"], "29": ["08"]}

@@ -17,7 +17,7 @@ from grading.exams import paper
 from grading.exams.planning import choose_kinds, eligible
 from grading.exams.printing import marking, pages
 from grading.questions.catalog import generate, kinds_of
-from labkit.notebook.study.question_format import PRACTICE_FILE, Part, read_practice
+from labkit.course.study.question_format import PRACTICE_FILE, Part, read_practice
 from labkit.support.errors import CourseError
 from tests.grading.exams.exam_folders import EXAM, SECRET, exam_command, files, seed  # noqa: F401
 from tests.testkit.instructor import write_files

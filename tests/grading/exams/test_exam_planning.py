@@ -9,7 +9,7 @@ import pytest
 from grading.exams.paper import Version, as_printed, draw, shuffled
 from grading.exams.planning import choose_cases, choose_kinds, eligible
 from grading.questions.catalog import KINDS
-from labkit.notebook.study.question_format import Question
+from labkit.course.study.question_format import Question
 from tests.grading.exams.exam_folders import seed
 
 MIDTERM = ["01", "02", "04", "05", "07", "08", "24"]

@@ -59,10 +59,7 @@ def test_a_student_pulls_the_course_and_keeps_their_other_files_and_settings(tmp
         ada.open(LAB_00)
         assert ada.evaluate("sys.prefix", before="import sys") == str(environment)
         ada.edit({ada.notebook.cells()[-2]["id"]: "# my own text"})
-        assert (
-            ada.run_cell("from labkit.notebook.display.front_end import *; print(save_notebook())")
-            == "True\n"
-        )
+        assert ada.run_cell("from labkit.notebook.front_end import *; print(save_notebook())") == "True\n"
         ada.page.locator(".jp-Notebook a[href*='HOME.md']").first.click()
         ada.first_page()
 

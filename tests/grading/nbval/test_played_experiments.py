@@ -6,7 +6,7 @@ import pytest
 
 from grading.__main__ import main
 from grading.content.course import open_lab
-from labkit.notebook.course.cell_kinds import kind_of
+from labkit.course.files.cell_kinds import kind_of
 from tests.grading.nbval.class_runs import run
 from tests.testkit.sample_class import cells_of, save, with_answers
 

@@ -5,8 +5,8 @@ import pytest
 from grading.content.course import open_lab
 from grading.nbval.saved_state import without_saved_state
 from labkit.command.nbval_outputs import IGNORE_OUTPUT
-from labkit.notebook.course.cell_kinds import Cell
-from labkit.notebook.course.notebook_file import read_notebook
+from labkit.course.files.cell_kinds import Cell
+from labkit.course.files.notebook_file import read_notebook
 
 LAB = open_lab("00")
 

@@ -12,7 +12,7 @@ import pytest
 from grading.classroom.people.identity import origin_path
 from grading.oral import command, preparation
 from grading.untrusted import sandbox
-from labkit.notebook.program.projects.embedding import with_embedded
+from labkit.course.program.projects.embedding import with_embedded
 from tests.testkit.instructor import Instructor, write_files
 from tests.testkit.mirror import BROKEN, FIRST_MILESTONE, NAME, REFERENCE, copy_project, notebook
 

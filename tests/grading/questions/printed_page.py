@@ -4,7 +4,7 @@ import re
 from math import dist
 from xml.etree import ElementTree
 
-from labkit.notebook.study.question_format import Figure, Table
+from labkit.course.study.question_format import Figure, Table
 
 
 def typed(text):

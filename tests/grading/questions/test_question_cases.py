@@ -7,7 +7,7 @@ import pytest
 from grading.questions.catalog import generate, variants
 from grading.questions.instances import digest
 from grading.questions.kind import points_lost
-from labkit.notebook.study.question_format import Part, Question
+from labkit.course.study.question_format import Part, Question
 from tests.grading.questions.key_comparison import wrong_parts
 from tests.grading.questions.printed_page import Page, find
 from tests.grading.questions.question_oracles import KINDS

@@ -13,7 +13,7 @@ import pytest
 
 from grading.questions.catalog import generate, kinds_of
 from grading.questions.practice_files import QUESTIONS_PER_KIND, practice_fingerprints, practice_questions
-from labkit.notebook.study.question_format import PRACTICE_FILE, Figure, Table, is_correct, read_practice
+from labkit.course.study.question_format import PRACTICE_FILE, Figure, Table, is_correct, read_practice
 from tests.grading.questions.question_oracles import KINDS
 
 ROOT = Path(__file__).resolve().parents[3]

@@ -5,7 +5,7 @@ import re
 from textwrap import dedent
 from types import SimpleNamespace
 
-from labkit.notebook.study.question_format import Listing, Table
+from labkit.course.study.question_format import Listing, Table
 
 
 class PrintedModel:

@@ -8,7 +8,7 @@ import pytest
 from grading.questions.catalog import KINDS, generate
 from grading.schedules import bank, checking
 from grading.schedules.checking import shortest_violations, solutions
-from labkit.notebook.study.question_format import Listing
+from labkit.course.study.question_format import Listing
 from tests.grading.schedules.printed_model import PrintedModel
 
 pytestmark = pytest.mark.slow

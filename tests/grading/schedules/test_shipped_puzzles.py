@@ -8,10 +8,10 @@ import pytest
 from grading.content.course import all_labs, open_lab
 from grading.questions.practice_files import practice_puzzles
 from grading.schedules import bank
-from labkit.command.update.course_files import learners_files
-from labkit.notebook.course.lab import load_lab
-from labkit.notebook.study.practice_puzzles import PUZZLE_FILE, read_puzzles
-from labkit.notebook.study.question_format import PRACTICE_FILE, read_practice
+from labkit.course.files.lab import load_lab
+from labkit.course.study.practice_puzzles import PUZZLE_FILE, read_puzzles
+from labkit.course.study.question_format import PRACTICE_FILE, read_practice
+from labkit.course.update.course_files import learners_files
 
 ROOT = bank.FOLDER.parents[1]
 LABS = sorted({bank.load(name).labs[0] for name in bank.protocol_names("practice")})

@@ -18,8 +18,8 @@ from grading.classroom.results import read_results
 from grading.content.course import ROOT
 from grading.teaching.feedback import write_pages
 from grading.teaching.overview import checks_frame
+from labkit.course.checking.runner import check_bundle
 from labkit.loading.sections import Section
-from labkit.notebook.checking.runner import check_bundle
 from tests.testkit.cards import text_of
 from tests.testkit.instructor import FORGETFUL, SOLVED, instructor, write_files, write_zip  # noqa: F401
 from tests.testkit.tiny import ADD, DOUBLE

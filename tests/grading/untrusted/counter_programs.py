@@ -5,8 +5,8 @@ from __future__ import annotations
 import textwrap
 
 from grading.content.course import CourseLab
-from labkit.notebook.checking.runner import check_bundle
-from labkit.notebook.program.projects.project import program_bundle
+from labkit.course.checking.runner import check_bundle
+from labkit.course.program.projects.project import program_bundle
 from labkit.testing.display.report import Report
 
 PROGRAM = """

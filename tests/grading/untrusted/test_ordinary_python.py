@@ -15,10 +15,10 @@ from grading.authoring.programs import open_project
 from grading.content.course import CourseLab
 from grading.untrusted.judge import LabJudge, judging
 from grading.untrusted.leftover_state import LeftoverState
+from labkit.course.checking.runner import check_bundle
+from labkit.course.program.projects.project import program_bundle
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.notebook.checking.runner import check_bundle
-from labkit.notebook.program.projects.project import program_bundle
 from labkit.testing.verdicts.explanation import look_at
 from tests.grading.untrusted.counter_programs import case, checked
 from tests.testkit.counter_project import COURSE

@@ -13,12 +13,12 @@ from grading.authoring.answers import read_answers
 from grading.authoring.programs import bundle_of, designs, open_project, read_program
 from grading.content.course import ROOT, CourseLab, all_labs, open_lab
 from grading.untrusted.judge import LabJudge, judging
+from labkit.course.checking.runner import check_bundle
+from labkit.course.files.given_edits import as_graded
+from labkit.course.program.projects.project import program_bundle
 from labkit.loading.bundle import Bundle
 from labkit.loading.environment.sandbox_rules import PACKAGES, REFUSAL
 from labkit.loading.sections import Section
-from labkit.notebook.checking.runner import check_bundle
-from labkit.notebook.course.given_edits import as_graded
-from labkit.notebook.program.projects.project import program_bundle
 from tests.grading.untrusted.counter_programs import case, checked
 from tests.grading.untrusted.markers import needs_sandbox
 from tests.testkit.counter_project import COURSE

@@ -23,9 +23,9 @@ from labkit.__main__ import main
 from labkit.cluster.processes import footprint, ray_refusals, session
 from labkit.command import doctor, machines
 from labkit.command.server import SETTINGS, arguments
-from labkit.notebook.course import location
-from labkit.notebook.course.lab import load_lab
-from labkit.notebook.program import progress_file
+from labkit.course.files import location
+from labkit.course.files.lab import load_lab
+from labkit.course.program import progress_file
 from tests.project.project_metadata import PROJECT
 
 ROOT = Path(__file__).resolve().parents[3]

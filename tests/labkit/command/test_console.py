@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from tests.labkit.notebook.first_lab import ROOT
+from tests.labkit.course.first_lab import ROOT
 
 LAB01 = "labs/01_messages_and_failures/01_messages_and_failures.ipynb"
 

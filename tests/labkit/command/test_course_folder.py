@@ -9,9 +9,9 @@ import pytest
 
 from labkit.__main__ import main
 from labkit.command import open as opening
-from labkit.notebook.course.lab import load_lab
-from labkit.notebook.course.location import course_root
-from labkit.notebook.program import answers, progress_file
+from labkit.course.files.lab import load_lab
+from labkit.course.files.location import course_root
+from labkit.course.program import answers, progress_file
 from tests.testkit.updates import LAB, NOTEBOOK, ROOT, copy_lab, snapshot
 
 

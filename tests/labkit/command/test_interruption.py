@@ -16,8 +16,8 @@ import pytest
 from grading.content.course import ROOT
 from labkit.__main__ import main
 from labkit.cluster.host.machine import start_time
+from tests.labkit.course.own_test_folder import lab  # noqa: F401
 from tests.labkit.nodes.mirror_commands import CHECK, HAND_IN, save
-from tests.labkit.notebook.own_test_folder import lab  # noqa: F401
 from tests.testkit.mirror import NAME, REFERENCE, notebook
 from tests.testkit.ray_runs import eventually
 from tests.testkit.terminal import TIMEOUT_S, finish, terminal

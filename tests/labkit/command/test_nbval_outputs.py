@@ -7,8 +7,8 @@ import pytest
 from grading.content.course import ROOT
 from labkit.command.nbval_notebook import _ignores_output
 from labkit.command.nbval_outputs import varying_cells
-from labkit.notebook.course.cell_kinds import Cell
-from labkit.notebook.course.notebook_file import read_notebook
+from labkit.course.files.cell_kinds import Cell
+from labkit.course.files.notebook_file import read_notebook
 
 ABOVE = [
     Cell("predict-01-a", 'predict("1.1", "How many?", key="count")'),

@@ -6,11 +6,11 @@ from typing import Any
 
 from labkit.consistency.linearizability import check_linearizable
 from labkit.consistency.models import Register
+from labkit.course.study.scripted_runs import scripted
 from labkit.figures import history_figure, spacetime
 from labkit.figures.diagrams.axis import Axis
 from labkit.nodes.history import History, Operation
 from labkit.nodes.trace import Event, Trace
-from labkit.notebook.scripted_runs import scripted
 
 
 def exchange(count: int = 1) -> Trace:

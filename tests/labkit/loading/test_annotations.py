@@ -8,8 +8,8 @@ import pytest
 
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from tests.labkit.command.hand_in_folder import folder  # noqa: F401
-from tests.labkit.notebook.tiny_kernel import kernel, tiny  # noqa: F401
+from tests.labkit.course.saved_work.hand_in_folder import folder  # noqa: F401
+from tests.labkit.course.tiny_kernel import kernel, tiny  # noqa: F401
 
 IMPORTS = """
 import dataclasses, enum, functools, inspect, typing

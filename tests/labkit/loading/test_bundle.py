@@ -8,10 +8,10 @@ import traceback
 
 import pytest
 
+from labkit.course.files.lab_contents import Lab
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.nodes.handles.program import LocalProgram, ProgramError, Unwritten
-from labkit.notebook.course.lab_contents import Lab
 
 GIVEN = """
 from labkit import Node, message, unwritten

@@ -10,10 +10,10 @@ from grading.classroom.examining.work import Work
 from grading.content.course import open_lab
 from grading.untrusted.judge import judging
 from labkit import Client, message
+from labkit.course.files.cell_kinds import Cell
 from labkit.nodes.handles.program import HostedProgram, LocalProgram
 from labkit.nodes.history import Operation
 from labkit.nodes.plain_data.copying import copied
-from labkit.notebook.course.cell_kinds import Cell
 
 
 class Colour(Enum):

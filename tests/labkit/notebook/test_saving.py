@@ -9,9 +9,9 @@ from jupyter_server.services.contents.filemanager import FileContentsManager
 from nbformat.sign import MemorySignatureStore
 from traitlets.config import Config
 
-from labkit.notebook.course.widget_state import STATE, VIEW
+from labkit.course.files.widget_state import STATE, VIEW
 
-SETTINGS = {"ContentsManager": {"pre_save_hook": "labkit.notebook.course.widget_state.drop_dead_widgets"}}
+SETTINGS = {"ContentsManager": {"pre_save_hook": "labkit.course.files.widget_state.drop_dead_widgets"}}
 """How older config files name the hook.  test_jupyter.py tests it as a server extension."""
 SIGNATURES = {"NotebookNotary": {"store_factory": MemorySignatureStore}}
 """The default store is a SQLite file that nobody closes, which is a ResourceWarning."""

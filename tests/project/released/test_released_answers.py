@@ -13,12 +13,12 @@ from pathlib import Path
 import pytest
 
 from labkit.__main__ import main as labkit
-from labkit.notebook.checking.runner import check_bundle
-from labkit.notebook.course.lab import load_lab
-from labkit.notebook.program import answers
-from labkit.notebook.program.check_history import awaited_by_pass, failed_check
-from labkit.notebook.study.guesses import read_guess
-from labkit.notebook.study.progress_record import read_progress_record
+from labkit.course.checking.runner import check_bundle
+from labkit.course.files.lab import load_lab
+from labkit.course.program import answers
+from labkit.course.program.check_history import awaited_by_pass, failed_check
+from labkit.course.study.guesses import read_guess
+from labkit.course.study.progress_record import read_progress_record
 from tests.project.released.folders import (
     ELECTIVE_EXERCISES,
     FILES,

@@ -13,10 +13,10 @@ import pytest
 
 from grading.content.course import open_lab
 from labkit.__main__ import main as labkit
+from labkit.course.checking.runner import check_bundle
+from labkit.course.files.lab import lab_of, load_lab
 from labkit.loading.sections import Section
 from labkit.nodes.plain_data.classes import program_classes
-from labkit.notebook.checking.runner import check_bundle
-from labkit.notebook.course.lab import lab_of, load_lab
 from labkit.reports.counterexample import Counterexample
 from tests.project.released.folders import NEWER, class_folder, releases, run_in_kernel, student_folder
 from tests.testkit.released_data import RELEASED, copy_released, released_names

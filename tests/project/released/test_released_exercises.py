@@ -11,9 +11,9 @@ from pathlib import Path
 
 import pytest
 
-from labkit.notebook.course.cell_answers import Definition, parameters
-from labkit.notebook.course.lab import load_lab
-from labkit.notebook.program.projects.project import project_of
+from labkit.course.files.cell_answers import Definition, parameters
+from labkit.course.files.lab import load_lab
+from labkit.course.program.projects.project import project_of
 from tests.testkit.released_data import RELEASED, unpack
 from tests.testkit.updates import ROOT
 

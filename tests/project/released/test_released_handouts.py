@@ -16,9 +16,9 @@ from grading.__main__ import main as grader
 from grading.content.course import open_lab
 from grading.teaching.handouts.handout_source import stored_source
 from labkit.__main__ import main as labkit
-from labkit.command.update.course_files import learners_files
-from labkit.notebook.course import minimum_kit
-from labkit.notebook.course.settings import CourseSettings, read_course_settings
+from labkit.course.files import minimum_kit
+from labkit.course.files.settings import CourseSettings, read_course_settings
+from labkit.course.update.course_files import learners_files
 from tests.project.released.folders import (
     ELECTIVE_EXERCISES,
     NEWER,

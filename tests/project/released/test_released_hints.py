@@ -11,7 +11,7 @@ import pytest
 
 from grading.__main__ import main as grader
 from labkit import hint
-from labkit.notebook.course.lab import load_lab
+from labkit.course.files.lab import load_lab
 from tests.project.released.folders import handout_folder, releases
 from tests.testkit.released_data import RELEASED, unpack
 from tests.testkit.updates import ROOT

@@ -10,8 +10,8 @@ import shutil
 
 import pytest
 
-from labkit.notebook.course.folder import RECORD
-from labkit.notebook.course.lab import load_lab
+from labkit.course.files.folder import RECORD
+from labkit.course.files.lab import load_lab
 from tests.project.released.folders import NEWER, releases, student_folder
 from tests.testkit.updates import Killed, killed_at_write, run_update, snapshot
 

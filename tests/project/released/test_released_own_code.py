@@ -10,9 +10,9 @@ import sys
 
 import pytest
 
-from labkit.notebook.checking.runner import check_bundle
-from labkit.notebook.course.lab import load_lab
-from labkit.notebook.program import answers
+from labkit.course.checking.runner import check_bundle
+from labkit.course.files.lab import load_lab
+from labkit.course.program import answers
 from tests.project.released.folders import lab_folder, releases, run_in_kernel, texts
 from tests.testkit.released_data import RELEASED, unpack
 from tests.testkit.updates import cells, source

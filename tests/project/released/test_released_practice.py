@@ -8,8 +8,8 @@ from __future__ import annotations
 import pytest
 
 from labkit import practice
-from labkit.notebook.course.lab import load_lab
-from labkit.notebook.study.question_format import read_practice
+from labkit.course.files.lab import load_lab
+from labkit.course.study.question_format import read_practice
 from tests.project.released.folders import lab_folder, releases
 
 pytestmark = pytest.mark.slow

@@ -13,13 +13,13 @@ import pytest
 from grading.authoring.programs import bundle_of, designs, open_project, read_program
 from grading.content.course import open_lab
 from labkit import debug
+from labkit.course.checking import failures
+from labkit.course.checking.runner import check_bundle
+from labkit.course.files.lab import lab_of, load_lab
+from labkit.course.program import answers
+from labkit.course.program.projects.project import program_bundle, project_of
 from labkit.loading.sections import Section
 from labkit.nodes.handles.program import LocalProgram
-from labkit.notebook.checking import failures
-from labkit.notebook.checking.runner import check_bundle
-from labkit.notebook.course.lab import lab_of, load_lab
-from labkit.notebook.program import answers
-from labkit.notebook.program.projects.project import program_bundle, project_of
 from labkit.reports.counterexample_file import read_counterexample
 from labkit.testing.verdict import run_check
 from tests.project.released.folders import marks_of_check, notebooks, releases

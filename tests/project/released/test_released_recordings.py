@@ -16,8 +16,8 @@ import pytest
 
 from labkit import message
 from labkit.cluster.recording import load_recording
-from labkit.notebook.tour.recording import load_tour
-from labkit.notebook.tour.start import Tour
+from labkit.course.tour.recording import load_tour
+from labkit.course.tour.start import Tour
 from tests.project.released.folders import lab_folder, labs_of, releases
 from tests.testkit.released_data import copy_released, released_names
 

@@ -1,5 +1,5 @@
 // The course's JupyterLab extension (docs/jupyter.md). `labkit.notebook.saving` serves it, and
-// `labkit.notebook.display.front_end` is its counterpart in the kernel. It imports nothing, so it needs no build.
+// `labkit.notebook.front_end` is its counterpart in the kernel. It imports nothing, so it needs no build.
 
 const PATH_KEY = "labkit_notebook";
 const SAVE_REQUEST = "labkit_save_request";

@@ -7,7 +7,7 @@ import sys
 import zipfile
 from pathlib import Path
 
-from labkit.notebook.program.hand_in_file import MANIFEST, ArchivedFile, packed
+from labkit.course.program.hand_in_file import MANIFEST, ArchivedFile, packed
 from tests.testkit.instructor import LAB, write_zip
 
 PYTHON_MINOR = sys.version_info.minor

@@ -14,7 +14,7 @@ from grading.classroom.examining.grade import Grading
 from grading.classroom.examining.work import Work
 from grading.content.course import open_lab
 from grading.untrusted.judge import judging
-from labkit.notebook.course.cell_kinds import Cell
+from labkit.course.files.cell_kinds import Cell
 from tests.grading.classroom.graded_records import FULL, grade, lab, points, what  # noqa: F401
 from tests.testkit.grader_steps import find_submissions
 from tests.testkit.sample_class import prefixed, save, with_answers

@@ -9,7 +9,7 @@ from grading.authoring.build import build, verify_notebooks
 from grading.authoring.mutants import mutants
 from grading.content.course import open_lab
 from grading.content.lint import SourceError
-from labkit.notebook.course.changes import matches_stub
+from labkit.course.files.changes import matches_stub
 from tests.grading.classroom.graded_records import grade, points
 from tests.testkit.sample_class import save, with_answers
 

@@ -16,8 +16,8 @@ from grading.classroom.reading import fingerprints
 from grading.classroom.reading.submissions import Location
 from grading.untrusted import sandbox
 from labkit.__main__ import main as labkit
-from labkit.command.saved_work.saved import SavedNotebook
-from labkit.notebook.program.hand_in_file import MANIFEST, kit_version
+from labkit.course.program.hand_in_file import MANIFEST, kit_version
+from labkit.course.saved_work.saved import SavedNotebook
 from tests.grading.classroom.examining.hand_in_files import (
     NEWER,
     NOTEBOOK,
@@ -37,7 +37,7 @@ PASSED = (
 
 def handed_in(instructor, monkeypatch):
     """Run labkit hand-in on the solved notebook, and write a.zip."""
-    monkeypatch.setattr("labkit.notebook.program.exercise.recorder._cells", {})
+    monkeypatch.setattr("labkit.course.program.exercise.recorder._cells", {})
     write_files(instructor.lab.lab.folder, {NOTEBOOK: instructor.notebook(**SOLVED)})
     labkit(["hand-in", str(instructor.lab.lab.folder / NOTEBOOK), "--budget", "small", "--to", "a.zip"])
 

@@ -4,8 +4,8 @@ from types import SimpleNamespace
 
 from grading.classroom.examining.own_cells import own_code
 from grading.content.course import open_lab
-from labkit.notebook.course.cell_kinds import Cell
-from labkit.notebook.course.notebook_file import read_notebook
+from labkit.course.files.cell_kinds import Cell
+from labkit.course.files.notebook_file import read_notebook
 from tests.testkit.released_data import copy_released
 
 

@@ -12,11 +12,11 @@ from grading.classroom.examining.grade import Grading
 from grading.classroom.examining.leaks import WITHHELD
 from grading.classroom.examining.work import Work
 from grading.content.course import open_lab
-from labkit.command.saved_work.saved import SavedNotebook
+from labkit.course.files.cell_kinds import Cell
+from labkit.course.files.notebook_file import read_notebook
+from labkit.course.saved_work.saved import SavedNotebook
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.notebook.course.cell_kinds import Cell
-from labkit.notebook.course.notebook_file import read_notebook
 from tests.grading.classroom.graded_records import FULL, grade, points
 from tests.testkit.grader_steps import find_submissions
 from tests.testkit.tiny import ADD, copy_course, hand_in

@@ -12,11 +12,11 @@ import pytest
 from grading.classroom.people.identity import read_origin
 from grading.untrusted.leftover_state import LeftoverState
 from grading.untrusted.sandbox import require
-from labkit.command.update.course_files import learners_files
+from labkit.course.program.projects.embedding import with_embedded
+from labkit.course.program.projects.module_search import PROGRAM_BYTES_MAX
+from labkit.course.update.course_files import learners_files
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
-from labkit.notebook.program.projects.embedding import with_embedded
-from labkit.notebook.program.projects.module_search import PROGRAM_BYTES_MAX
 from labkit.support.errors import CourseError
 from tests.grading.classroom.module_submissions import (  # noqa: F401
     ARCHIVE,

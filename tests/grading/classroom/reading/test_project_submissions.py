@@ -14,7 +14,7 @@ import pytest
 from grading.classroom.people.identity import read_origin
 from grading.untrusted.sandbox import require
 from labkit.__main__ import main as labkit
-from labkit.notebook.program.projects.student_files import FILE_BYTES_MAX
+from labkit.course.program.projects.student_files import FILE_BYTES_MAX
 from labkit.support.errors import CourseError
 from tests.grading.classroom.project_submissions import ARCHIVE, NOTEBOOK, embedded, submit, teacher  # noqa: F401
 from tests.grading.nbval.class_runs import run as run_nbval

@@ -8,7 +8,7 @@ import pytest
 
 from grading.classroom.reading.notebooks import choose
 from grading.content.course import all_labs, open_lab
-from labkit.notebook.program.hand_in_file import ArchivedFile, packed
+from labkit.course.program.hand_in_file import ArchivedFile, packed
 from tests.testkit.sample_class import RELEASED, cells_of, colab, save, unpack, with_answers
 
 pytestmark = pytest.mark.slow

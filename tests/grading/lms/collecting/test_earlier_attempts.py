@@ -15,7 +15,7 @@ import pytest
 from grading.__main__ import main
 from grading.classroom.configuration.weights import Weights
 from grading.content.course import open_lab
-from labkit.notebook.program.hand_in_file import ArchivedFile, packed
+from labkit.course.program.hand_in_file import ArchivedFile, packed
 from tests.grading.lms.collect_runs import SETTINGS
 from tests.grading.lms.untidy_class import c, snapshot, write, zipped  # noqa: F401
 from tests.testkit import mirror

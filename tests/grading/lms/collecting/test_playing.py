@@ -10,7 +10,7 @@ import pytest
 
 from grading.__main__ import main
 from grading.content.course import open_lab
-from labkit.notebook.course.cell_kinds import kind_of
+from labkit.course.files.cell_kinds import kind_of
 from tests.grading.lms.untidy_class import write
 from tests.testkit import mirror
 from tests.testkit.grader_steps import find_submissions

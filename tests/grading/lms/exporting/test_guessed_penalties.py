@@ -16,7 +16,7 @@ from grading.classroom.configuration.lateness import LatePolicy
 from grading.classroom.configuration.settings import ASSUMED_UTC
 from grading.classroom.results import students_of
 from grading.content.course import open_lab
-from labkit.notebook.course.cell_digests import HISTORY_FILE, cell_digest
+from labkit.course.files.cell_digests import HISTORY_FILE, cell_digest
 from tests.testkit.instructor import LAB, SOLVED, instructor, lines, write_files  # noqa: F401
 from tests.testkit.tiny import ADD
 

@@ -9,7 +9,7 @@ import pytest
 
 from grading.content.course import ROOT
 from grading.teaching.handouts.handout import hand_out
-from labkit.command.update.folder import lay
+from labkit.course.update.folder import lay
 from labkit.support.errors import CourseError
 from tests.grading.teaching.handout_folders import labs_in
 from tests.testkit.instructor import write_files

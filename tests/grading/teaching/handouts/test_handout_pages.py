@@ -14,9 +14,9 @@ from grading.teaching.handouts.handout import hand_out
 from grading.teaching.handouts.handout_conflicts import HandoutConflict
 from grading.teaching.handouts.handout_pages import PASSAGE, adapt_pages, link_warnings, page_fingerprint
 from grading.teaching.handouts.handout_source import SOURCE_FILE
-from labkit.command.update.folder import lay
-from labkit.notebook.course.notebook_file import read_notebook
-from labkit.notebook.course.settings import SETTINGS_FILE, CourseSettings
+from labkit.course.files.notebook_file import read_notebook
+from labkit.course.files.settings import SETTINGS_FILE, CourseSettings
+from labkit.course.update.folder import lay
 from tests.testkit.instructor import write_files
 
 MARKDOWN = MarkdownIt().enable("table")

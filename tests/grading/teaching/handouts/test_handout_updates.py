@@ -15,8 +15,8 @@ from grading.content.course import open_lab
 from grading.hub import command as hub
 from grading.teaching.handouts import handout_source, handout_writing
 from grading.teaching.handouts.handout_source import PACKAGE_FILE, SOURCE_FILE, source_of
-from labkit.notebook.course.location import PACKED
-from labkit.notebook.course.minimum_kit import DECLARATION, INTERFACE_VERSION, minimum_kit
+from labkit.course.files.location import PACKED
+from labkit.course.files.minimum_kit import DECLARATION, INTERFACE_VERSION, minimum_kit
 from tests.testkit.instructor import LAB, Instructor, instructor, write_files  # noqa: F401
 from tests.testkit.released_data import RELEASED, unpack
 from tests.testkit.updates import snapshot

@@ -17,10 +17,10 @@ from grading.content.course import ROOT, all_labs
 from grading.hub.wheel import write_wheel
 from grading.teaching.handouts.withheld_hints import files_with
 from labkit import hint
-from labkit.command.update.course_files import learners_files
-from labkit.command.update.folder import lay
-from labkit.notebook.course.lab import load_lab
-from labkit.notebook.study.help import advice_when_stuck
+from labkit.course.files.lab import load_lab
+from labkit.course.study.help import advice_when_stuck
+from labkit.course.update.course_files import learners_files
+from labkit.course.update.folder import lay
 from labkit.support.errors import CourseError
 from tests.testkit.instructor import LAB, instructor, write_files  # noqa: F401
 

@@ -289,7 +289,7 @@ def test_an_existing_file_is_left_alone(option, tmp_path):
 def test_a_program_that_never_loads_is_reported_with_its_line(tmp_path):
     script = """
 from labkit.__main__ import main
-from labkit.command.saved_work import file_targets
+from labkit.course.saved_work import file_targets
 file_targets.LOAD_S = 3
 raise SystemExit(main("serve 25 --launcher subprocess".split()))
 """

@@ -8,6 +8,7 @@ import sys
 import pytest
 
 from labkit import Node, message, show_source, simulate, spacetime
+from labkit.course.study.scripted_runs import scripted
 from labkit.figures.diagrams.causes import caused_by
 from labkit.figures.diagrams.columns import in_columns
 from labkit.figures.diagrams.message_diagram import Frame, MessageDiagram
@@ -15,7 +16,6 @@ from labkit.figures.diagrams.reading import scene_of
 from labkit.figures.diagrams.text_boxes import along
 from labkit.nodes.message import encode
 from labkit.nodes.trace import Trace
-from labkit.notebook.scripted_runs import scripted
 from tests.browser.elections import cluster
 from tests.labkit.figures.diagrams.untidy_runs import NODES, UNTIDY, Say, net, sent, trace_of
 from tests.labkit.figures.sample_runs import Done, lost_reply, svg_texts

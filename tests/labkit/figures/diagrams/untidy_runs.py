@@ -4,8 +4,8 @@ import random
 from functools import cache
 
 from labkit import message
+from labkit.course.study.scripted_runs import scripted
 from labkit.nodes.trace import Trace
-from labkit.notebook.scripted_runs import scripted
 from tests.browser.elections import cluster
 from tests.labkit.figures.sample_runs import HOSTILE
 

@@ -16,7 +16,7 @@ from labkit.nodes.handles.program import LocalProgram
 from labkit.support.interpreter.class_caches import clear_class_caches
 from labkit.support.interpreter.garbage_collection import gc_disabled
 from labkit.support.interpreter.namespaces import namespaces_of
-from tests.labkit.notebook.tiny_kernel import kernel, tiny  # noqa: F401
+from tests.labkit.course.tiny_kernel import kernel, tiny  # noqa: F401
 from tests.testkit.tiny import ADD
 
 pytestmark = pytest.mark.slow  # full garbage collections

@@ -13,8 +13,8 @@ from labkit.support.interpreter.breakpoints import ADVICE_WHEN_GRADED, ADVICE_WI
 from labkit.testing.verdicts import watchdog
 from tests.grading.classroom.project_submissions import embedded, submit, teacher  # noqa: F401
 from tests.grading.untrusted.markers import needs_sandbox
+from tests.labkit.course.own_test_folder import PYTEST, lab  # noqa: F401
 from tests.labkit.nodes.mirror_commands import CHECK, HAND_IN, save
-from tests.labkit.notebook.own_test_folder import PYTEST, lab  # noqa: F401
 from tests.testkit.mirror import FILE, NAME, REFERENCE
 from tests.testkit.project_folders import python
 from tests.testkit.terminal import TIMEOUT_S, finish, terminal

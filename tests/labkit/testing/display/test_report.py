@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from labkit.course.checking.runner import check_bundle
+from labkit.course.files.lab import load_lab
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.message import message
 from labkit.nodes.node import Node
 from labkit.nodes.system import System
-from labkit.notebook.checking.runner import check_bundle
-from labkit.notebook.course.lab import load_lab
 from labkit.reports.counterexample_summary import CONDENSED_MAX, SHOWN
 from labkit.testing.display.card import _warning
 from labkit.testing.display.report import Report
@@ -21,7 +21,7 @@ from labkit.testing.verdict import run_check
 from labkit.testing.verdicts.assertions import expect
 from labkit.testing.verdicts.check_types import Check
 from labkit.testing.verdicts.verdict_encoding import decoded, encoded
-from tests.labkit.notebook.first_lab import bundle_with, solutions
+from tests.labkit.course.first_lab import bundle_with, solutions
 
 
 def report_on(exercise, into, answer):

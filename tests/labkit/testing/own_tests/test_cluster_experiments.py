@@ -15,7 +15,7 @@ from labkit.cluster.host.clock import monotonic_ns
 from labkit.cluster.processes import session
 from labkit.nodes.handles import stops
 from labkit.runs.simulator.nemesis import Nemesis
-from tests.labkit.notebook.tiny_kernel import kernel, tiny  # noqa: F401
+from tests.labkit.course.tiny_kernel import kernel, tiny  # noqa: F401
 from tests.testkit.cluster_programs import Beat
 from tests.testkit.cluster_runs import heard, wait
 

@@ -7,7 +7,7 @@ import shutil
 
 import pytest
 
-from tests.labkit.notebook.own_test_folder import PYTEST, lab  # noqa: F401
+from tests.labkit.course.own_test_folder import PYTEST, lab  # noqa: F401
 from tests.testkit.mirror import FILE, NAME, REFERENCE, line_of, notebook
 from tests.testkit.mirror_modules import with_addition
 from tests.testkit.project_folders import python

@@ -33,8 +33,8 @@ from labkit import (
 from labkit.consistency import check_causal, check_sequential, staleness
 from labkit.nodes.handles.program import LocalProgram, Unwritten
 from labkit.testing.verdicts.check_types import Undecided
-from tests.labkit.notebook.first_lab import course as course
-from tests.labkit.notebook.shells import shell as shell
+from tests.labkit.course.first_lab import course as course
+from tests.labkit.course.shells import shell as shell
 from tests.labkit.testing.protocols import JUDGED, SETUP, Call, Forgetful, Silent, Store, User
 from tests.labkit.testing.protocols import counterexample_folder as counterexample_folder
 

@@ -7,8 +7,8 @@ import pytest
 from labkit import CheckViolation, Register, debug, linearizable, model_check, scenarios, walks
 from labkit.support.errors import CourseError
 from labkit.testing.own_tests import saved_tests
-from tests.labkit.notebook.first_lab import course as course
-from tests.labkit.notebook.shells import shell as shell
+from tests.labkit.course.first_lab import course as course
+from tests.labkit.course.shells import shell as shell
 from tests.labkit.testing import protocols
 from tests.labkit.testing.protocols import counterexample_folder as counterexample_folder
 
