@@ -23,7 +23,7 @@ STEP_LIMIT_S = 900
 RUN_LAB_00 = """
 import sys, nbclient, nbformat
 notebook = nbformat.read(sys.argv[1], as_version=4)
-is_recorded = "isinstance(cluster, __import__('labkit.testing.running.start_cluster', fromlist=['']).Recorded)"
+is_recorded = "type(cluster).__name__ == 'Recorded'"
 notebook.cells.append(nbformat.v4.new_code_cell(f"assert not {is_recorded}"))
 nbclient.execute(notebook, cwd=sys.argv[2], timeout=300)
 """

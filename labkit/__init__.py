@@ -10,17 +10,18 @@ The names that you will use most::
     check, hint, progress, hand_in      work through a lab
     debug, replay, spacetime            find out why a run failed
 
-Each subpackage imports only from those below it::
+Only ``course`` and the entry points know what a lab is. Each subpackage imports only from those below it::
 
-    command                                 the command line
-    notebook                                the notebook API
-    judging     debugger                    checks and their verdicts; the debugger
-    shrinking   diagnosis   figures         short counterexamples; explanations of failed runs; diagrams
-    cluster     reports     consistency     real processes; counterexamples as text; history checkers
-    runs        loading                     simulation and model checking; a program from source text
-    mistakes                                nondeterminism, shared state and blocking calls in a program
-    nodes                                   the programming model, traces and histories
-    state       interpreter                 snapshots and tables of node state; workarounds for Python
+    command                             the command line, and plugins for pytest and JupyterHub
+    course                              labs, exercises, hints and saved answers
+    testing                             simulate, model_check, checks and their reports
+    notebook    debugger                Jupyter itself; the debugger
+    figures                             diagrams, charts and panels
+    cluster     reports    consistency  real processes; short counterexamples; history checkers
+    runs                                the simulator and the model checker
+    loading                             a program from source text, and its common mistakes
+    nodes                               the programming model, traces and histories
+    support                             workarounds for Python, and the display of node state
 
 To read the source of this package (the *kit*), start with ``nodes`` and ``runs``. Each subpackage's docstring
 defines its terms and gives a reading order. ``__main__`` starts the command line.
@@ -141,6 +142,8 @@ _NEED_CELL_HISTORY = (
     "show_source",
 )
 """These names use a notebook's cells or report below them, so importing one starts to record cells."""
+_COURSE = os.path.join(os.path.dirname(__file__), "course", "__init__.py")
+"""The library works without this package."""
 
 # NumPy and the chart renderer would each start one thread per core of the host, whatever this user's limits.
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
@@ -159,7 +162,8 @@ def _draw_charts_offline() -> None:
 
 
 def _record_cells_for(name: str) -> None:
-    if name in _NEED_CELL_HISTORY and "IPython" in sys.modules:  # a node's process has no cells
+    has_cells = "IPython" in sys.modules  # a node's process has none
+    if name in _NEED_CELL_HISTORY and has_cells and os.path.exists(_COURSE):
         import_module("labkit.course.program.exercise").record_cells()
 
 

@@ -134,7 +134,7 @@ def _measurement_lines(lab: CourseLab, count: int) -> Iterator[str]:
         if len(results) == count:
             break
 
-    # Two halves, so that the weights in labkit/reports/diagnosis/ranking/suspicion.py can be tuned on one and tested
+    # Two halves, so that the weights in diagnosis/ranking/suspicion.py can be tuned on one and tested
     # on the other. Adding a bug moves others between the halves.
     yield _totals("first, third, ...", results[::2])
     yield _totals("second, fourth, ...", results[1::2])

@@ -12,7 +12,7 @@
 - Manual points are an *override*, which replaces a question's points, or an *adjustment* to the total.
 - An *item*, such as an oral check, is graded by hand. A *marker* enters its *mark* in a CSV *mark sheet*.
 
-Other terms are defined in ``labkit.notebook``, ``labkit.loading``, ``labkit.testing`` and ``grading.lms``.
+Other terms are defined in ``labkit.course``, ``labkit.loading``, ``labkit.testing`` and ``grading.lms``.
 
 Read ``command``, ``class_run`` and ``workers`` first. A submission then passes through ``reading``,
 ``examining`` and ``adjusting``, and ``report`` writes the tables. They build on ``records``,

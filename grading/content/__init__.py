@@ -6,7 +6,7 @@
 - A *claim* is an author's assertion about a cell's output. Students never see it.
 - A *hidden check* is one that only the grader has. Students can run the *public* checks.
 
-``labkit.nodes``, ``labkit.loading``, ``labkit.testing`` and ``labkit.notebook`` define the other terms.
+``labkit.nodes``, ``labkit.loading``, ``labkit.testing`` and ``labkit.course`` define the other terms.
 
 Read ``course`` first: the build and the grader both start from it. Then, by subject:
 

@@ -7,4 +7,5 @@
 
 Read ``sections``, ``bundle`` (the entry point), ``loaded``, ``cell_loading`` and ``own_modules``. Then
 ``analysis`` and ``pruning`` decide which statements run, and ``environment`` provides their module.
+``mistakes`` finds nondeterminism, shared state and blocking calls in a loaded program.
 """

@@ -15,13 +15,7 @@ The whole kit uses these terms:
 - An *incarnation* of a node lasts from a boot to the next crash. Incarnations are numbered from 1.
 - *Given code* is the code that a lab provides, as opposed to the learner's.
 
-Read ``node``, ``message``, ``handle``, ``system``, ``trace`` and ``facts`` first. The rest, by subject:
-
-- Records of a run: ``history``, ``events``, ``schedule_step`` and ``network_change``.
-- Using a learner's code: ``program``, ``node_class_rules``, ``node_code`` and ``stops``.
-- A node's use of ``time``: ``clock_references`` simulates it, and ``clock_dependence`` tests it.
-- Reading a node's state: ``views`` for a lab's check; otherwise ``observation``, ``node_copy`` and
-  ``attribute_reads``, or ``containers`` on a cluster. Copies are made with ``recipes`` and ``constants``.
-- Text: ``wording``, ``phrases``, ``fault_names``, ``tracebacks``, ``exception_text`` and ``object_text``.
-- ``plain_data`` implements ``@message``, and ``capture`` observes a running node.
+This folder is the whole model: read ``node``, ``message``, ``events``, ``system``, ``trace``, ``history`` and
+``facts``. Its subfolders are machinery. ``plain_data`` implements ``@message``, ``handles`` calls a node,
+``inspection`` and ``capture`` observe one, and ``text`` has the words for events.
 """

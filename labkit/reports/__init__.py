@@ -1,4 +1,4 @@
-"""Store counterexamples, and format them as text.
+"""Make a short counterexample from a failed run, store it, and format it as text.
 
 - A *counterexample* is a violation together with the steps that lead to it.
 - An *excerpt* is the few steps of a timed run that are most relevant to its failure. The *key steps* are
@@ -17,4 +17,6 @@ Reading order:
 3. The text of a step or fault: ``effect_lines``, ``saved_fields``, ``formatting``.
 4. Lists of steps: ``step_listing``, ``counterexample_summary``.
 5. Texts that earlier versions saved: ``legacy_text``.
+6. Making one: ``recording/`` takes a run's steps, ``shrinking/`` shortens a schedule, and ``diagnosis/``
+   explains a timed run.
 """

@@ -1,4 +1,4 @@
-"""The test framework behind checks: unit tests, randomized testing, model checking and verdicts.
+"""Test a protocol: unit tests, simulations, randomized testing, model checking, verdicts and reports.
 
 - A *check* is a function that tests one property of a program, such as "one vote per term". It passes by
   returning, and fails by raising ``CheckViolation``.
@@ -9,7 +9,7 @@
 - A *scenario* is a function that scripts one simulated run.
 - A *judge* examines a finished run, for example for linearizability, and returns a ``Violation`` or None.
 
-``labkit.nodes``, ``loading``, ``runs``, ``reports`` and ``diagnosis`` define the other terms.
+``labkit.nodes``, ``loading``, ``runs`` and ``reports`` define the other terms.
 
 Reading order:
 
@@ -18,6 +18,7 @@ Reading order:
 3. Testing a system: ``seeded_runs/``, ``rules``, ``model_checking``, ``randomized_testing``, ``directed/``.
 4. Testing a lab's program on real processes: ``cluster_tests``.
 5. Repeating a failure for the debugger: ``reproduce``, ``saved_runs``.
+6. What a learner calls and sees: ``running/``, ``own_tests/``, ``display/``.
 
 This module lists the names that the author of a lab needs beyond those of ``labkit``, grouped by purpose.
 A lab imports only from ``labkit``, ``labkit.testing``, ``labkit.figures`` and ``labkit.consistency``. Each

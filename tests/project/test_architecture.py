@@ -23,64 +23,27 @@ from grading.classroom.reading import fingerprints
 ROOT = Path(__file__).resolve().parents[2]
 KIT = ROOT / "labkit"
 
+CORE = ("runs", "loading", "nodes", "support")
 PACKAGES = {
-    "interpreter": (),
-    "state": ("interpreter",),
-    "nodes": ("state", "interpreter"),
-    "mistakes": ("nodes", "interpreter"),
-    "loading": ("mistakes", "nodes", "interpreter"),
-    "runs": ("mistakes", "nodes", "interpreter"),
-    "cluster": ("runs", "loading", "nodes", "interpreter"),
-    "consistency": ("nodes", "interpreter"),
-    "reports": ("nodes", "state", "interpreter"),
-    "recording": ("reports", "nodes", "state"),
-    "shrinking": ("recording", "reports", "runs", "nodes", "state", "interpreter"),
-    "diagnosis": ("recording", "reports", "runs", "nodes", "state", "interpreter"),
-    "figures": ("reports", "nodes", "state", "interpreter"),
-    "judging": (
-        "diagnosis",
-        "shrinking",
-        "recording",
-        "reports",
-        "consistency",
-        "cluster",
-        "runs",
-        "loading",
-        "mistakes",
-        "nodes",
-        "state",
-        "interpreter",
-    ),
-    "debugger": ("figures", "shrinking", "recording", "reports", "runs", "nodes", "state", "interpreter"),
-    "notebook": (
-        "debugger",
-        "judging",
-        "figures",
-        "shrinking",
-        "reports",
-        "cluster",
-        "runs",
-        "loading",
-        "mistakes",
-        "nodes",
-        "state",
-        "interpreter",
-    ),
-    "command": (
-        "notebook",
-        "debugger",
-        "judging",
-        "figures",
-        "consistency",
-        "cluster",
-        "loading",
-        "nodes",
-        "interpreter",
-    ),
+    "support": (),
+    "nodes": ("support",),
+    "loading": ("nodes", "support"),
+    "runs": ("loading", "nodes", "support"),
+    "cluster": CORE,
+    "consistency": ("nodes", "support"),
+    "reports": ("runs", "nodes", "support"),
+    "figures": ("reports", "nodes", "support"),
+    "notebook": ("figures",),
+    "debugger": ("figures", "reports", "runs", "nodes", "support"),
+    "testing": ("debugger", "notebook", "figures", "reports", "consistency", "cluster", *CORE),
+    "course": ("testing", "debugger", "notebook", "figures", "reports", "cluster", *CORE),
+    "command": ("course", "figures", "consistency", "cluster", *CORE),
 }
-"""Each package, and those that it may import from. The top-level modules are above all of them."""
+"""Each package, and those that it may import from."""
 
-NOTEBOOK_PACKAGES = ("course", "display", "program", "study", "checking")
+ENTRY_POINTS = {"", "__main__", "debugging", "testing", "notebook.saving"}
+"""The public modules and the server extension. They are above all packages."""
+COURSE_PACKAGES = ("files", "program", "study", "checking", "tour", "update", "saved_work")
 
 GRADER_PACKAGES = {
     "content": (),
@@ -136,13 +99,13 @@ GRADER = {
 
 
 def package_of(module: str) -> str:
-    """Return the package of a module, or "" for a top-level module.
+    """Return the package of a module, or "" for an entry point.
 
     >>> package_of("nodes.node"), package_of("cluster.host.incarnation"), package_of("__main__")
     ('nodes', 'cluster', '')
     """
     first = module.split(".")[0]
-    return first if first in PACKAGES else ""
+    return "" if module in ENTRY_POINTS else first
 
 
 def _targets(node: ast.stmt, package: list[str]) -> Iterator[str]:
@@ -194,7 +157,7 @@ def _allowed(module: str) -> tuple[set[str], set[str]]:
     if package == "figures":
         return PLOTTING | {"IPython", "ipywidgets"}, LAZY_EVERYWHERE
     lazy = set(LAZY_EVERYWHERE)
-    if package in ("notebook", ""):
+    if package in ("notebook", "testing", "course", ""):
         lazy |= LAZY_IN_NOTEBOOK
     if package == "consistency":
         lazy |= LAZY_IN_CONSISTENCY
@@ -220,7 +183,23 @@ def _allowed(module: str) -> tuple[set[str], set[str]]:
 def test_every_folder_is_a_known_package_and_every_module_is_in_one() -> None:
     folders = {path.name for path in KIT.iterdir() if path.is_dir() and path.name != "__pycache__"}
     assert folders == PACKAGES.keys()
-    assert {name for name in MODULES if not package_of(name)} == {"", "__main__", "testing"}
+    assert {package_of(name) for name in MODULES} == {"", *PACKAGES}
+    assert len(PACKAGES) <= 13
+
+
+def test_only_the_course_and_the_entry_points_know_what_a_lab_is() -> None:
+    users = {
+        package_of(module)
+        for module in MODULES
+        for to, _ in kit_imports(module)
+        if package_of(to) == "course"
+    }
+    assert users == {"", "command", "course"}
+
+
+def test_the_programming_model_is_short_and_imports_nothing_by_name() -> None:
+    assert sum(len(path.read_bytes().splitlines()) for path in KIT.glob("nodes/*.py")) < 2_000
+    assert [path.name for path in KIT.glob("nodes/**/*.py") if b'import_module("' in path.read_bytes()] == []
 
 
 @pytest.mark.parametrize("module", [module for module in MODULES if package_of(module)])
@@ -234,13 +213,13 @@ def test_a_module_imports_from_its_package_and_from_those_below(module: str) -> 
     assert not wrong, f"labkit.{module} imports from beside or above its package: {wrong}"
 
 
-@pytest.mark.parametrize("position", range(len(NOTEBOOK_PACKAGES)))
-def test_a_notebook_subpackage_imports_only_from_those_before_it(position: int) -> None:
-    modules = [module for module in MODULES if module.startswith(f"notebook.{NOTEBOOK_PACKAGES[position]}.")]
+@pytest.mark.parametrize("position", range(len(COURSE_PACKAGES)))
+def test_a_course_subpackage_imports_only_from_those_before_it(position: int) -> None:
+    modules = [module for module in MODULES if module.startswith(f"course.{COURSE_PACKAGES[position]}.")]
     targets = {target for module in modules for target, _ in kit_imports(module)}
-    imported = {target.split(".")[1] for target in targets if target.startswith("notebook.")}
+    imported = {target.split(".")[1] for target in targets if target.startswith("course.")}
     assert modules
-    assert imported <= set(NOTEBOOK_PACKAGES[: position + 1])
+    assert imported <= set(COURSE_PACKAGES[: position + 1])
 
 
 def test_the_kit_has_no_import_cycle() -> None:
@@ -270,9 +249,8 @@ def test_a_module_imports_only_packages_allowed_in_its_package(module: str) -> N
     [
         module
         for module in MODULES
-        if package_of(module)
-        in ("state", "nodes", "mistakes", "runs", "consistency", "reports", "shrinking", "figures")
-        or (package_of(module) == "interpreter" and module != "interpreter.alarms")
+        if package_of(module) in (*CORE, "consistency", "reports", "figures")
+        and module != "support.interpreter.alarms"
     ],
 )
 def test_no_threads_below_the_cluster(module: str) -> None:
@@ -337,22 +315,18 @@ def test_the_core_imports_nothing_from_reports_or_notebooks() -> None:
     reached = {"nodes", "runs", "cluster"}
     while more := {below for package in reached for below in PACKAGES[package]} - reached:
         reached |= more
-    assert reached == {"nodes", "runs", "cluster", "loading", "mistakes", "state", "interpreter"}
+    assert reached == {"cluster", *CORE}
 
 
 def test_the_folders_have_no_import_cycle() -> None:
-    offer_their_subfolders = (
-        "labkit",
-        "labkit.testing",
-        "grading",
-        "labkit.figures",
-        "labkit.figures.charts",
-    )
+    offer_their_subfolders = ("grading", "labkit.figures", "labkit.figures.charts")
+    entry_points = (f"labkit.{name}".rstrip(".") for name in ENTRY_POINTS)
+    # The other checkers build on linearizability/, and a trace on nodes/text/. Each shares these types.
+    shared_types = {"labkit.consistency.models", "labkit.nodes.events", "labkit.nodes.message"}
     below: dict[Path, set[Path]] = {}
-    for module in FILES.keys() - offer_their_subfolders:
+    for module in FILES.keys() - {*offer_their_subfolders, *entry_points}:
         folder = FILES[module].parent
-        # The other checkers build on linearizability/, which shares the models with them.
-        targets = modules_imported_by(module) - {"labkit.consistency.models"}
+        targets = modules_imported_by(module) - shared_types
         below.setdefault(folder, set()).update({FILES[target].parent for target in targets} - {folder})
     TopologicalSorter(below).prepare()
 
@@ -370,10 +344,23 @@ def test_each_name_is_imported_from_its_own_module_or_from_a_package() -> None:
 
 
 def test_the_graders_digest_covers_every_package_that_can_affect_a_verdict() -> None:
-    """The other packages only show runs, or start clusters, which no graded check does."""
-    assert PACKAGES.keys() - fingerprints.KIT_PACKAGES == {"cluster", "debugger", "figures"}
+    """The other packages only show runs, or start programs and clusters, which no graded check does."""
+    assert PACKAGES.keys() - fingerprints.KIT_PACKAGES == {
+        "cluster",
+        "command",
+        "debugger",
+        "figures",
+        "notebook",
+    }
     assert set(fingerprints.GRADER_PACKAGES) == {"classroom", *GRADER_PACKAGES["classroom"]}
-    assert set(PACKAGES["judging"]) - {"cluster"} <= set(fingerprints.KIT_PACKAGES)
+    graders = [module for module in GRADER if module.split(".")[1:2] in (["classroom"], ["untrusted"])]
+    used = {
+        target.split(".")[1]
+        for module in graders
+        for target in modules_imported_by(module)
+        if target.startswith("labkit.")
+    }
+    assert used - {"cluster"} <= set(fingerprints.KIT_PACKAGES)
 
 
 def test_code_in_the_sandbox_imports_nothing_that_is_hidden_from_it() -> None:

@@ -64,7 +64,10 @@ def within(modules: set[str], *prefixes: str) -> list[str]:
 
 def test_help_loads_no_subcommand():
     modules = modules_after("from labkit.__main__ import main; main(['--help'])")
-    assert within(modules, "labkit.command.", "labkit.loading") == ["labkit.command.interruption"]
+    assert within(modules, "labkit.command.", "labkit.loading") == [
+        "labkit.command.console",
+        "labkit.command.interruption",
+    ]
 
 
 @pytest.mark.slow
@@ -122,6 +125,7 @@ def test_a_public_module_imports_none_of_its_names_before_use():
     assert within(modules, "labkit.") == [
         "labkit.consistency",
         "labkit.figures",
+        "labkit.support",
         "labkit.support.interpreter",
         "labkit.support.interpreter.garbage_collection",
         "labkit.support.interpreter.lazy_exports",

@@ -22,22 +22,7 @@ from labkit.course.files.location import is_in_package
 from labkit.course.files.notebook_file import NOTEBOOK_BYTES_MAX
 from labkit.course.program.answers import earlier_labs
 
-KIT_PACKAGES = (
-    "command",  # recognizes the released cells
-    "consistency",
-    "diagnosis",
-    "interpreter",
-    "judging",
-    "loading",
-    "mistakes",
-    "nodes",
-    "notebook",
-    "recording",
-    "reports",
-    "runs",
-    "shrinking",
-    "state",
-)
+KIT_PACKAGES = ("consistency", "course", "loading", "nodes", "reports", "runs", "support", "testing")
 """The packages of labkit whose code can affect a grade."""
 GRADER_PACKAGES = ("classroom", "content", "untrusted")
 """The packages of the grader whose code can affect a grade."""

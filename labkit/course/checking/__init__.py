@@ -2,9 +2,9 @@
 
 - A *job* selects the checks to run, and holds the bundle.
 - A *suite* is a loaded job: the program with its checks.
-- An *executor* runs a suite: in this process, in worker processes or on Ray.
+- An *executor* runs a suite: in this process, or in worker processes.
 
 Read ``check``, ``attempts``, ``suite`` and ``runner``, then ``workers`` for parallel checks. ``blame``,
 ``slips``, ``answer_calls``, ``reruns``, ``failures`` and ``debugging`` deal with a failure. ``milestones`` is
-the entry point for projects, and ``verify`` and ``direct`` for a learner's own tests (see ``own_test``).
+the entry point for projects.
 """

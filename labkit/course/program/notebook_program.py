@@ -14,6 +14,7 @@ from typing import Self
 
 from labkit.course.files.cell_kinds import Cell
 from labkit.course.files.cells import program_cells
+from labkit.course.files.given_edits import as_graded
 from labkit.course.files.lab_contents import Lab
 from labkit.course.program import answers, check_history, progress_file
 from labkit.course.program.cell_recorder import recorder
@@ -54,7 +55,7 @@ class NotebookProgram:
         self._given = Bundle(lab.given_source, (), answers.bases(lab.given_source, lab.root))
         """The given code, with the programs of the earlier labs that it builds on."""
 
-        given_names = _names_in(self._given)
+        self._given_names = given_names = _names_in(as_graded(lab, self._given))
         self._others = OtherNotebooks(lab, cells, notebooks, given_names)
         project = project_of(lab)
         self.order = RunOrder(
@@ -101,7 +102,7 @@ class NotebookProgram:
         if not is_in_file and not self.is_execution_order:
             sources = [section.source for section in self.whole_program().sections]
             warnings += lost_definitions(
-                sources, self._former_sources(), {*_names_in(self._given), *BUILTIN_NAMES}
+                sources, self._former_sources(), {*self._given_names, *BUILTIN_NAMES}
             )
             warnings += self._edited_earlier_answers(question)
         if self.code:

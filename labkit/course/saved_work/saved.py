@@ -16,6 +16,7 @@ from types import ModuleType
 
 from labkit.course.checking.attempts import judge
 from labkit.course.checking.runner import Executor, in_process
+from labkit.course.files.given_edits import as_graded
 from labkit.course.program import check_history, progress_file
 from labkit.course.program.notebook_program import NotebookProgram
 from labkit.testing.display.report import Report
@@ -27,7 +28,7 @@ class SavedNotebook(NotebookProgram):
     @cached_property
     def given(self) -> ModuleType | None:
         """The module with the lab's given code, if there is any."""
-        return self._given.load_given().given
+        return as_graded(self.lab, self._given).load_given().given
 
     def report(
         self,

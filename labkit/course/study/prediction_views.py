@@ -35,7 +35,7 @@ class RevealedOutcome(VerbatimText):
         lines = [asked.text, self._guess, f"Outcome:    {self._outcome}", detail]
         super().__init__("\n".join(filter(None, lines)))
         self.paragraph = f"{asked.text} {self._guess}. Outcome: {self._outcome} {detail}"
-        """The same content as running text, for the narration of a guided tour (``notebook.tour``)."""
+        """The same content as running text, for the narration of a guided tour (``course.tour``)."""
 
     def _repr_html_(self) -> str:
         from labkit.figures.assets import stylesheet  # imported late: a terminal needs no figures

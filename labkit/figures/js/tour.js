@@ -1,5 +1,5 @@
 // A tour: the guide, the picture of a step, and a folded cluster panel. It is live, or shows a recording.
-// A *slide* is the guide and the picture after one step (see notebook/tour/picture.py). Slide 0 is the introduction.
+// A *slide* is the guide and the picture after one step (see course/tour/picture.py). Slide 0 is the introduction.
 
 const HOP_MS = 600;
 const REVEAL_MAX_MS = 4500;

@@ -4,7 +4,7 @@ They are name clashes with the kit or the lab, and methods whose bodies never ru
 of them, so they explain a failure, but never cause one. ``Node.__init_subclass__`` refuses the mistakes that
 cannot work.
 
-``judging.verdicts.inspector`` reports the first one after a check has failed, as in:
+``testing.verdicts.inspector`` reports the first one after a check has failed, as in:
 
     Raft.send replaces the kit's method send (raft.py, line 40). Give your method another name.
 """

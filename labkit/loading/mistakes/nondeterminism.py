@@ -18,7 +18,7 @@ from labkit.support.interpreter.source_files import label_of
 
 # The kinds of nondeterminism.
 RANDOM = "random"
-OTHER = "other"  # recorded by ``judging.randomized_testing``, not by this module
+OTHER = "other"  # recorded by ``testing.randomized_testing``, not by this module
 
 observed: dict[str, str] = {}
 """Maps RANDOM or OTHER to a message about its first use in the running check."""

@@ -24,7 +24,7 @@ from labkit.nodes.text.exception_text import read_exception
 from labkit.support.interpreter.source_files import label_of
 from labkit.support.state.text import readable
 
-_INSTALL_FOLDER = Path(__file__).parents[2]
+_INSTALL_FOLDER = Path(__file__).parents[3]
 KIT = tuple(f"{_INSTALL_FOLDER / package}{os.sep}" for package in ("labkit", "grading"))
 """File name prefixes of the kit's and the grader's own code."""
 _LIBRARY_FOLDERS = map(sysconfig.get_path, ("stdlib", "platstdlib", "purelib", "platlib"))

@@ -1,4 +1,4 @@
-"""Turn a long failing run into a short counterexample. The checks in ``judging`` call ``counterexample``.
+"""Turn a long failing run into a short counterexample. The checks in ``testing`` call ``counterexample``.
 
 If a run ends with two leaders, for example, the result keeps the timeouts and votes that elected them, and
 loses the unrelated heartbeats. Each candidate is replayed, and is accepted if it violates the same invariant.

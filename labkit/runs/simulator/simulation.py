@@ -61,7 +61,7 @@ class Simulation(TimedRuntime):
         super().__init__(program, system, seed=seed, link=link, derive=derive, events_max=events_max)
         self.network.on_heal = partial(_record_heal, weakref.ref(self))  # a cycle would delay freeing the run
 
-        # ``judging`` keeps these notes on the test scenario that drives this run.
+        # ``testing`` keeps these notes on the test scenario that drives this run.
         self.goals: list[tuple[str, bool]] = []
         """The situations that the scenario tried to set up, as (description, whether it was reached)."""
         self.is_directed = False

@@ -1,6 +1,6 @@
 """Test a system in batches of seeded runs, and reduce a failing run to a small counterexample.
 
-A failing schedule is shrunk by ``labkit.reports.shrinking``. A timed run can be *minimized*: repeated without the
+A failing schedule is shrunk by ``reports.shrinking``. A timed run can be *minimized*: repeated without the
 faults and operations that its failure does not need. Two runs that fail in the same way have the same
 *signature*.
 

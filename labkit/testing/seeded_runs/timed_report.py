@@ -7,8 +7,8 @@ A simulation can have thousands of steps. If it loses a write, for example, the 
 - a table that compares the replicas' final states;
 - a *script* of the check's calls to the simulator, so that the run can be repeated without the check.
 
-The report on a stall also has evidence from ``labkit.reports.diagnosis.stalls``. This module supplies the parts of it
-that need the learner's program.
+The report on a stall also has evidence from ``reports.diagnosis.stalls``. This module supplies the parts of
+it that need the learner's program.
 """
 
 from __future__ import annotations

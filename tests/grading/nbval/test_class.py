@@ -79,7 +79,7 @@ def test_a_check_that_did_not_run_is_not_a_zero(small_class):
 @pytest.mark.skipif(bool(sandbox.lacking()), reason="needs a sandbox")
 def test_the_judge_has_the_sandbox_the_settings_and_the_leak_filter_of_grade(lab, tmp_path):
     (tmp_path / "course.toml").write_text("[labs.90]\nscale = 2")
-    fool = "from labkit.nodes.handles.program import LocalProgram as P\nsetattr(P, 'call', lambda s, f, n: 2 * n)"
+    fool = "from labkit.testing import LocalProgram as P\nsetattr(P, 'call', lambda s, f, n: 2 * n)"
     hand_in(lab, tmp_path, "fools", fool, ex1=ADD, ex2=WRONG_DOUBLE)
     hand_in(lab, tmp_path, "reads", ex2=prefixed(DOCUMENTED, f"open({str(tmp_path / 'course.toml')!r})"))
     hand_in(

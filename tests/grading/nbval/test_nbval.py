@@ -114,7 +114,7 @@ def test_pytest_runs_without_nbval_installed(tmp_path: Path) -> None:
 @pytest.mark.slow
 def test_fooling_the_kernel_earns_no_points(lab: CourseLab, tmp_path: Path) -> None:
     """A top-level call fools the kernel, but is not part of the graded program."""
-    fool = "from labkit.nodes.handles.program import LocalProgram as P\nsetattr(P, 'call', lambda s, f, n: 2 * n)"
+    fool = "from labkit.testing import LocalProgram as P\nsetattr(P, 'call', lambda s, f, n: 2 * n)"
     hand_in(lab, tmp_path, "mallory", fool, ex1=ADD, ex2=DOUBLE.replace("2 *", "3 *"))
     assert run(lab, tmp_path)[1]["mallory 90.2"] == "0.0"
 

@@ -49,7 +49,7 @@ PROGRAM_FILES = {"ada": ["raft.py", "sharded_store.py"], "bob": ["primary_backup
 MIGRATED_IMPORTS = {
     "from labkit import by_hand, dice": "from labkit import node_harness as by_hand, seeded_random as dice",
     "from labkit import by_hand, load_project": "from labkit import node_harness as by_hand, load_project",
-    "from labkit.testing.goals import": "from labkit.testing.verdicts.goals import",
+    "from labkit.judging.goals import": "from labkit.testing.verdicts.goals import",
     "from checks import KeyValueModel": "from checks.limits import KeyValueModel",
     "from checks_driver import": "from checks.driver import",
     "from failover import": "from support.failover import",

@@ -22,7 +22,7 @@ pytestmark = [pytest.mark.slow, releases("0e90a72a")]
 
 def test_saved_answers_pass_with_a_helper_that_has_old_imports(updated_folder):
     folder = updated_folder("ada")
-    assert b"labkit.testing.goals" in (folder / ".labkit" / "answers" / "01.json").read_bytes()
+    assert b"labkit.judging.goals" in (folder / ".labkit" / "answers" / "01.json").read_bytes()
     lab = load_lab("01", folder)
     program = answers.program(lab)
 

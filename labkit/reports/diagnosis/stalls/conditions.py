@@ -1,6 +1,6 @@
 """Record which way the student's ``if`` statements go in a few steps of a run.
 
-A report uses this to show why a server keeps ignoring a message. ``judging.seeded_runs.timed_report`` repeats
+A report uses this to show why a server keeps ignoring a message. ``testing.seeded_runs.timed_report`` repeats
 the run:
 
     traced = ConditionTracingProgram(program, numbers=[40])

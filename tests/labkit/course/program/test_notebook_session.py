@@ -109,7 +109,7 @@ def test_without_the_notebook_file_a_saved_answer_counts_as_written(lab: Lab) ->
 def test_a_slow_check_shows_progress_and_then_removes_it(lab: Lab) -> None:
     with (lab.folder / "checks.py").open("a", encoding="utf-8") as file:
         file.write(SLOW_CHECK)
-    hurry = "from labkit.notebook.display import ticker; ticker.DELAY_S = ticker.INTERVAL_S = 0.05"
+    hurry = "from labkit.testing.display import ticker; ticker.DELAY_S = ticker.INTERVAL_S = 0.05"
     client = run(lab, hurry, 'check("5.2")', 'print("before")\ncheck("5.2")')
     progress = [text for text in client.shown if text.startswith("Checking 5.2 (")]
     assert any(text.endswith("check 1 of 1: lasts until progress is shown") for text in progress)
