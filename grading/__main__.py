@@ -4,8 +4,6 @@ This file defines six commands for a lab's author: ``build``, ``new``, ``try``, 
 ``soak``. All others, including ``project`` and ``variant``, come from ``COMMAND_MODULES``.
 """
 
-from __future__ import annotations
-
 import argparse
 import errno
 import os

@@ -1,7 +1,5 @@
 """The ``labkit`` command's entry point: parse the arguments and dispatch to a subcommand."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Shared test settings: fixed Hypothesis examples, and skipping of tests that need a missing tool."""
 
-from __future__ import annotations
-
 import gc
 import importlib.util
 import os

@@ -1,7 +1,5 @@
 """The command line: ``python -m docs.website``, which ``make site`` runs."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The steps of a build: collect the sources, run Sphinx, add the demonstrations and check the result."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

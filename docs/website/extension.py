@@ -1,7 +1,5 @@
 """A Sphinx extension that adapts pages written for GitHub and JupyterLab to the website."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Any

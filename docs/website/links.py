@@ -1,7 +1,5 @@
 """Check the links in the built pages, including those that Sphinx does not see: raw HTML and outputs."""
 
-from __future__ import annotations
-
 from html.parser import HTMLParser
 from pathlib import Path
 from urllib.parse import unquote, urlsplit

@@ -1,7 +1,5 @@
 """The website's navigation: labs are grouped by their ``lab.toml``, and the manual by ``docs/README.md``."""
 
-from __future__ import annotations
-
 import posixpath
 import re
 from collections.abc import Iterable, Mapping, Sequence

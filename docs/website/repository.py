@@ -1,7 +1,5 @@
 """Tell a reader where to get the course: from the repository's address, or else from their instructor."""
 
-from __future__ import annotations
-
 import re
 
 from docs.website import SiteError

@@ -3,8 +3,6 @@
 Each file keeps its path in the repository, so the links that work on GitHub also work on the website.
 """
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Sequence
 from pathlib import Path

@@ -3,8 +3,6 @@
 Everything runs in this process, without a sandbox, because the answers are the lab author's own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator
 from functools import lru_cache
 

@@ -18,8 +18,6 @@ A long wrong answer is an ``edit(...)`` call, which lists its differences from t
 A project's wrong answers are ``bug(...)`` calls instead, which ``grading.authoring.bugs`` parses.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 from collections.abc import Callable, Mapping, Sequence

@@ -7,8 +7,6 @@ A wrong answer must fail one or more checks, which its author lists by function 
 ``answer.rejecting`` has all of these names. ``answer.rejected_by`` is the first, or "" for a right answer.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator
 from dataclasses import asdict, dataclass

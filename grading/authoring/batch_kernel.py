@@ -7,8 +7,6 @@ Charts are rendered by vl-convert, which needs about two seconds to start its Ja
 therefore send their charts over a pipe to the parent, which starts the engine only once.
 """
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import gc

@@ -10,8 +10,6 @@
 The ``wrong*.py`` files are parsed, never imported. ``grading.authoring.edits`` applies the edits.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import re

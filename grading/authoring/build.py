@@ -14,8 +14,6 @@ Both runs evaluate the claims. Each executed notebook is saved in ``build/execut
 `keep` names. With ``--record``, ``record_clusters`` runs the notebooks on Ray.
 """
 
-from __future__ import annotations
-
 import inspect
 import json
 from collections.abc import Iterable, Iterator, Mapping

@@ -6,8 +6,6 @@ A lab's author writes it in the lab's source, as a ``# %% claim`` cell below the
 for one of the learner's cells.
 """
 
-from __future__ import annotations
-
 import ast
 import traceback
 from contextlib import suppress

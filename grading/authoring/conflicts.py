@@ -4,8 +4,6 @@ Otherwise the build would copy the markers from a source into a notebook. It wou
 notebook as missing, and give its edited cells new ids.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator
 from pathlib import Path

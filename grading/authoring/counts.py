@@ -1,7 +1,5 @@
 """Keep the counts of labs, notebooks and exercises in the repository's README up to date."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

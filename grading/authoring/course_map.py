@@ -9,8 +9,6 @@ prerequisite may offer a choice of labs:
 A lab's hours come from the "Time" row of the table that opens each of its notebooks.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace

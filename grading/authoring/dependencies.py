@@ -1,7 +1,5 @@
 """Warn of imports that may work for a lab's author, but not for a student who has installed only labkit."""
 
-from __future__ import annotations
-
 import ast
 import re
 import sys

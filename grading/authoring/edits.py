@@ -3,8 +3,6 @@
 Lab authors test their checks on the results. An edit is an (old text, new text) pair: ("a > b", "a >= b").
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterable

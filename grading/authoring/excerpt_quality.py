@@ -11,8 +11,6 @@ event, behaves differently. Otherwise it is "MISSED". Any faulty step counts, ev
 the failure. Only this measurement uses the correct program; students' reports never do.
 """
 
-from __future__ import annotations
-
 import argparse
 import re
 from collections.abc import Iterator, Sequence

@@ -5,8 +5,6 @@ The build uses ``execute`` to test that a lab's notebooks run, both with and wit
 Executed notebooks are saved in ``build/executed/``.
 """
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

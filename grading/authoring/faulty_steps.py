@@ -14,8 +14,6 @@ Each program defines its own classes, so the wrong program's ``Vote(term=3)`` is
 program's. Here they count as the same, because their class names and attributes match.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import deque
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping

@@ -5,8 +5,6 @@ copied, so a run can neither read nor change them. Solutions to earlier notebook
 the run simulates a new learner.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import tempfile

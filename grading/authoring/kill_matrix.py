@@ -9,8 +9,6 @@ with a column for each check:
     9.1 the vote is not saved         .X.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping
 from itertools import chain
 

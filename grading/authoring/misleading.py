@@ -6,8 +6,6 @@ twice, so cells that start a cluster are only searched for signs of an empty res
 operations".
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping
 

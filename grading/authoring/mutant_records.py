@@ -3,8 +3,6 @@
 An oral check uses a mutant's ``MutationKind`` and ``Trigger`` to choose changes that are worth asking about.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import StrEnum, auto
 from typing import NamedTuple

@@ -11,8 +11,6 @@ and Sayward, "Hints on Test Data Selection" (1978).
 Only it uses a mutant's ``MutationKind`` and ``Trigger``.
 """
 
-from __future__ import annotations
-
 import ast
 import math
 from collections.abc import Collection, Iterator

@@ -11,8 +11,6 @@ Each ``Change`` also says ``When`` it can make a difference in a run::
     save(); send()      send(); save()      the save is EXECUTED
 """
 
-from __future__ import annotations
-
 import ast
 import copy
 from collections.abc import Collection, Iterator

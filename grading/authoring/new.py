@@ -1,7 +1,5 @@
 """``python -m grading new 40_name``: scaffold a small working lab for an author to edit."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

@@ -4,8 +4,6 @@ For example, in labs/notes/09_raft.md, the text between "<!-- example: NAME -->"
 result of the function NAME in grading/09_raft/note_examples.py, which runs the reference solution.
 """
 
-from __future__ import annotations
-
 import argparse
 import re
 import runpy

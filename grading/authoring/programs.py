@@ -9,8 +9,6 @@ can develop the checks before the notebook.
     results = [runner.run(check.name) for check in public_checks(lab)]
 """
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import Iterable

@@ -5,8 +5,6 @@
 - ``python -m grading variant`` runs the checks on a correct program with harmless changes.
 """
 
-from __future__ import annotations
-
 import argparse
 import time
 from collections import Counter

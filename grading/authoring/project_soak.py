@@ -9,8 +9,6 @@ Each such combination is a ``Unit``. When a unit passes, a digest of its inputs 
 so an interrupted soak test can resume. After a program is edited, only that program's units run again.
 """
 
-from __future__ import annotations
-
 import math
 import shlex
 from collections.abc import Iterator, Sequence

@@ -4,8 +4,6 @@
 comment that is the group's title. An export of ``labkit`` gets a section, and any other a row of a table.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import re

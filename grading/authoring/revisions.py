@@ -8,8 +8,6 @@ given a flag such as ``--reworded 9.1``. It appends a ``Revision`` of that kind 
 revision's `cell` field is the digest of the stub.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict

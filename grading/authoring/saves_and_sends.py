@@ -6,8 +6,6 @@ Mutation testing (``mutants``) uses this to remove such a statement, or to move 
 True
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection
 

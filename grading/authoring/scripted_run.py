@@ -10,8 +10,6 @@ Several node ids are given as one string, such as "a1 a2". The picture has only 
 delivers or loses. All others stay in flight.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace

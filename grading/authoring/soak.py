@@ -4,8 +4,6 @@
 base seeds.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Hash the inputs of a soak test, so that it resumes only while its earlier results are still valid."""
 
-from __future__ import annotations
-
 from hashlib import sha256
 from pathlib import Path
 

@@ -4,8 +4,6 @@
 'x = 2'
 """
 
-from __future__ import annotations
-
 import ast
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ A lab with exercises stores functions (see ``answers``). A project stores correc
 and wrong answers as edits of them (see ``bugs``).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

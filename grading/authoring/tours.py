@@ -6,8 +6,6 @@ notebook shows a recording of the reference solution instead. This command recor
     python -m grading.authoring.tours 09 --record
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import os

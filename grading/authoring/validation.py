@@ -1,7 +1,5 @@
 """The mistakes that stop ``build``. Only those of ``content.lint`` also stop ``grade``."""
 
-from __future__ import annotations
-
 import ast
 import json
 import re

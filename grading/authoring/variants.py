@@ -19,8 +19,6 @@ The lab's own ``variants.py`` lists changes that its specification allows:
     )
 """
 
-from __future__ import annotations
-
 import random
 import re
 import runpy

@@ -5,8 +5,6 @@ were graded before and after a rewording share a column. A check that the course
 of its own, with the title in its record.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from pathlib import Path
 

@@ -9,8 +9,6 @@ since the last run, Ada has resubmitted and Bo has been given an extension:
    marks. Neither runs any checks.
 """
 
-from __future__ import annotations
-
 import sys
 import threading
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence

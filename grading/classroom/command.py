@@ -1,7 +1,5 @@
 """Command-line handling for ``grade``, which grades a class, and ``diff``, which shows changed grades."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from pathlib import Path

@@ -10,8 +10,6 @@ The store keeps every version of a submission's grade record. A score depends on
 the policy.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import groupby
 

@@ -7,8 +7,6 @@
      "submissions": "/class/submitted", "out": "/class/grades"}
 """
 
-from __future__ import annotations
-
 import json
 import os
 from contextlib import suppress

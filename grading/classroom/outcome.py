@@ -1,7 +1,5 @@
 """The totals and messages that the ``grade`` command prints at the end of a run."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from grading.classroom.records.record import Record, final_score, is_waived, lab_of

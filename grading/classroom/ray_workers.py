@@ -1,7 +1,5 @@
 """Grade submissions as Ray tasks. Each task gets its files by value, so no shared disk is needed."""
 
-from __future__ import annotations
-
 import os
 import socket
 from collections import Counter

@@ -4,8 +4,6 @@ Running the notebooks does not show that they earn full points: the grader adds 
 seeds, and runs answers in a sandbox without the lab's files.
 """
 
-from __future__ import annotations
-
 import io
 import sys
 from collections.abc import Iterator

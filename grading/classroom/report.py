@@ -6,8 +6,6 @@
 - ``grades.json`` has the full records, including failure messages and counterexamples.
 """
 
-from __future__ import annotations
-
 import csv
 import json
 import textwrap

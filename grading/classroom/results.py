@@ -6,8 +6,6 @@ For example, if the instructor adds an extension to ``course.toml`` and exports 
 `out` is the folder that ``grade`` wrote. Its ``grades.json`` has a record for every submission.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from pathlib import Path

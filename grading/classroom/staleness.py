@@ -14,8 +14,6 @@ A record from an earlier release of the grader may lack some keys:
     "scale" and "inputs"    the scale counts as unchanged
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path

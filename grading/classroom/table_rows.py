@@ -3,8 +3,6 @@
 ``as_text`` escapes text that a spreadsheet would take for a formula.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator, Sequence
 from typing import Any

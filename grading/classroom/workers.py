@@ -1,7 +1,5 @@
 """Grade submissions in this process, or in several processes on this machine."""
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterable
 from dataclasses import dataclass, field
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Save a file that a command is about to replace, if it may hold the instructor's edits."""
 
-from __future__ import annotations
-
 from itertools import count
 from pathlib import Path
 

@@ -17,8 +17,6 @@ The rules do not apply to the *derived* cells that the build adds, whose ids are
 navigation links, and the "outcome" cells, each of which is split from the end of the cell above it.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Container, Mapping, Sequence
 from contextlib import suppress

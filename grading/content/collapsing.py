@@ -10,8 +10,6 @@ Only whole cells can collapse, so that call moves to a separate cell and the exp
     reveal("winner", run.history)    moves to a collapsed cell, with the caption OUTCOME
 """
 
-from __future__ import annotations
-
 import ast
 import io
 import tokenize

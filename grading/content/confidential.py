@@ -3,8 +3,6 @@
 This is separate from ``lint``, whose findings also stop ``grade``.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

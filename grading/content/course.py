@@ -10,8 +10,6 @@ For example::
     lab.notebooks()         # the generated notebooks, by file name
 """
 
-from __future__ import annotations
-
 import json
 import traceback
 import types

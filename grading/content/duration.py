@@ -3,8 +3,6 @@
 The rates are judgements, and have not been measured with students. ``docs/syllabus.md`` states them.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Check that an installed grader and the installed kit come from the same release."""
 
-from __future__ import annotations
-
 from importlib import metadata
 
 from grading.content.course import ROOT

@@ -6,8 +6,6 @@ next lab (``labkit.course.study.home_link``). The links have their own cells, an
 cell.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

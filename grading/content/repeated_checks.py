@@ -1,7 +1,5 @@
 """Find checks that would not count exactly once. A check is identified by its function's name."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 from collections.abc import Iterable, Iterator, Sequence

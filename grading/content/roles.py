@@ -5,8 +5,6 @@ For example, if a check calls a helper that mentions ``Server`` or the string "S
 The grader uses the roles to decide which reference solutions complete the classes under test.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from types import FunctionType, ModuleType
 from typing import Any

@@ -10,8 +10,6 @@ def majority(n):
     raise NotImplementedError("Exercise 1.3: count the votes")
 """
 
-from __future__ import annotations
-
 BEGIN = "# BEGIN SOLUTION"
 END = "# END SOLUTION"
 STUB = "# STUB:"

@@ -18,8 +18,6 @@ not parse it with jupytext, which would read ``1.10`` as the number 1.1.
 The cell with a project's starter code is handed out unchanged, and its solution is a separate file.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import replace

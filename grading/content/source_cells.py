@@ -12,8 +12,6 @@ A cell's marker in the source determines its kind and its name::
     # %% typo                   ?typo                   reported by the linter
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterable

@@ -5,8 +5,6 @@
 writes ``exam-A.html``, ``exam-B.html`` and their answer keys to ``exams/midterm``.
 """
 
-from __future__ import annotations
-
 import argparse
 import codecs
 import re

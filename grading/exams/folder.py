@@ -7,8 +7,6 @@ The ``exam`` command keeps each exam in its own folder, beside those of the cour
     exams/midterm/used-questions.json   see `RECORD`
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Read the questions that an instructor has written in a TOML file. docs/exams.md describes the format."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from pathlib import Path

@@ -9,8 +9,6 @@ returns versions A and B, each with one question for each of these two kinds. Th
 version through `as_printed` and `shuffled`.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import math

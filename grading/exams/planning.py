@@ -12,8 +12,6 @@ for a written argument about whether it is still safe.
 A kind's *weight* multiplies its points, and raises its priority when there is no time for every kind.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace

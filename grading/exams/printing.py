@@ -4,8 +4,6 @@ Each question has *parts*, which are marked separately. A part's type says how i
 prose, "choice" with one option, "subset" with a selection.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 from string import ascii_lowercase

@@ -1,7 +1,5 @@
 """Record how an exam was generated, so that no later release changes its questions in a reprint."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any

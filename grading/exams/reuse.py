@@ -10,8 +10,6 @@ An exam's `Provenance` records how it was generated. `earlier` is always the pro
 folder. It has no `slots` (questions) unless this run is a reprint.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Sequence
 from dataclasses import replace

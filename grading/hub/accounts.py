@@ -1,7 +1,5 @@
 """Create the students' system accounts for the JupyterHub, and test which files they can access."""
 
-from __future__ import annotations
-
 import re
 import secrets
 import subprocess

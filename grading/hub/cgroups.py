@@ -11,8 +11,6 @@ Sources: admin-guide/cgroup-v2.rst and cgroup-v1/memory.rst in the Linux documen
 CGROUP_DELEGATION.md. This file runs as root, and imports only the standard library.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress

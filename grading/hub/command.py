@@ -1,7 +1,5 @@
 """``labkit-grader hub``: install and start a JupyterHub, and create the students' accounts."""
 
-from __future__ import annotations
-
 import argparse
 import hashlib
 import ipaddress

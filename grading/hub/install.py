@@ -4,8 +4,6 @@ ROOT is the course's folder. It equals PACKED, the copy of the labs inside labki
 as a package. Otherwise it is a Git clone.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import shutil

@@ -4,8 +4,6 @@ namespaces.py calls the methods of `Limits` as root. This file imports only the 
 cgroups.py.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -10,8 +10,6 @@ so even SIGKILL leaves nothing behind.
 This file runs as root under ``python -I -S``, and imports only the standard library and limits.py.
 """
 
-from __future__ import annotations
-
 import ctypes
 import os
 import pwd

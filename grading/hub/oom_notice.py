@@ -4,8 +4,6 @@ JupyterLab only says that a kernel "appears to have died". This module is instal
 as ``labkit_oom_notice``, and runs in each student's server. limits.py sets LABKIT_OOM_COUNTER.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

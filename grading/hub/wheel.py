@@ -4,8 +4,6 @@ Students then use the same labkit version as the grader, and no download or buil
 omits the labs, because the instructor releases those separately.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import zipfile

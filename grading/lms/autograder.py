@@ -1,7 +1,5 @@
 """Grade one submission inside Gradescope's container. ``autograder_archive`` builds the zip for it."""
 
-from __future__ import annotations
-
 import json
 import platform
 import sys

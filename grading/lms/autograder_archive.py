@@ -7,8 +7,6 @@ The archive is stored on another party's servers, so it has only what this lab n
 secret nor any student's entries.
 """
 
-from __future__ import annotations
-
 import hashlib
 import hmac
 import json

@@ -4,8 +4,6 @@ For example, ``labkit-grader collect submissions.zip`` writes ``submitted/STUDEN
 each source, attributes its files to students, passes them to a ``Collection``, and prints the report.
 """
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack

@@ -3,8 +3,6 @@
 Each command's function returns the exit status.
 """
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Callable
 from dataclasses import replace

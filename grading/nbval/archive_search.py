@@ -3,8 +3,6 @@
 labkit's pytest entry point runs it, and passes the archives' paths on stdin, separated by zero bytes.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

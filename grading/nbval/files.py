@@ -5,8 +5,6 @@ and hand-in archives. Any other archive is unpacked as in ``collect``, and its m
 ``class/ada.zip/lab.ipynb``.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from contextlib import suppress

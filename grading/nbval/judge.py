@@ -4,8 +4,6 @@ The *judge* runs a lab's checks on a student's code outside the notebook's kerne
 The *host* is where that code runs, such as a sandbox.
 """
 
-from __future__ import annotations
-
 import warnings
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace

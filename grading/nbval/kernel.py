@@ -7,8 +7,6 @@ pytest connects to it through Unix sockets in a shared folder. That folder is de
 code runs, so that the code can write nothing outside the sandbox.
 """
 
-from __future__ import annotations
-
 import os
 import socket
 import subprocess

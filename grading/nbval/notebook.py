@@ -12,8 +12,6 @@ A cell's id starts with its kind, as in "check-01-3":
     run             a *demonstration*, which only shows something and is not part of the student's program
 """
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Iterator, Sequence

@@ -9,8 +9,6 @@ The hooks below find the submissions, add them to pytest's collection, attach po
 and finally print the tables.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 import sys

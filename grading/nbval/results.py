@@ -3,8 +3,6 @@
 They are attached to the item's report, so that they reach the main process from a pytest-xdist worker.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import asdict, dataclass, field
 

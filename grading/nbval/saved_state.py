@@ -8,8 +8,6 @@ notebook in a fresh copy of the course, where that call would fail. The rest of 
     debugger.goto(LIMIT)        left out, also in a later cell
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

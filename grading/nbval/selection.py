@@ -1,7 +1,5 @@
 """Parse ``--only-lab``, which names a lab, as in ``09``, or some of its notebooks, as in ``09a,09b``."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, replace
 from pathlib import Path

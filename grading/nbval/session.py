@@ -13,8 +13,6 @@ Submissions are found first, and then read:
 In a parallel run (xdist), every process builds the same plan by itself.
 """
 
-from __future__ import annotations
-
 import os
 import tomllib
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Find and read the settings of a pytest run."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The files of a class, grouped by student, as ``students.find_students`` returns them."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass, field
 from functools import cached_property

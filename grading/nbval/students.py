@@ -12,8 +12,6 @@ A guess that may be wrong is flagged. ``upload.problem`` says why the path is un
 ``content(upload).problem`` says why the file is unreadable.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Collection, Mapping, Sequence

@@ -4,8 +4,6 @@
 file such as ``ada/final/x.ipynb`` is first copied to a temporary ``09_raft/x.ipynb``.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Iterator, Mapping, Sequence

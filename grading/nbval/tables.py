@@ -1,7 +1,5 @@
 """Add up each student's points from an nbval run, and format the tables and CSV files."""
 
-from __future__ import annotations
-
 import csv
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress

@@ -11,8 +11,6 @@ The input is a ``Finding``::
     finding.story                the steps and faults that were chosen to explain the failure
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TypedDict
 

@@ -3,8 +3,6 @@
 The search for changes takes minutes, so its results are saved.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 from collections.abc import Sequence

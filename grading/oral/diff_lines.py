@@ -1,7 +1,5 @@
 """Prepare the lines of a diff for a sheet: highlight the part that differs, and shorten long lines."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple

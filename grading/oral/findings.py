@@ -1,7 +1,5 @@
 """Explain why a changed version of a student's program fails: find the cause, and the events that show it."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Mapping
 from contextlib import suppress
 from dataclasses import dataclass

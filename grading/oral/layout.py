@@ -7,8 +7,6 @@ Heights are estimated in lines of text. The constants match the print styles in 
 height of US Letter and the width of A4.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

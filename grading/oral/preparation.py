@@ -1,7 +1,5 @@
 """Prepare one student's oral check: search the submission for changes, and return them as JSON values."""
 
-from __future__ import annotations
-
 import re
 import sys
 import traceback

@@ -16,8 +16,6 @@ sheet.
 All runs are sandboxed. Limits count events, so the result depends only on program and seed.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress

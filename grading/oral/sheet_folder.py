@@ -3,8 +3,6 @@
 A search takes minutes, so its result (a ``Prepared``) is kept. Each attempt of a team has its own files.
 """
 
-from __future__ import annotations
-
 import html
 import json
 from collections.abc import Iterable

@@ -4,8 +4,6 @@ The student's sheet shows small changes to their program, and questions from the
 examiner's sheet adds the answers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

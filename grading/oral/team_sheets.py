@@ -5,8 +5,6 @@ it, and passes the result to ``TeamSheets.write``. Questions from the lab's bank
 new attempt avoids the lines and questions of earlier ones.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 If A gets a lease of 10 s at 3 s, its read at 9 s is a hit. A write that cannot reach A waits until 13 s.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 

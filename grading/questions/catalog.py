@@ -5,8 +5,6 @@
 ('Raft elections', 3)
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import count
 from typing import Any, NamedTuple

@@ -3,8 +3,6 @@
 With the log "c1 adds 2, c2 adds 3, c1's add again", the third entry returns 2, although the counter is 5.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import NamedTuple, TypedDict

@@ -1,7 +1,5 @@
 """Questions for lab 02: logical clocks and consistent cuts."""
 
-from __future__ import annotations
-
 from grading.questions.consistent_cuts import CONSISTENT_CUTS
 from grading.questions.vector_clocks import VECTOR_CLOCKS
 

@@ -4,8 +4,6 @@ The cut (2, 1, 3) includes P1's first two events, P2's first, and P3's first thr
 has an *orphan*: a message that is received inside the cut, but sent outside it.
 """
 
-from __future__ import annotations
-
 from itertools import product
 from operator import itemgetter
 

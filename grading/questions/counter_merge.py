@@ -3,8 +3,6 @@
 If A increments by 3, B decrements by 1 and B merges A's state, then B has P = (3, 0, 0) and N = (0, 1, 0).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """The steps of a CRDT question: three replicas update their own copies, and merge each other's."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

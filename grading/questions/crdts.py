@@ -1,7 +1,5 @@
 """Questions for lab 06: merging PN-counters and observed-remove sets (Shapiro et al., 2011)."""
 
-from __future__ import annotations
-
 from grading.questions.counter_merge import COUNTER_MERGE
 from grading.questions.or_set_merge import OR_SET_MERGE
 

@@ -11,8 +11,6 @@ A subquestion is a `Part`, whose constructor is named for the type of its answer
 its worked answer.
 """
 
-from __future__ import annotations
-
 import hashlib
 import random
 from collections.abc import Container, Iterable, Sequence

@@ -4,8 +4,6 @@ A stream processor's *watermark* is the event time up to which it assumes that a
 watermark 12, an event of the window [0, 10) is 2 minutes late. An allowed lateness of 3 still counts it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import NamedTuple

@@ -11,8 +11,6 @@
 ([0], [0])
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

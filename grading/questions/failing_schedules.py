@@ -4,8 +4,6 @@ Each protocol in the bank (``grading/schedules``) becomes a kind of question, wi
 changes.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from grading.questions.drafting import Draft, Draw, choice, free_text

@@ -3,8 +3,6 @@
 Once a server has served a request with token 14, it rejects a delayed write with token 12.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from grading.questions.drafting import (

@@ -1,7 +1,5 @@
 """SVG figures for questions. They are black on opaque white, to be legible in print and in dark themes."""
 
-from __future__ import annotations
-
 import math
 from html import escape
 from typing import Any

@@ -3,8 +3,6 @@
 With A's token at 20 and B's at 70, the key at 50 belongs to B. The key at 90 wraps around to A.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 

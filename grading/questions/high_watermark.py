@@ -3,8 +3,6 @@
 If the in-sync followers have 4, 7 and 9 records, it is 4. It rises to 7 when the slowest one is removed.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from grading.questions.drafting import Draft, Draw, RuleParagraph, integer, listing, numbered, table, vector

@@ -5,8 +5,6 @@ If c1 writes x = 1, and c2 afterwards reads x = 0, the history is sequential but
 `draw.variant_order` gives each version of an exam its own order of the two histories.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from grading.questions import figures

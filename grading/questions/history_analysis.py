@@ -9,8 +9,6 @@ its own value. Here a read misses a finished write, so the only valid order cont
 ('sequential', (1, 0))
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator
 from itertools import pairwise, permutations

@@ -13,8 +13,6 @@ the subquestions mention. Each `_*_form` function computes one, and its docstrin
 reads. Exams store the hashes, so the forms must not change.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Callable, Iterable

@@ -4,8 +4,6 @@ If T1 reads x0, T2 writes x1 and T1 writes x2, the edges are T1 to T2 (rw) and T
 cycle with one rw edge, so the anomaly is G-single.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import combinations, permutations, product
 

@@ -4,8 +4,6 @@ A module such as ``raft_election.py`` defines one kind. The points that its misc
 student measure how hard a generated question is, so that all versions of an exam can be equally hard.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """Questions for labs 03 and 04: SWIM's membership updates, and the views of a primary-backup store."""
 
-from __future__ import annotations
-
 from grading.questions.swim_updates import SWIM_UPDATES
 from grading.questions.view_changes import VIEW_CHANGES
 

@@ -3,8 +3,6 @@
 If A adds milk again while B removes it, milk survives the merge: B removed only the tags that it knew.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from grading.questions.crdt_steps import REPLICAS, CrdtStep, steps_table

@@ -1,7 +1,5 @@
 """Questions for lab 08: the value that a Paxos proposer must choose (Lamport, "Paxos Made Simple")."""
 
-from __future__ import annotations
-
 from typing import TypedDict
 
 from grading.questions.drafting import Draft, Draw, choice, listing, subset, table

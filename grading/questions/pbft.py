@@ -4,8 +4,6 @@ The primary proposes a request in a *pre-prepare*, and each backup votes for it 
 is *prepared* at a replica that has matching votes from a quorum.
 """
 
-from __future__ import annotations
-
 from grading.questions.drafting import (
     Draft,
     Draw,

@@ -3,8 +3,6 @@
 ``pbft`` builds an exam question from them.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from grading.questions.drafting import Draw

@@ -4,8 +4,6 @@ in the file:    C1 writes "jam" with ballot 100, and C2 writes "tea" with ballot
 in one exam:    C3 writes "cat" with ballot 7, and C8 writes "owl" with ballot 9
 """
 
-from __future__ import annotations
-
 from grading.questions.drafting import Draw
 from grading.schedules import bank
 

@@ -4,8 +4,6 @@ A lab can have two files. *Questions* come from the same kinds as exam questions
 with one change, and ask for a schedule of events that violates its safety, if there is one.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from itertools import count
 from pathlib import Path

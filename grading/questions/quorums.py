@@ -3,8 +3,6 @@
 A read takes the replies of `r` replicas, and a write is *completed* once `w` replicas have received it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 

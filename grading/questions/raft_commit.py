@@ -3,8 +3,6 @@
 A leader with the log [1, 2, 4] cannot commit index 2 by counting replicas: that entry is from an old term.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import Enum, auto
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 A server with the log [1, 3] refuses a candidate with [1, 2, 2]: the last term counts before the length.
 """
 
-from __future__ import annotations
-
 from grading.questions import figures
 from grading.questions.drafting import Draft, Draw, integer, listing, subset
 from grading.questions.kind import AnswersByPart, Kind, QuestionCase

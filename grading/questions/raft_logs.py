@@ -8,8 +8,6 @@ A log is the list of its entries' terms. Here, S1's later term beats S2's longer
 (['S2', 'S4', 'S5'], ['S1', 'S2', 'S3'])
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, TypedDict
 

@@ -4,8 +4,6 @@ Each of three processes is a row, and each event has its own column. `draw.varia
 rows, so that the versions of an exam look different but have the same causal order.
 """
 
-from __future__ import annotations
-
 from grading.questions.drafting import Draw
 from grading.questions.execution import Execution
 

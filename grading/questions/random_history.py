@@ -6,8 +6,6 @@ An operation is a dict, because it is stored as JSON. Here, the first client wri
     {"client": 0, "f": "write", "key": "x", "start": 2, "end": 5, "value": 1}
 """
 
-from __future__ import annotations
-
 from grading.questions.drafting import Draw
 from grading.questions.history_analysis import CLIENTS, Analysis, Op
 

@@ -4,8 +4,6 @@ S1 and S2 are secondary replicas. If S1 misses the first attempt to append 3 byt
 and S2 holds the record twice.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from grading.questions.drafting import Draft, Draw, RuleParagraph, listing, numbered, subset, vector

@@ -1,7 +1,5 @@
 """Questions for labs 01 and 10: retries, duplicate detection and client sessions."""
 
-from __future__ import annotations
-
 from grading.questions.client_sessions import CLIENT_SESSIONS
 from grading.questions.rpc_retries import RPC_RETRIES
 

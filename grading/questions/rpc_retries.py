@@ -3,8 +3,6 @@
 If the reply to "add 5" is lost and the client retries, a server without a reply table adds 10.
 """
 
-from __future__ import annotations
-
 from enum import Enum, auto
 from typing import Any
 

@@ -12,8 +12,6 @@ In a lost update, T1 reads version 0 of x, T2 overwrites it, and then T1 writes 
 {'G-single': 'T1 → T2 (rw) and T2 → T1 (ww)'}
 """
 
-from __future__ import annotations
-
 from itertools import pairwise, permutations, product
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Questions for lab 12: consistent hashing (Karger et al., 1997), and recovery in two-phase commit."""
 
-from __future__ import annotations
-
 from grading.questions.hash_ring import HASH_RING
 from grading.questions.two_phase_commit import TWO_PHASE_COMMIT
 

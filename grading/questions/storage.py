@@ -1,7 +1,5 @@
 """Questions for lab 27: fencing tokens, cache leases, and record append in GFS."""
 
-from __future__ import annotations
-
 from grading.questions.cache_leases import CACHE_LEASES
 from grading.questions.fencing_tokens import FENCING_TOKENS
 from grading.questions.record_append import RECORD_APPEND

@@ -1,7 +1,5 @@
 """Questions for lab 13: Kafka's high watermark, and event-time windows (Akidau et al., 2015)."""
 
-from __future__ import annotations
-
 from grading.questions.event_time_windows import EVENT_TIME_WINDOWS
 from grading.questions.high_watermark import HIGH_WATERMARK
 

@@ -3,8 +3,6 @@
 "n2 is suspect in incarnation 3" overrides "n2 is alive in incarnation 3", but not "alive in incarnation 4".
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 A transaction that is prepared at P1 blocks there, until P1 reaches a participant with any other record.
 """
 
-from __future__ import annotations
-
 from grading.questions.drafting import Draft, Draw, listing, subset, table
 from grading.questions.kind import AnswersByPart, Kind, QuestionCase
 from labkit.course.study.question_format import Question

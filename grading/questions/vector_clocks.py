@@ -8,8 +8,6 @@ messages. Each part of the question is about a different event:
     (c) Which events are concurrent with event k?      2 points
 """
 
-from __future__ import annotations
-
 from grading.questions.drafting import Draft, Draw, RuleParagraph, integer, listing, subset, vector
 from grading.questions.execution import Execution
 from grading.questions.kind import AnswersByPart, Kind, QuestionCase

@@ -3,8 +3,6 @@
 If the primary crashes before it has acknowledged its view, the service is *stuck*: it can promote nobody.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from grading.questions.drafting import Draft, Draw, RuleParagraph, choice, listing, numbered, numbers, subset

@@ -10,8 +10,6 @@
 ('n2', 'n3')
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 

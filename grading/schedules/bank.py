@@ -14,8 +14,6 @@ The exam models follow the labs' protocols so closely that they would give exerc
 only the practice models, which must be designs that no lab asks them to write.
 """
 
-from __future__ import annotations
-
 import re
 import tomllib
 from collections.abc import Mapping

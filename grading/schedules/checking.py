@@ -17,8 +17,6 @@ The kit's `Search` stops at the first violation. The subclasses here continue, t
                     return
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from contextlib import closing
 from functools import cache

@@ -9,8 +9,6 @@ Throughout, `root` is the directory of the course itself. It is a Git clone, or 
 grader was installed as a package. A clone has settings of its own, in ``grading/course.toml``.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import secrets

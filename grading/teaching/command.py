@@ -4,8 +4,6 @@
 returns the exit status. The main parser supplies ``arguments.root``, the folder of the complete course.
 """
 
-from __future__ import annotations
-
 import argparse
 import shlex
 from collections.abc import Sequence

@@ -6,8 +6,6 @@ The ``feedback`` and ``overview`` commands call ``write_pages``. A page summariz
 A check's status is "unwritten" if its exercise has no answer, and "waits" if it needs another that has none.
 """
 
-from __future__ import annotations
-
 import json
 import zipfile
 from collections.abc import Iterator, Mapping, Sequence

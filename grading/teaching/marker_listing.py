@@ -9,8 +9,6 @@ That form is the marker's *legacy name*. `legacy` maps markers to these names, a
 their markers in the roster.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections import Counter

@@ -4,8 +4,6 @@ These pages are called *oral sheets*. If Ann marks Kim, ``grades/oral/24/examine
 ``marks/lab24-Ann/oral/examiner/kim.html``.
 """
 
-from __future__ import annotations
-
 import html
 import json
 import re

@@ -7,8 +7,6 @@
 For the heading "TA", ``markers_in`` returns ``{"ada": "Ann", "cem": "Ann"}``.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Sequence

@@ -10,8 +10,6 @@ A column of the roster can also assign the markers. The students come from the g
 the students who submit together. A marker's *share* is the students on their new sheet.
 """
 
-from __future__ import annotations
-
 import unicodedata
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Render the class overview: a student table, score distributions and the most common failures."""
 
-from __future__ import annotations
-
 import os
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Render a static HTML page from a template. Every value is escaped."""
 
-from __future__ import annotations
-
 import base64
 from functools import cache
 from pathlib import Path

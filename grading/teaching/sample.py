@@ -5,8 +5,6 @@ submissions, the last two as Canvas exports them. The students' answers are the 
 with the wrong answers that a lab keeps for testing its checks.
 """
 
-from __future__ import annotations
-
 import json
 import random
 import re

@@ -4,8 +4,6 @@
 module adds work to grade by hand.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

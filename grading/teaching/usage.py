@@ -1,7 +1,5 @@
 """The text of the grader's ``--help`` and ``--version``."""
 
-from __future__ import annotations
-
 import sys
 import textwrap
 from collections.abc import Mapping

@@ -11,8 +11,6 @@ A type that msgpack lacks travels as an *extension value*: a type code, and an e
 because one message is often broadcast, forwarded or saved many times.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Mapping
 from enum import Enum

@@ -18,8 +18,6 @@ lines. A command is one byte, and carries a new socket with it::
     the child       replies with its pid, and from then on serves that socket
 """
 
-from __future__ import annotations
-
 import errno
 import select
 import socket

@@ -6,8 +6,6 @@ The judge must not load these classes. It builds imitations from the description
 ['enum', [['LEADER', 1, 'LEADER', '<Role.LEADER: 1>', 'Role.LEADER']], {'name': 'Role', 'mixin': ''}]
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import fields
 from enum import Enum

@@ -14,8 +14,6 @@ Validation also limits a value's *depth*, its levels of nesting. A tuple adds on
 depth 2. An extension value adds two (``TAGGED_LEVELS``), like its JSON form, ``{tag: [parts]}``.
 """
 
-from __future__ import annotations
-
 import gc
 import math
 from collections.abc import Iterable, Mapping, Sequence

@@ -8,8 +8,6 @@ The judge uses these stand-ins in a student's messages.
 (<Role.LEADER: 1>, 'leader', True)
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from enum import Enum, EnumType
 from typing import Any, NamedTuple, cast

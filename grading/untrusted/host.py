@@ -11,8 +11,6 @@ Only the last stage runs the student's code, so no file, pipe or memory that thi
 between the nodes of a cluster. See ``PROTOCOL.md``.
 """
 
-from __future__ import annotations
-
 import gc
 import os
 import resource

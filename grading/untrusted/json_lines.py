@@ -4,8 +4,6 @@
 {'problems': []}
 """
 
-from __future__ import annotations
-
 import json
 from typing import Any, NoReturn
 

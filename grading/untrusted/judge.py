@@ -7,8 +7,6 @@ Every check produces a verdict, however the program behaves. If the program cann
 with the load error. A check that exceeds its time limit fails without affecting the other checks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager
 

@@ -5,8 +5,6 @@
 LAB_FOLDER is in a read-only copy of the course. The kernel works in its own copy, in the sandbox's ``/tmp``.
 """
 
-from __future__ import annotations
-
 import os
 import resource
 import shutil

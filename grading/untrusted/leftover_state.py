@@ -24,8 +24,6 @@ goes from the globals to the function, its defaults and the list. It meets three
 [True, False]
 """
 
-from __future__ import annotations
-
 import functools
 import gc
 import operator

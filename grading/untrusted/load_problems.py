@@ -4,8 +4,6 @@ For example, a check fails with a NameError because the cell that defines the na
 student then needs to see the syntax error.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any, Protocol
 

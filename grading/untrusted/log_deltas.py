@@ -11,8 +11,6 @@ append, so sending every save in full would take quadratic time. The node theref
 In ``expanded``, the judge takes the first 20 entries from its own copy of the log.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from operator import is_
 from typing import Any, Literal

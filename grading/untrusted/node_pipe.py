@@ -3,8 +3,6 @@
 This code runs in the judge. ``request_loop.py`` is the other end.
 """
 
-from __future__ import annotations
-
 import os
 import select
 import socket

@@ -5,8 +5,6 @@ Student code must go through ``remote_program``. That prunes the program here, b
 the source of the reference solutions, on which pruning depends.
 """
 
-from __future__ import annotations
-
 import types
 
 from grading.untrusted.channel import Template

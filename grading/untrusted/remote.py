@@ -9,8 +9,6 @@ A ``RemoteNode`` is the connection to one process. Processes are forked from a z
 idle processes are reused. ``PROTOCOL.md`` lists the requests and replies.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from typing import Any

@@ -10,8 +10,6 @@ Each incarnation gets another process, so that a crash loses the node's memory. 
 an invalid reply produces an "error" effect.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from typing import Any, Protocol

@@ -7,8 +7,6 @@ Every check gets a ``Verdict``, whose ``causes`` classify a failure for the inst
 - Once the submission has used up its total time, the remaining checks are "unknown".
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from contextlib import closing
 from dataclasses import replace

@@ -6,8 +6,6 @@
 A process that dies, times out or breaks the protocol is closed, and later requests raise ``NodeFailed``.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import weakref

@@ -4,8 +4,6 @@ Most replies, such as one that sends a heartbeat, repeat byte for byte, so they 
 validated again.
 """
 
-from __future__ import annotations
-
 from grading.untrusted.base_codec import CACHE_BYTES_MAX
 from labkit.nodes.events import Effect
 

@@ -14,8 +14,6 @@ and operations. Its values must be plain data.
 The error messages have no subject, because the caller prefixes the node's id: "n1 gave an invalid name".
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from typing import Any, NoReturn

@@ -10,8 +10,6 @@ A handler that loops forever is reported in three steps:
 3. ``serve`` sees that the time is over, and changes the reply to ``("late", "still running after ...")``.
 """
 
-from __future__ import annotations
-
 import gc
 import os
 import random

@@ -8,8 +8,6 @@ Everything is mounted at its real path, and the symbolic links that lead there a
 folder at a link's path would give its secrets a second path, which no mask covers.
 """
 
-from __future__ import annotations
-
 import functools
 import os
 import platform

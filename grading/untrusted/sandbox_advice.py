@@ -1,7 +1,5 @@
 """Explain why bubblewrap, the grader's sandbox, does not work on this system, and what to do about it."""
 
-from __future__ import annotations
-
 import os
 import platform
 import re

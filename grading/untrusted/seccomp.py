@@ -4,8 +4,6 @@ A *filter* is a small program in BPF bytecode, which Linux runs to allow or deny
 uses filters to keep a student's nodes from reaching each other, or anything outside the sandbox.
 """
 
-from __future__ import annotations
-
 import ctypes
 import errno
 import platform

@@ -9,8 +9,6 @@ student's node. The reply lists the handler's effects::
 The other requests are *queries* about the node or the program. ``PROTOCOL.md`` specifies both.
 """
 
-from __future__ import annotations
-
 import gc
 import random
 import time

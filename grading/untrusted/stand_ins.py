@@ -12,8 +12,6 @@ Vote(term=3)
 The `known` classes are those that the lab provides, which need no stand-in.
 """
 
-from __future__ import annotations
-
 import keyword
 from collections.abc import Mapping
 from dataclasses import field

@@ -12,8 +12,6 @@ Scalars and messages are sent as they are. Other values become tuples that start
     ("text", text)                       a value that can only be shown as text
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from itertools import chain, islice
 from typing import Any

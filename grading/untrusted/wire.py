@@ -4,8 +4,6 @@ This module defines the framing and its limits. ``codec.py`` encodes the values,
 requests and replies.
 """
 
-from __future__ import annotations
-
 import struct
 
 from grading.untrusted.reply_validation import TEXT_MAX

@@ -14,8 +14,6 @@ responsive. Inspect the cluster or inject faults at any time, then ``close`` it 
 logs to build the trace and the history, and to check the facts.
 """
 
-from __future__ import annotations
-
 import asyncio
 import heapq
 import itertools

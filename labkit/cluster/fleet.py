@@ -21,8 +21,6 @@ therefore catch up on what it missed before it runs another handler.
 Every call to a process has a timeout.
 """
 
-from __future__ import annotations
-
 import math
 import secrets
 import weakref

@@ -1,7 +1,5 @@
 """Check a cluster's invariants, either on a complete trace or on events as they arrive."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from labkit.nodes.facts import RAISED, STORM, UNWRITTEN, FactBook, Violation

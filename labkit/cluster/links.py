@@ -1,7 +1,5 @@
 """``cluster.network``: the interface of a simulation's ``network``, for links between real processes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

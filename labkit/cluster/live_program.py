@@ -4,8 +4,6 @@ A ``Bundle`` is a lab's own program, as checks and tours load it, and every proc
 are pickled instead. The pickle goes only to the cluster's processes, because it contains a learner's answers.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Mapping, Sequence
 from copy import copy

@@ -4,8 +4,6 @@ A live display shows only recent events, so the log is parsed lazily. ``read_new
 rows and the *urgent* ones, such as crashes and errors. ``all_rows`` parses the rest on demand.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from concurrent.futures import Future
 from typing import Any

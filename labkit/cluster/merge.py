@@ -12,8 +12,6 @@ it did in real time (see ``host.clients``). The rows up to any time T form a con
 logged before its message leaves.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 

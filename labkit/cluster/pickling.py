@@ -7,8 +7,6 @@ are sent by name, and each process imports them.
 The result is a series of pickles that share their objects, which ``host.unpickling`` reads.
 """
 
-from __future__ import annotations
-
 import builtins
 import functools
 import inspect

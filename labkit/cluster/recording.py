@@ -7,8 +7,6 @@ For example::
     recording.storage("n1")  # the values that n1 had saved
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """A cluster that serves requests from outside: untraced servers, and a pool of clients in this process."""
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 import socket

@@ -3,8 +3,6 @@
 A program is sent as source text and tasks return plain data, so no student object is pickled.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache
 from itertools import islice, starmap

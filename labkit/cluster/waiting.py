@@ -1,7 +1,5 @@
 """An awaitable that warns if it is never awaited. Methods such as ``cluster.until(...)`` return one."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Coroutine, Generator
 from functools import partial, wraps

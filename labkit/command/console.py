@@ -1,7 +1,5 @@
 """Terminal output: ASCII fallbacks for the symbols that the kit prints, and handling of a closed pipe."""
 
-from __future__ import annotations
-
 import codecs
 import io
 import os

@@ -1,7 +1,5 @@
 """``labkit demo``: run lab 00 in a terminal, showing a crash, a partition and a failing check."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """``labkit doctor``: diagnose installation problems, and print one line with a fix for each."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

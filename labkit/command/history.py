@@ -4,8 +4,6 @@
 ``--picture``, because ``labkit.consistency`` is not allowed to import ``labkit.figures``.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """End a command on Ctrl-C: finish the file that it is writing, clean up, and show no traceback."""
 
-from __future__ import annotations
-
 import atexit
 import shutil
 import signal

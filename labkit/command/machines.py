@@ -3,8 +3,6 @@
 This module only identifies the platform. The ``doctor`` module tests whether the installation works.
 """
 
-from __future__ import annotations
-
 import os
 import platform
 import sys

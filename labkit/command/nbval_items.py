@@ -3,8 +3,6 @@
 ``CourseNotebook`` creates the cells' items, and owns the kernel that they share.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Start the Jupyter kernel in which ``pytest --nbval`` runs a notebook, and limit its time and output."""
 
-from __future__ import annotations
-
 import math
 import subprocess
 import time

@@ -8,8 +8,6 @@ Plain nbval runs whatever the file contains, so a check cell that was edited, de
 mode, where a failed check raises an exception. The grader's plugin builds on it.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence

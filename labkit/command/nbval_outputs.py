@@ -4,8 +4,6 @@ For example, a cell with ``cluster = start_cluster(...)`` starts real processes,
 run to run. The name ``cluster`` then counts as varying too, and so does each later cell that reads it.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Container, Iterator, Sequence
 

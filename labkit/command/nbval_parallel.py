@@ -4,8 +4,6 @@ By default, xdist hands single test items to its workers, but a notebook's cells
 This plugin puts them in one *group*, which xdist runs on a single worker.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 

@@ -4,8 +4,6 @@ Under ``pytest --nbval``, it tests a student's notebook with the check cells of 
 installed course. Editing or deleting a check therefore does not pass it.
 """
 
-from __future__ import annotations
-
 import warnings
 from collections.abc import Generator, Iterable
 from pathlib import Path

@@ -4,8 +4,6 @@ The course is copied from `source`, the installed course or a handout, to `folde
 or too new for the installed labkit, nothing is copied.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import sys

@@ -5,8 +5,6 @@ place for Unix sockets is its runtime folder, whose path may be too long for a s
 system that has none.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import tempfile

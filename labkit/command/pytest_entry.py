@@ -10,8 +10,6 @@ The hooks for a learner's own tests are always active. Under nbval, one plugin f
 The choice is made before pytest loads any ``conftest.py``, because a student may have submitted one.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Generator, Iterable
 from importlib.util import find_spec

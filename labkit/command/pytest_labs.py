@@ -6,8 +6,6 @@ Every lab has modules with the same names, such as ``given``. So while a project
 the modules of the other projects are set aside. Tests outside a project's folder are not affected.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterable

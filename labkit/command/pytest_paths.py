@@ -1,7 +1,5 @@
 """Tell a folder of submissions from an unrelated project, before pytest runs any file in it."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -4,8 +4,6 @@ That is the *home page*, a generated Markdown file with the student's progress a
 cannot be written, the *course map* (``labs/README.md``) opens instead.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import sys

@@ -4,8 +4,6 @@ It runs inside the server because only the server knows its root, which may come
 config file or the working directory.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from contextlib import suppress

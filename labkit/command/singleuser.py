@@ -5,8 +5,6 @@ A *dedicated* hub serves only this course, so its servers get the root and the s
 other hub keeps its own, and only gains `HUB_SETTINGS` and the server extension in ``shared_hub.py``.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -5,8 +5,6 @@ A transaction is a sequence of steps, such as ``("append", "x", 3)`` and then ``
 appended to a list twice, so each element identifies its writer.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from typing import Any, NamedTuple

@@ -18,8 +18,6 @@ convergence, the rule is applied once to the causal order, for the reads of all 
 The checks work on a `ReadsFrom`, which holds each process's session and each read's write.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import Any

@@ -5,8 +5,6 @@ replicas have had time to converge. Strong eventual consistency (Shapiro, Pregui
 2011) must hold whenever two replicas have received the same updates.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Mapping
 from typing import Any, NamedTuple
 

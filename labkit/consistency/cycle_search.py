@@ -9,8 +9,6 @@ Node -1 is a hub. The ``via`` edges out of it do not count towards a cycle's len
 preceding edge.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from graphlib import CycleError, TopologicalSorter
 from itertools import chain

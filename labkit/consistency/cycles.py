@@ -1,7 +1,5 @@
 """Dependencies between transactions, and dependency cycles. Some names call a cycle a `circle`."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import Any, NamedTuple
 

@@ -14,8 +14,6 @@ It comes after the latest version, but its order among the key's other unread ap
 appends 3 and nobody reads it, then T2 precedes T5 (``ww``), and so does T4 (``rw``).
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Container, Iterator
 from itertools import chain, pairwise

@@ -13,8 +13,6 @@ isolation allows it, so each level has its own graph:
 A reported cycle omits the hubs: ``T1 -rw-> hub -via-> T2`` becomes ``T1 -rw-> T2``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from labkit.consistency.cycles import Dependency

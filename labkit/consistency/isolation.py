@@ -11,8 +11,6 @@ be a dirty read.
 Messages use Adya's names for cycles. For example, G0 has only ``ww`` edges, and G-single has one ``rw`` edge.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import NamedTuple

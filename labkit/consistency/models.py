@@ -15,8 +15,6 @@ As in Jepsen, ``f`` is the operation's name and ``value`` is its argument.
 Nondeterministic objects are not supported.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, Final
 

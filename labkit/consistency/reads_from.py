@@ -8,8 +8,6 @@ earlier operations, but not necessarily before the later ones. It is therefore p
 which is ordered only after the earlier operations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any

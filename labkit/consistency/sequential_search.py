@@ -19,8 +19,6 @@ For speed, `IndexedHistory` numbers the sessions, the keys, and each key's value
 `NOT_LEGAL`.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from itertools import chain

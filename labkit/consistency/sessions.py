@@ -15,8 +15,6 @@ For example, a process writes x = 1, writes x = 2, and reads x = 1. Monotonic wr
 first, and read your writes puts it last. The two edges form a cycle, so the guarantees cannot both hold.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Any
 

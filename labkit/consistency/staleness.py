@@ -9,8 +9,6 @@ Concurrent writes are not counted, so both measures are lower bounds, and every 
 (Compare Golab, Li and Shah, "Analyzing consistency properties for fun and profit", 2011.)
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterable
 from dataclasses import dataclass

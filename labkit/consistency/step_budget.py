@@ -1,7 +1,5 @@
 """A limit on the work of an isolation check. It counts steps, so verdicts do not depend on the machine."""
 
-from __future__ import annotations
-
 
 class BudgetExceeded(Exception):
     """Raised when a check exceeds its step budget."""

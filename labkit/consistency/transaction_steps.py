@@ -1,7 +1,5 @@
 """Validate a transaction's steps (its reads and appends), which must match in the call and the response."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

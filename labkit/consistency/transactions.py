@@ -14,8 +14,6 @@ The main methods of `Transactions` are:
 Both orders are edges of a graph, in which a cycle is an anomaly too. Their *compact* forms use hubs.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace

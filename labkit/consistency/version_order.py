@@ -18,8 +18,6 @@ run one after another in topological order. Serializability needs no search at a
 and any topological order also orders the unread appends.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple

@@ -4,8 +4,6 @@ An object's default hash and default ``repr`` come from its address, and so does
 that pops from such a set can have the same effects in two replays, but different states.
 """
 
-from __future__ import annotations
-
 import gc
 from collections import Counter, deque
 from collections.abc import Callable, Iterable, Iterator

@@ -7,8 +7,6 @@ An event's ``node`` is where it happens, and its ``peer`` is the message's other
 "send", or the source of a "deliver" or "drop". Its ``id`` is the message's number.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, NamedTuple, cast, get_args
 

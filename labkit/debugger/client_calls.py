@@ -4,8 +4,6 @@ For a client, ``member.calls`` lists its operations, ``member.waiting`` is the i
 ``member.busy`` says whether one is in flight.
 """
 
-from __future__ import annotations
-
 from labkit.nodes.system import Call
 from labkit.runs.member import Member
 

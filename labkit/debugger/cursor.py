@@ -1,7 +1,5 @@
 """The debugger's cursor: navigate and search a recorded run, and inspect node state at any step."""
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left, bisect_right
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """``Debugger``, the object that ``debug(...)`` returns: a debugging session that displays as a widget."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from labkit.debugger.session import Session

@@ -7,8 +7,6 @@ This module builds a ``Scene``: a ``SceneEvent`` for each step, an ``Arrow`` for
 for each outage or period as leader. The base class ``MessageDiagram`` draws it as SVG.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import groupby
 

@@ -4,8 +4,6 @@ A snapshot takes time in proportion to the node's state, which usually grows dur
 is far cheaper. So each node's handler calls are logged, and are repeated on a new node to recover a state.
 """
 
-from __future__ import annotations
-
 import io
 from collections.abc import Callable
 from contextlib import AbstractContextManager, redirect_stdout

@@ -7,8 +7,6 @@ The base class ``Runtime`` keeps a ``Member`` record for each node, logs events 
 handler's effects and checks the invariants (``_apply``). This class adds the network and the clock.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, cast
 

@@ -4,8 +4,6 @@ Steps that run a handler are numbered as in a check's report. Faults and lost me
 steps 120 and 121 are numbered 120a, 120b and so on.
 """
 
-from __future__ import annotations
-
 from labkit.debugger.steps import Step
 from labkit.nodes.message import NodeId
 from labkit.nodes.trace import HANDLERS

@@ -5,8 +5,6 @@ the steps again, in a ``Stepper``. That takes a ``Setup``: the program, its sett
 In a long run, the attributes are copied only when they are needed (``lazy_states``).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from contextlib import nullcontext
 from functools import partial

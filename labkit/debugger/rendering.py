@@ -5,8 +5,6 @@ list of the nearby steps, the current step's details, each node's state, and but
 as dropping a message. ``view_data`` documents every key. The browser treats strings as text, never as HTML.
 """
 
-from __future__ import annotations
-
 import base64
 from bisect import bisect_left
 from collections.abc import Mapping, Sequence

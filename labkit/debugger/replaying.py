@@ -7,8 +7,6 @@ For example:
     branch = timeline_of(stepper, [*timeline.steps[:41], crash])
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

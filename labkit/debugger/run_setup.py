@@ -1,7 +1,5 @@
 """``Setup``: everything that the debugger needs to execute a recorded run again, or to continue it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, field

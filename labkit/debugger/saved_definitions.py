@@ -12,8 +12,6 @@ The definitions are found by following references from the node classes, but not
 Some state cannot be saved, such as an iterator's position or a file. Code that may use it raises CannotSave.
 """
 
-from __future__ import annotations
-
 import gc
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator

@@ -7,8 +7,6 @@ For example:
     session.original()              # back at step 12 of the recorded run
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, nullcontext
 from copy import copy

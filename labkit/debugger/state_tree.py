@@ -5,8 +5,6 @@ The browser gets the tree as a flat list of rows. Each value is identified by it
 row for ``("votes", "n2")``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Build the debugger's read-only timeline of a *step check*, a unit test that calls handlers directly."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

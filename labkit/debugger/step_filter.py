@@ -1,7 +1,5 @@
 """The debugger widget's filter, which selects the steps that it lists, and that Back and Forward visit."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from labkit.debugger.session import Session

@@ -12,8 +12,6 @@ A ``ManualRuntime`` holds the nodes, the network and the clock. This module choo
 the resulting trace into ``Step`` records.
 """
 
-from __future__ import annotations
-
 import io
 from collections.abc import Mapping
 from contextlib import redirect_stdout

@@ -3,8 +3,6 @@
 For example, ``timeline.state("n1", timeline.index(120))`` is n1's state after step 120.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@
 events reveal: a "save" shows its storage, for example, but no event shows its attributes.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Mapping
 from dataclasses import replace

@@ -9,8 +9,6 @@ Fixed controls have named commands. Buttons that vary from page to page, such as
 numbered callbacks instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

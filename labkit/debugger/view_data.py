@@ -3,8 +3,6 @@
 It is sent as JSON, so keys are in camel case.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import TypedDict
 

@@ -1,7 +1,5 @@
 """The scripts, stylesheets and inline images that both HTML outputs and widgets embed."""
 
-from __future__ import annotations
-
 import base64
 import re
 from functools import cache

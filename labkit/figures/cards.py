@@ -1,7 +1,5 @@
 """Draw *cards*: boxes with a member's state, at both ends of its line in the picture of a tour's step."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple

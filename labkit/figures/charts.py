@@ -8,8 +8,6 @@ client operations), and returns an ordinary Altair chart::
 For your own charts, ``enable()`` imports and returns Altair with labkit's theme.
 """
 
-from __future__ import annotations
-
 from labkit.figures.plots.chart_parts import instead
 from labkit.figures.plots.log_chart import Views, log_table
 from labkit.figures.plots.message_chart import message_counts

@@ -5,8 +5,6 @@ kernel, widget state or network, so it works in a saved notebook and in an expor
 blocked, the image remains.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Mapping

@@ -12,8 +12,6 @@ A button sends the command in its ``data-command``. js/guide.js updates the bar 
 the CSS classes, which ``element`` takes as `kind`.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple

@@ -4,8 +4,6 @@
 '<p class="note">1 &lt; 2</p>'
 """
 
-from __future__ import annotations
-
 from html import escape
 from typing import NamedTuple
 

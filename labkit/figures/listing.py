@@ -1,7 +1,5 @@
 """Highlighted Python source whose long lines wrap, with a hanging indent, in a narrow window."""
 
-from __future__ import annotations
-
 import re
 
 from IPython.display import Code

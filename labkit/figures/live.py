@@ -18,8 +18,6 @@ ipywidgets keeps every widget until it is closed, and JupyterLab may save them a
 is therefore closed once every cell that showed it has run again or was deleted. Displaying it opens it again.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import defaultdict
 from collections.abc import Callable, Iterator

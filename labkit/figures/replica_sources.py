@@ -4,8 +4,6 @@
 this package may not import their classes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -10,8 +10,6 @@ the other tables are *folded* into a ``<details>`` element.
 A cell's *tag* is the term or ballot of its log entry. A *conflict* is a cell that violates an invariant.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -7,8 +7,6 @@ messages, and each of its "nodes" looks like this, where "entries" is the length
      "entries": 5, "committed": 4}
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from itertools import combinations

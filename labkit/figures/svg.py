@@ -6,8 +6,6 @@ of `tag` and the `parts` of `picture`, which must already be markup.
 A primitive's `look` holds further SVG attributes, such as ``fill_opacity=0.5``.
 """
 
-from __future__ import annotations
-
 import math
 import textwrap
 from collections.abc import Iterable

@@ -5,8 +5,6 @@ line has a contrast of 3:1 on paper and on a fault band. Red is reserved for vio
 commit status are shown by dashes, shapes and text, so readers can recognize them without colour.
 """
 
-from __future__ import annotations
-
 import hashlib
 import html
 import re

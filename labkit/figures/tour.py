@@ -1,7 +1,5 @@
 """A tour without a kernel: slides that step through snapshots of the panel, and a static transcript."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

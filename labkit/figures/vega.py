@@ -4,8 +4,6 @@ JupyterLab can render Vega-Lite offline only up to version 5, and exported pages
 chart's output therefore also includes an SVG image and a text table.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import sys

@@ -1,7 +1,5 @@
 """The widgets for prediction and practice questions, with fallbacks if anywidget is not installed."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from labkit.figures.theme import clean

@@ -11,8 +11,6 @@ Loading never repeats the learner's simulations: loops and calls run only if an 
 needs them, which ``selection`` decides. If a cell raises, the error is recorded and the next cell is loaded.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 import types

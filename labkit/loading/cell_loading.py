@@ -11,8 +11,6 @@ Imports, definitions and assignments run by default. ``selection`` overrides the
 as the loop above, with a ``Choice``.
 """
 
-from __future__ import annotations
-
 import ast
 import sys
 import types

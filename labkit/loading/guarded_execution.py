@@ -3,8 +3,6 @@
 ``cell_loading`` uses them to rerun a notebook's statement, and to roll it back if it fails or takes too long.
 """
 
-from __future__ import annotations
-
 import copy
 import signal
 import types

@@ -3,8 +3,6 @@
 ``Bundle.load`` creates a ``Loaded`` with the given code, and then calls ``add`` with the learner's sections.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 import types

@@ -5,8 +5,6 @@ loader analyses only cells, sees no effect, and leaves the call out. The table i
 but empty in a check. ``left_out_calls`` warns about such a statement.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator, Sequence
 

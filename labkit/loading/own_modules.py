@@ -5,8 +5,6 @@ runs from top to bottom, with no statement left out. Each load creates new modul
 between checks, and no name is added to ``sys.modules`` that other code could import by accident.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress

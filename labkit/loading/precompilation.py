@@ -4,8 +4,6 @@ The processes inherit the compiler's caches, which saves time. They run a learne
 not hold the source of a reference solution.
 """
 
-from __future__ import annotations
-
 import types
 from collections.abc import Iterable, Sequence
 from contextlib import suppress

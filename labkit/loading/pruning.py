@@ -16,8 +16,6 @@ Each top-level statement is wrapped in a ``TopLevelStatement``, which has the gl
 defines (``defined_names``) and those that it reads when it runs (``read_immediately``).
 """
 
-from __future__ import annotations
-
 import ast
 import copy
 import re

@@ -10,8 +10,6 @@ code that calls it stays as it is, and every line keeps its number.
 The source is scanned rather than parsed, because a cell may contain IPython's magics or a syntax error.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from functools import lru_cache

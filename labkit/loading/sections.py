@@ -3,8 +3,6 @@
 A reference solution may run as a section of a learner's program, but the learner must not see its source.
 """
 
-from __future__ import annotations
-
 import ast
 import linecache
 import types

@@ -3,8 +3,6 @@
 A check can then warn "Not defined in your program", even if no run reaches the line with the NameError.
 """
 
-from __future__ import annotations
-
 import types
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any

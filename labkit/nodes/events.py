@@ -4,8 +4,6 @@ Both are plain tuples at run time, because a simulation creates millions of them
 ``trace.py`` lists the fields of each kind of row.
 """
 
-from __future__ import annotations
-
 from typing import Any, Literal
 
 from labkit.nodes.message import NodeId

@@ -9,8 +9,6 @@ Every runtime reports a violation as soon as any node asserts a different value 
 'leader of term 5 is n3 according to n3, but n1 according to n1'
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 

@@ -10,8 +10,6 @@ An operation has one of three outcomes, named as in Jepsen:
 - ``info``: the outcome is unknown. The operation may have taken effect, or may take effect later or never.
 """
 
-from __future__ import annotations
-
 import json
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator

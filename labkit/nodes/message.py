@@ -8,8 +8,6 @@ supplies, so untrusted input cannot run arbitrary code.
 [1, 'a', {'set': [2]}, {'float': '0.5'}]
 """
 
-from __future__ import annotations
-
 import base64
 import binascii
 import json

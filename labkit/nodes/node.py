@@ -11,8 +11,6 @@ threads. In a crash, the node loses its attributes but keeps its ``storage``.
 A node may send and save only plain data (see ``plain_data``).
 """
 
-from __future__ import annotations
-
 import hashlib
 import math
 import random

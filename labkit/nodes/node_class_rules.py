@@ -1,7 +1,5 @@
 """Refuse a node class that cannot work, such as one with ``async def on_message``, when it is defined."""
 
-from __future__ import annotations
-
 import inspect
 from types import FunctionType
 

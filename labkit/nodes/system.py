@@ -4,8 +4,6 @@ A system is immutable and serializable, so a check, a replay, the grader and a r
 same one. A *role* is the name of a node class in the program.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -31,8 +31,6 @@ Times are virtual or measured microseconds, or None in a run without a clock. Th
 unknown. A crash "within" a handler happened after ``id`` of that handler's effects.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import partial

@@ -4,8 +4,6 @@ It removes dead widgets from a notebook on save, points an open notebook at the 
 the HTML export readable. It also serves the JupyterLab extension that saves a notebook before a check.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Information about the running notebook: its IPython shell, its current cell and its file."""
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

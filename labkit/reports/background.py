@@ -17,8 +17,6 @@ Reports and the debugger call ``Background.foreground`` to remove the background
 The ``data`` of an event is the message for a send, {name: value} for a save, and (key, value) for a "fact".
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple

@@ -16,8 +16,6 @@ The steps are one of three things:
 A step's number is its position in the run, as in the debugger. An excerpt's numbers therefore have gaps.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Mapping

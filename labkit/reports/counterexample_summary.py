@@ -6,8 +6,6 @@ A step is *relevant* if it mentions a name from the failure message, such as a k
 note "then 39 more steps of this kind, not shown".
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from dataclasses import replace

@@ -13,8 +13,6 @@ room calls ``shortened``, which replaces the least important lines with *gaps* t
 Other modules must use ``shortened``, and never drop or reorder lines themselves.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace

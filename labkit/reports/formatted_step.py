@@ -7,8 +7,6 @@
 Steps are saved as JSON. A *legacy* step is one that an earlier version of the kit saved, without ``Results``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import chain

@@ -17,8 +17,6 @@ into a ``ChangeText``, a triple of strings that starts with the *path* of the ch
 ``SHORT_MAX``, ``VALUE_MAX`` and ``MESSAGE_MAX`` are lengths of such text, in characters.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Iterator
 from itertools import chain, groupby

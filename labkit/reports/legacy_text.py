@@ -7,8 +7,6 @@ The patterns are frozen, because they describe data that already exists. Do not 
 message: give the message a type or a field instead.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import fields

@@ -1,7 +1,5 @@
 """The short text that a message class declares for its arrows in a diagram."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -5,8 +5,6 @@
 ([('faults', 'n1 crashes')], [40, 12])
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 # The labels of the rows in a summary.

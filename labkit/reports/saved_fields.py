@@ -3,8 +3,6 @@
 ``fits(value, length)`` tests whether a value's text has at most that many characters.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

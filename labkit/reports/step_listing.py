@@ -9,8 +9,6 @@ A step has the same number in every view and in the debugger: its position in th
 numbers in an excerpt of a long run therefore have gaps.
 """
 
-from __future__ import annotations
-
 import textwrap
 from collections import Counter
 from collections.abc import Sequence

@@ -4,8 +4,6 @@ Here, a fault or the loss of a message in flight (a "drop") also counts as a ste
 lists the fields of each kind of event.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from labkit.nodes.message import NodeId

@@ -6,8 +6,6 @@ A node can crash between any two effects:
 [('print', 'voting'), ('send', 'n2', 'yes')]
 """
 
-from __future__ import annotations
-
 from labkit.nodes.events import Effect
 from labkit.nodes.message import NodeId
 from labkit.nodes.text.network_change import LinkEnds

@@ -3,8 +3,6 @@
 For example, the sending of ``Vote(term=3)`` from n1 to n2 may imply the fact ``(("vote", "n1", 3), "n2")``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Any
 

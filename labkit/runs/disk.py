@@ -4,8 +4,6 @@ By default, every save survives a crash. A lab can model the write cache by choo
 only saves before the last ``sync`` are durable, and later ones may be lost or torn.
 """
 
-from __future__ import annotations
-
 from typing import Any, Literal
 
 from labkit.runs.random_stream import Stream

@@ -1,7 +1,5 @@
 """``Member``: the machine that a simulated node or client runs on, with its disk, timers and clock."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from math import inf
 from typing import Any

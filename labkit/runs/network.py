@@ -14,8 +14,6 @@ Every fault is counted, so that a check can tell whether its faults actually occ
 modelled: a large message is as fast as a small one.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, fields, replace

@@ -7,8 +7,6 @@ Each user of randomness has its own stream, so an extra draw in one never affect
 integer arithmetic on ``getrandbits``, so they are the same in every Python version.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Sequence
 

@@ -13,8 +13,6 @@ Effects and rows are plain tuples, because a run creates millions of them. ``eff
 narrows the tuple's type only if it is compared in that form.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable
 from dataclasses import replace

@@ -3,8 +3,6 @@
 Unique values identify the write that each read observed, which lets history checkers run in near-linear time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from labkit.nodes.message import NodeId

@@ -9,8 +9,6 @@ check's own, unless a more specific ``Requirement`` was violated. Two attributes
     counterexample.rule  a string: the violated invariant's name or, for a failed assertion, a title
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 

@@ -5,8 +5,6 @@ flag that is never cleared, a timer that is set only once, and a counter that is
 follows QuickCheck (Claessen and Hughes 2000).
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Sequence
 from typing import Any

@@ -6,8 +6,6 @@ To replay a saved counterexample, the whole check is called again, and it may ca
 times. The call that found the counterexample then runs the saved steps instead of searching.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterable, Sequence
 from contextlib import closing, suppress

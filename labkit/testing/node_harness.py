@@ -10,8 +10,6 @@ The harness applies each step's effects. It also records the step in the trial, 
 what led to it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import chain
 from typing import Any

@@ -11,8 +11,6 @@ One ``Experiment`` serves several batches of runs. ``begin_experiment`` numbers 
 whether to run it: a replay runs only the batch that failed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial

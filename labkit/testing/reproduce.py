@@ -10,8 +10,6 @@ Normally, the check that found the failure repeats it. The learner does not have
 so their runs are rebuilt from the counterexample alone.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Correctness conditions on a run's history, for use as the `judge` of ``walks`` and ``scenarios``."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any

@@ -7,8 +7,6 @@ The counterexample's ``setup`` dict describes the run, depending on its "kind":
   the faults and operations that were left out to minimize the run.
 """
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import replace
 

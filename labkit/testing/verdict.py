@@ -11,8 +11,6 @@ A check passes by returning. ``classification`` maps each exception that it can 
 ``Inspector`` then looks for a cause outside the protocol.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from weakref import WeakKeyDictionary
 

@@ -12,8 +12,6 @@ The cases are read from the file if it exists, and saved there otherwise, so tha
 on the same ones. Times are CPU seconds from loading the program to the report.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import random

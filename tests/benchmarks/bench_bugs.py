@@ -3,8 +3,6 @@
 Usage: ``python tests/benchmarks/bench_bugs.py [seeds] [protocol ...]``. A full run takes a long time.
 """
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Callable

@@ -7,8 +7,6 @@ The CAP explorer is timed over 30 actions.
 Exits with status 1 if any redraw misses the target.
 """
 
-from __future__ import annotations
-
 import statistics
 import sys
 import time

@@ -10,8 +10,6 @@ A *failing* check is timed with the first stored wrong answer to each exercise, 
 the program, through shrinking and saving its counterexample, to the report's text and HTML.
 """
 
-from __future__ import annotations
-
 import re
 import statistics
 import sys

@@ -7,8 +7,6 @@ way through, that is stale by 30 responses.
 The argument is the maximum number of operations (default 10,000): ``bench_checkers.py 100000``.
 """
 
-from __future__ import annotations
-
 import heapq
 import sys
 import time

@@ -5,8 +5,6 @@ five-node cluster again, with its live panel, and the proportional set size (PSS
 summed. Linux only. To measure other numbers of students, pass them as arguments.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -6,8 +6,6 @@ time per message is the user and system time of both processes. Unlike throughpu
 machine's load.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import os

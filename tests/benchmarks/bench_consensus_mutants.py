@@ -8,8 +8,6 @@ gets the checks of agreement first, and stops at the first failure. Many mutants
 one that passes. Such a mutant takes as long as a right design, about 15 CPU seconds.
 """
 
-from __future__ import annotations
-
 import argparse
 import ast
 import sys

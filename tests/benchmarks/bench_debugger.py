@@ -7,8 +7,6 @@ Each time includes building the widget's next state.
 Exits with status 1 if opening or the p99 step is too slow.
 """
 
-from __future__ import annotations
-
 import json
 import statistics
 import sys

@@ -6,8 +6,6 @@ Target: ten times the steps cost at most twelve times as much. With another chec
 by that kit, in a separate process.
 """
 
-from __future__ import annotations
-
 import argparse
 import gc
 import os

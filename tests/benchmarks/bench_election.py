@@ -6,8 +6,6 @@ loop ran over 50 ms late, the machine was overloaded, so the run is counted as s
 end, every acknowledged operation must be at its index in every log.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import statistics

@@ -1,7 +1,5 @@
 """Benchmark the model checker: random walk and search throughput, and the time to exhaust a state space."""
 
-from __future__ import annotations
-
 import sys
 import time
 from pathlib import Path

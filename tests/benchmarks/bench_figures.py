@@ -5,8 +5,6 @@
 Drawing times are also given as ratios to the simulation's CPU time, for comparison across machines.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import statistics

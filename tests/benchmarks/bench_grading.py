@@ -7,8 +7,6 @@ time of the whole process tree with perf_event_open(2), and falls back to the wh
 then be idle.
 """
 
-from __future__ import annotations
-
 import ctypes
 import json
 import os

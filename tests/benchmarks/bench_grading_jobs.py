@@ -3,8 +3,6 @@
 Each submission answers the first two exercises of lab 01, and is graded in the sandbox at the small budget.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

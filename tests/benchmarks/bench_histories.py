@@ -4,8 +4,6 @@ Times are CPU time, the best of three runs. Reading is compared with ``json.load
 same history, and each weaker level with the linearizability check.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 import time

@@ -6,8 +6,6 @@ the kernel has loaded, and the check includes the notebook's imports. The module
 in the main process.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -8,8 +8,6 @@ browser. The second start, and grading lab 01, show whether any bytecode is miss
 commit. Linux only.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -7,8 +7,6 @@ round edits a cell, runs it, and then runs the check or test. The figure is the 
 without a forced garbage collection. From round 300 to round 1,000, it must grow by less than 20 MB.
 """
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

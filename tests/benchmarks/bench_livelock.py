@@ -1,7 +1,5 @@
 """Benchmark the search for a livelock: its time must grow linearly with the length of the cycle."""
 
-from __future__ import annotations
-
 import sys
 import time
 from contextlib import closing

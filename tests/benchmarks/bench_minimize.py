@@ -7,8 +7,6 @@ notebook's budget and with the small one. The minimized run is then replayed on 
 which must pass it: otherwise the scenario depends on something that was omitted.
 """
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Iterator

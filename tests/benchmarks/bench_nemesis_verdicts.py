@@ -7,8 +7,6 @@ bug in about 2.5% to 8% of its schedules is borderline: other seeds could change
 wrote the stored generators.
 """
 
-from __future__ import annotations
-
 from grading.authoring.answers import Answer, read_answers
 from grading.content.course import CourseLab, open_lab
 from labkit.nodes.handles.program import LocalProgram

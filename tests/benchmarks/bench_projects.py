@@ -11,8 +11,6 @@ bench_grading.py describes how the sandbox's time is counted.
 worker and with the default number, start-up included. The target is 1.7 times as fast on two idle cores.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

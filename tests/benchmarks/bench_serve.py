@@ -4,8 +4,6 @@ Both have three servers and no fsync, and take turns under one load generator. W
 puts on our store alone. `.ci/databases` unpacks etcd.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import selectors

@@ -7,8 +7,6 @@ figure is the highest proportional set size (PSS) of the driver and all its desc
 sampled twice a second once the cluster has started. The target on Ray is 2 GB.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -8,8 +8,6 @@ traces, storage or partitions. It is an upper bound on speed, so it shows the en
 measurements are interleaved and repeated, so that other load on the machine affects them equally.
 """
 
-from __future__ import annotations
-
 import gc
 import heapq
 import sys

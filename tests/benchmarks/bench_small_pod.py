@@ -6,8 +6,6 @@ preloaded library reports 64 cores. Every tour is played, and a lab's kernels st
 This needs root, cgroups v1, a C compiler, and a Python installation that every user can read.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -7,8 +7,6 @@ The other simulators need ``pip install simloop seedloop``. All three run the
 election from seedloop's demo; simloop sends its messages as datagrams.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import sys

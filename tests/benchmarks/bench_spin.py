@@ -5,8 +5,6 @@ count the same states. Times are CPU seconds, the best of three. Spin runs only 
 Pass ``--large`` to add four nodes, which takes a minute and 1 GB.
 """
 
-from __future__ import annotations
-
 import re
 import resource
 import shutil

@@ -5,8 +5,6 @@ labkit's first five-node cluster, both with the same lightweight options. CPU ti
 set size, PSS) include the process and all its descendants.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

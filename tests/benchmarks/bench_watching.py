@@ -4,8 +4,6 @@ Each figure is the least CPU time of seven runs, and the cases take turns. A cli
 operations in a global table that no node modifies.
 """
 
-from __future__ import annotations
-
 import io
 import sys
 import time

@@ -9,8 +9,6 @@ An operation without a response returns at the very end, with any result. As in 
 special pruning for reads or for such operations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Any
 

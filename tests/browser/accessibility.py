@@ -1,7 +1,5 @@
 """Run axe-core's WCAG 2.1 A and AA rules on an HTML output, an open page, or a part of one."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Browser test actions: write a small notebook, press keys, wait for output and query the kernel."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import nbformat

@@ -1,7 +1,5 @@
 """Copies of the course for browser tests, so that opening a notebook never changes the repository."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Rendering checks for an executed notebook: every output is displayed, and no figure is blank."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from playwright.sync_api import Page, TimeoutError

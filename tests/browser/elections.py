@@ -4,8 +4,6 @@ It imitates Raft just enough for figures to show roles, terms and a commit index
 It is not meant to be correct.
 """
 
-from __future__ import annotations
-
 from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.message import message
 from labkit.nodes.node import Client, Node

@@ -13,8 +13,6 @@ any time, so always open a copy of the notebook.
 The harness only collects observations; the tests make the assertions.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

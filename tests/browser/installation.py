@@ -1,7 +1,5 @@
 """Install the built package in a new environment, and start JupyterLab from it with ``labkit lab``."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

@@ -4,8 +4,6 @@ Opens a copy of the notebook, writes one screenshot per page into OUTDIR, and pr
 reports failed cells, requests to other hosts and console errors. The notebook runs in a copy of the course.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 from pathlib import Path

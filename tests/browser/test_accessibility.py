@@ -1,7 +1,5 @@
 """axe-core on outputs that need no kernel, and the themes of a report's picture."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

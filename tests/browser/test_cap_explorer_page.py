@@ -1,7 +1,5 @@
 """A new student installs the wheel, opens 07a without any saved answers, and uses both explorers."""
 
-from __future__ import annotations
-
 import re
 import time
 

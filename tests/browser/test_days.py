@@ -1,7 +1,5 @@
 """A notebook's outputs stay visible when it is run, saved, reopened on later days and exported."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """The debugger in JupyterLab: opened by a click, used by keyboard, narrow, and saved."""
 
-from __future__ import annotations
-
 import shutil
 
 import pytest

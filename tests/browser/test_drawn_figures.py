@@ -1,7 +1,5 @@
 """Figures in JupyterLab render, respond to mouse and keyboard, and make no requests to other hosts."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Iterator
 from pathlib import Path

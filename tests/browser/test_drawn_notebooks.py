@@ -3,8 +3,6 @@
 test_build.py runs the notebooks in kernels. These tests only open the executed copies.
 """
 
-from __future__ import annotations
-
 import shutil
 import warnings
 from collections.abc import Iterator

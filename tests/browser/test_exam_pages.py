@@ -1,7 +1,5 @@
 """A printed exam has two short questions or one written question to a page, and a one-page answer sheet."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Measure figures in Chromium: no label covers an arrow or another label, is cut off or is too small."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

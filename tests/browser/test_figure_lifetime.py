@@ -1,7 +1,5 @@
 """A figure follows the page's theme while it is shown, and is garbage collected once it is closed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """Lab 01 tells a beginner what to do next, at the first exercise and after a restart of the kernel."""
 
-from __future__ import annotations
-
 import nbformat
 import pytest
 from playwright.sync_api import expect

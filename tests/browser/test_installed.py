@@ -1,7 +1,5 @@
 """The course works without a clone: install the built package in a new environment and run ``labkit lab``."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -3,8 +3,6 @@
 Each test waits for the processes to make progress, never for a fixed time.
 """
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable, Iterator
 from pathlib import Path

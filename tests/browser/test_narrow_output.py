@@ -1,7 +1,5 @@
 """Reports, hints and given code in the output area that an 800 px JupyterLab window leaves."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

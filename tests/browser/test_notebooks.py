@@ -4,8 +4,6 @@ They all run in kernels too (test_build.py), and test_drawn_notebooks.py inspect
 runs only each lab's notebook in WITH_WIDGETS here, and the others are repeats.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """A student who has installed the wheel follows a notebook's link to the notes."""
 
-from __future__ import annotations
-
 import pytest
 from playwright.sync_api import expect
 

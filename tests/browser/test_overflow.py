@@ -1,7 +1,5 @@
 """No text in a report or in the debugger overflows or is clipped, in a 1,280 px window in either theme."""
 
-from __future__ import annotations
-
 import pytest
 from playwright.sync_api import Expect
 

@@ -1,7 +1,5 @@
 """A student's own Altair charts are drawn offline, without any set-up."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.browser.acts import write_notebook

@@ -1,7 +1,5 @@
 """A student answers a practice question in JupyterLab, and asks for another."""
 
-from __future__ import annotations
-
 import shutil
 
 import pytest

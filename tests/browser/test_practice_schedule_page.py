@@ -1,7 +1,5 @@
 """A student who installed the package builds a failing schedule in JupyterLab, and another in a terminal."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 

@@ -1,7 +1,5 @@
 """Each kind of report fits on the screen without scripts, and meets WCAG 2.1 AA."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

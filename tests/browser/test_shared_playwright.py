@@ -1,7 +1,5 @@
 """A test can open its own browser while a fixture has one open."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import ExitStack
 

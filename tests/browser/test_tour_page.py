@@ -1,7 +1,5 @@
 """A tour in JupyterLab: live and recorded, with only the keyboard, in both themes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Widgets in JupyterLab when cells run again, the kernel ends, a handler hangs or the notebook is saved."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """The panel and the debugger, drawn from a fixed state without a kernel."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterator
 from typing import Any

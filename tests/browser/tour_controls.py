@@ -1,7 +1,5 @@
 """Operate a tour in the browser."""
 
-from __future__ import annotations
-
 from playwright.sync_api import Locator, expect
 
 from tests.browser.acts import press

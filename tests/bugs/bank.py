@@ -4,8 +4,6 @@
 goal and the nodes that may take steps to reach that goal. `cuts` are crashes in the middle of a handler.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from bugs import gossip, paxos, primary_backup, quorum, raft, rpc, two_phase

@@ -6,8 +6,6 @@ Each node periodically sends its whole state to a random peer. Each node counts 
 counter's value is the sum over all nodes. Not implemented: deltas, removal, multiple keys.
 """
 
-from __future__ import annotations
-
 from labkit import Client, Node, message
 
 Stamp = tuple[int, str]

@@ -4,8 +4,6 @@ Acceptors are nodes. Proposers are clients, and learn from the acceptors' replie
 Not implemented: leaders, separate learners, multiple decrees.
 """
 
-from __future__ import annotations
-
 from labkit import Client, Node, message
 
 Ballot = tuple[int, str]

@@ -7,8 +7,6 @@ the view, but only after the current primary has brought its backup up to date. 
 Not implemented: more than two servers, reads.
 """
 
-from __future__ import annotations
-
 from labkit import Client, Node, message
 
 

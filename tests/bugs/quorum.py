@@ -6,8 +6,6 @@ A client first queries a majority for the newest value. A writer then stores its
 a higher timestamp. A reader writes back the value that it read. Not implemented: reconfiguration.
 """
 
-from __future__ import annotations
-
 from labkit import Client, Node, message
 
 Stamp = tuple[int, str]

@@ -7,8 +7,6 @@ bug to enable; the empty string selects the correct version. Not implemented: sn
 reads.
 """
 
-from __future__ import annotations
-
 from labkit import Client, Node, message
 
 ELECTION_MS = (150, 300)

@@ -5,8 +5,6 @@ A call increments a counter, so the response shows how many calls were executed.
 servers.
 """
 
-from __future__ import annotations
-
 from labkit import Client, Node, message
 
 

@@ -4,8 +4,6 @@ An invariant here maps a trace event to *facts*: (key, value) pairs. It is viola
 different values. Nodes can also report facts themselves, from their ``facts`` method.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from types import ModuleType

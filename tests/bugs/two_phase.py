@@ -5,8 +5,6 @@ that voted "yes" polls for the decision until it gets one. Not implemented: thre
 transactions.
 """
 
-from __future__ import annotations
-
 from labkit import Node, message
 
 COORDINATOR = "c"

@@ -1,7 +1,5 @@
 """Small nodes that test the programming model. Each tests one guarantee that every runtime must provide."""
 
-from __future__ import annotations
-
 from enum import Enum
 from typing import Any
 

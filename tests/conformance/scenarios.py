@@ -1,7 +1,5 @@
 """Conformance scenarios: a small system, the faults to inject, and the result expected of every runtime."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any

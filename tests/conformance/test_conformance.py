@@ -4,8 +4,6 @@ A run on real processes is recorded, converted to an untimed schedule (the event
 order), and replayed in the model checker's `World`. All nodes must end in the same state as in the real run.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from contextlib import contextmanager

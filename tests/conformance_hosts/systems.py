@@ -1,7 +1,5 @@
 """Source code of small programs that must behave identically inside and outside the grader's process."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from labkit.nodes.system import System

@@ -4,8 +4,6 @@ Each small system runs on both hosts, in timed runs with faults and in untimed r
 histories, attributes, violations and shrunk counterexamples must be equal.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Iterator

@@ -3,8 +3,6 @@
 The cheap places get each style alone, and the others get combinations. LABKIT_STYLES_SEED chooses these.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import importlib

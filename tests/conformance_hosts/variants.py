@@ -7,8 +7,6 @@ The broken program also grants the lock if the other owner holds it. That bug sh
 survived, so a runtime that loses a value's identity, type, order or aliasing would pass the program.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from random import Random

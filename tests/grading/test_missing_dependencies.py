@@ -1,7 +1,5 @@
 """The grader says what to install in an environment that has only the students' packages."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

@@ -1,7 +1,5 @@
 """Run the labs' tests on real processes, or the same tests in the simulator, on stored answers."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cache
 

@@ -1,7 +1,5 @@
 """The terms of the course's glossary."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

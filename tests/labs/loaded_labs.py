@@ -1,7 +1,5 @@
 """Load labs and their answers without running out of memory."""
 
-from __future__ import annotations
-
 import re
 import sys
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Simulated PBFT clusters, with either accepted rule for a stable checkpoint."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

@@ -1,7 +1,5 @@
 """Open a project lab, and run its checks on stored bugs."""
 
-from __future__ import annotations
-
 from functools import cache
 
 from grading.authoring.bugs import outcome

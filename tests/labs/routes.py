@@ -1,7 +1,5 @@
 """The routes through the course, as ``labs/README.md`` describes them."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

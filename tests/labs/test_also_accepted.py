@@ -1,7 +1,5 @@
 """An exercise's optional variations are folded in the cell below it, and its docstring points there."""
 
-from __future__ import annotations
-
 import json
 from itertools import pairwise
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The CAP explorer reports what its stores really did."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import random

@@ -1,7 +1,5 @@
 """The CAP explorer draws the messages of the learner's request, and no others."""
 
-from __future__ import annotations
-
 import random
 from xml.etree import ElementTree
 

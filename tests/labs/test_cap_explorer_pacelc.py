@@ -1,7 +1,5 @@
 """The PACELC explorer agrees with the CAP theorem at every setting."""
 
-from __future__ import annotations
-
 from itertools import permutations, product
 
 import pytest

@@ -1,7 +1,5 @@
 """The explorer's source is typed, stands alone, and gives away no exercise."""
 
-from __future__ import annotations
-
 import ast
 import shutil
 import subprocess

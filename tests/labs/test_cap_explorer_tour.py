@@ -1,7 +1,5 @@
 """The CAP tour asks before it tells, and draws only conclusions that its runs support."""
 
-from __future__ import annotations
-
 import re
 from xml.etree import ElementTree
 

@@ -1,7 +1,5 @@
 """The measurements of labs 08 to 10 do not depend on a run's length, and count requests that never finish."""
 
-from __future__ import annotations
-
 import importlib
 import sys
 

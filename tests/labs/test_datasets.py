@@ -1,7 +1,5 @@
 """Every data set has a complete card, the right checksum, and a script that regenerates it."""
 
-from __future__ import annotations
-
 import importlib.util
 import runpy
 import shutil

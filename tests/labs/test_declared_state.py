@@ -1,7 +1,5 @@
 """The given code of the core labs declares what reports show. A mistake there would go unnoticed."""
 
-from __future__ import annotations
-
 import pytest
 
 from grading.content.course import ROOT, open_lab

@@ -1,7 +1,5 @@
 """The measurements and diagrams of labs 02 to 05 mean what their labels say."""
 
-from __future__ import annotations
-
 import runpy
 import sys
 from collections.abc import Callable

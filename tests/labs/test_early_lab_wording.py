@@ -1,7 +1,5 @@
 """The checks of labs 01 to 07 use the notebooks' terms, and say nothing false about the learner's code."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """In the electives, the broken rule and the advice of a failure follow from the assertion that fired."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The measurements of labs 14 to 23 and 27 mean what their axes say. Notebooks' claims test the prose."""
 
-from __future__ import annotations
-
 import importlib
 import sys
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Every reference protocol costs as much per operation in a long run as in a short one, and recovers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import cache

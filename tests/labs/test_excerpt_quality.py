@@ -1,7 +1,5 @@
 """The report of a project's stored bug shows a step in which the edited code behaved differently."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

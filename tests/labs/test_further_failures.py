@@ -1,7 +1,5 @@
 """A report lists what happened in each further failure, and accuses no rule that the code obeys."""
 
-from __future__ import annotations
-
 from html import escape
 
 import pytest

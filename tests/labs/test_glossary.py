@@ -1,7 +1,5 @@
 """The glossary agrees with the labs, and reaches the learner. test_readme.py checks its links."""
 
-from __future__ import annotations
-
 import json
 import re
 from functools import cache

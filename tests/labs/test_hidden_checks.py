@@ -1,7 +1,5 @@
 """An answer that meets the stated limits in the notebook also passes in grading."""
 
-from __future__ import annotations
-
 import json
 from itertools import accumulate
 from random import Random

@@ -4,8 +4,6 @@ One kernel goes through all habits in a seeded order, each on a random exercise,
 the earlier ones.
 """
 
-from __future__ import annotations
-
 import ast
 import json
 import os

@@ -1,7 +1,5 @@
 """Notebook 01b on Ray, which an ordinary build turns off, and what it shows without Ray."""
 
-from __future__ import annotations
-
 import nbformat
 import pytest
 

@@ -1,7 +1,5 @@
 """What lab 07 says about its stores is what they do, with the course's answers."""
 
-from __future__ import annotations
-
 from itertools import product
 from types import SimpleNamespace
 

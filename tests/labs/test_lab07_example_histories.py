@@ -1,7 +1,5 @@
 """Each example history in notebook 07a satisfies the model in its row, and no stronger one."""
 
-from __future__ import annotations
-
 import ast
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Lab 07 shows true results whichever stores the learner has built."""
 
-from __future__ import annotations
-
 import importlib
 import subprocess
 import sys

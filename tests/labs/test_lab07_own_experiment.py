@@ -1,7 +1,5 @@
 """Notebook 07c: the folded answers, other seeds, and its cluster cell on Ray and as a recording."""
 
-from __future__ import annotations
-
 import nbformat
 import pytest
 

@@ -1,7 +1,5 @@
 """Garbage collection loses no PBFT replica, whichever accepted rule makes a checkpoint stable."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit import Link, node_harness

@@ -1,7 +1,5 @@
 """Part 11.T is graded with the reference PBFT replica, so exercises 11.8 and 11.9 must be able to fail it."""
 
-from __future__ import annotations
-
 import pytest
 
 from grading.authoring.answers import Answer, read_answers

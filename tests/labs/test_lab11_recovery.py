@@ -1,7 +1,5 @@
 """PBFT recovers when the network does, and a faulty replica cannot abuse its liveness rules."""
 
-from __future__ import annotations
-
 from random import Random
 from types import SimpleNamespace
 

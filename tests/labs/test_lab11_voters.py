@@ -1,7 +1,5 @@
 """PBFT counts the votes and replies of replicas, and ignores those of clients."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit import node_harness

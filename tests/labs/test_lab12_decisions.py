@@ -1,7 +1,5 @@
 """Two-phase commit announces a decision once, and repeats it only on request."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit import Link, Simulation, System

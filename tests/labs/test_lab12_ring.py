@@ -1,7 +1,5 @@
 """Lab 12's hash ring: the precomputed keys in its checks, and its figure."""
 
-from __future__ import annotations
-
 from grading.content.course import open_lab
 from labkit.figures.theme import BAND
 

@@ -1,7 +1,5 @@
 """A request that never gets a response counts against the brokers' latency."""
 
-from __future__ import annotations
-
 import runpy
 from math import inf
 

@@ -1,7 +1,5 @@
 """Lab 15d's word count in plain Ray tasks, which an ordinary build of the notebook skips."""
 
-from __future__ import annotations
-
 import nbformat
 import pytest
 

@@ -1,7 +1,5 @@
 """Lab 17's given ordering service is safe and live, and its dataset matches its card."""
 
-from __future__ import annotations
-
 import json
 import random
 import runpy

@@ -3,8 +3,6 @@
 No assertion depends on the speed of the machine: the experiments wait for progress, not for time.
 """
 
-from __future__ import annotations
-
 import importlib
 import os
 import signal

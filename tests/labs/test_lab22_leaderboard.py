@@ -1,7 +1,5 @@
 """The entries that lab 22a's leaderboard ships with."""
 
-from __future__ import annotations
-
 import runpy
 from pathlib import Path
 

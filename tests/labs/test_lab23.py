@@ -1,7 +1,5 @@
 """Lab 23: the baseline scores, the scoring itself, and answers that define their own messages."""
 
-from __future__ import annotations
-
 from functools import cache
 from itertools import combinations
 from random import Random

@@ -1,7 +1,5 @@
 """The excerpt of a long failing run includes the step that shows the cause."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

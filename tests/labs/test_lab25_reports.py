@@ -1,7 +1,5 @@
 """The first 30 lines of a report on a beginner's Raft are true, and show the events of their headline."""
 
-from __future__ import annotations
-
 import re
 from functools import cache
 

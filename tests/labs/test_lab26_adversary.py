@@ -1,7 +1,5 @@
 """Lab 26: the adversary exposes bugs by itself, spares right designs, and its failures shrink and replay."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from dataclasses import replace

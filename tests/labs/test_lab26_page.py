@@ -1,7 +1,5 @@
 """Lab 26: the notebook's experiment and scorecard work for every design, and for unfinished programs."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Lab 28: its suspects have witnesses, its own oracle is exact, and its tools tell the truth."""
 
-from __future__ import annotations
-
 import ast
 import importlib
 import json

@@ -1,7 +1,5 @@
 """Lab 29: its checks fit several designs, its points follow the order of work, and its reports are clear."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The diagrams of labs 00 and 29 fit the runs that students make."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

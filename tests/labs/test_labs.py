@@ -1,7 +1,5 @@
 """Every lab: its right answers pass, and each of its checks rejects some wrong answer."""
 
-from __future__ import annotations
-
 import ast
 import json
 from pathlib import Path

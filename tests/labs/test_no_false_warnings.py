@@ -1,7 +1,5 @@
 """A solved notebook gives no warning: in its kernel, after it is saved, and in the terminal."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import time

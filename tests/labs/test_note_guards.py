@@ -1,7 +1,5 @@
 """Guards in the given code, which the notes state as rules: each run is safe only with its guard."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import pytest

@@ -1,7 +1,5 @@
 """Each core lab has notes, whose examples are current and whose links work."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

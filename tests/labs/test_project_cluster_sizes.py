@@ -1,7 +1,5 @@
 """The projects' checks try small clusters first, and a small omission in lab 25 costs few points."""
 
-from __future__ import annotations
-
 import pytest
 
 from grading.authoring.edits import apply_edits

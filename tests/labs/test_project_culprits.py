@@ -1,7 +1,5 @@
 """A project's report names the log entry, attribute or message class that causes a failure."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

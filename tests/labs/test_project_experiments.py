@@ -1,7 +1,5 @@
 """The experiments under load, which the projects' pages offer after their tours, run on real processes."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

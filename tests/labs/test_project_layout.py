@@ -1,7 +1,5 @@
 """Labs 24 to 27 keep their checks and support code in packages, and only given code at the top."""
 
-from __future__ import annotations
-
 import re
 from graphlib import TopologicalSorter
 

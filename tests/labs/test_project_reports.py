@@ -1,7 +1,5 @@
 """The projects' reports show a store's changed entry, a transaction's steps, and the cause of a stall."""
 
-from __future__ import annotations
-
 import json
 import re
 from contextlib import closing

@@ -1,7 +1,5 @@
 """A project's report shows the student's protocol and, for a stall, its blocker, within 30 lines."""
 
-from __future__ import annotations
-
 import json
 import re
 from functools import cache

@@ -4,8 +4,6 @@
 The slow tests add every program and every bug.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import defaultdict

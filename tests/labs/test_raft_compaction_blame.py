@@ -1,7 +1,5 @@
 """The checks of lab 09d name an answer to 09a or 09b that breaks them by indexing ``self.log``."""
 
-from __future__ import annotations
-
 import pytest
 
 from grading.authoring.answers import read_answers

@@ -1,7 +1,5 @@
 """The recorded runs that lab 09 shows before its exercises match the reference solution."""
 
-from __future__ import annotations
-
 import json
 import runpy
 from pathlib import Path

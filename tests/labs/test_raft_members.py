@@ -1,7 +1,5 @@
 """Lab 09, part `membership`: how a node votes when its configuration does not include the candidate."""
 
-from __future__ import annotations
-
 import pytest
 
 from grading.content.course import open_lab

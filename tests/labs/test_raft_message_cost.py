@@ -1,7 +1,5 @@
 """Under a steady load, a command costs each Raft of labs 09 and 10 no more messages late than early."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

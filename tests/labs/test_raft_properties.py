@@ -1,7 +1,5 @@
 """Lab 09 checks the five properties of Raft's figure 3, and each has a wrong answer that violates it."""
 
-from __future__ import annotations
-
 import pytest
 
 from grading.authoring.answer_runs import stored_answers

@@ -1,7 +1,5 @@
 """Round-trip times between regions are physically plausible, and convert to link delays."""
 
-from __future__ import annotations
-
 import math
 
 import pytest

@@ -1,7 +1,5 @@
 """Lab 05's regularity checker agrees with a brute-force search over the orderings of small histories."""
 
-from __future__ import annotations
-
 import random
 from itertools import permutations
 

@@ -1,7 +1,5 @@
 """The replica comparison in the labs: reports, the debugger, feedback pages, the panel and recordings."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

@@ -1,7 +1,5 @@
 """A core lab's report shows the values that matter, names no wrong type, and ends at the violation."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Every route in ``labs/README.md`` works with only the answers that are written along it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Every lab's guided tours: they pass on real processes, and their notebooks and recordings fit them."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -4,8 +4,6 @@
 of a lab's. The projects are in test_projects.py.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import replace

@@ -3,8 +3,6 @@
 Run it as ``python -m tests.labs.tour_forms 09``. A process can import the tours of only one lab.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from itertools import product

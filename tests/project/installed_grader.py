@@ -1,7 +1,5 @@
 """Build the grader's wheel, install it and run its commands."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Validate the links in Markdown pages."""
 
-from __future__ import annotations
-
 import re
 from urllib.parse import unquote, urlsplit
 

@@ -1,7 +1,5 @@
 """The project's metadata in ``pyproject.toml``."""
 
-from __future__ import annotations
-
 import tomllib
 from importlib.metadata import distribution
 from pathlib import Path

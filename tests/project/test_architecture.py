@@ -3,8 +3,6 @@
 A module may import from its own package, without cycles, and from the packages below it.
 """
 
-from __future__ import annotations
-
 import ast
 import json
 import re

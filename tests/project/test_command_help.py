@@ -1,7 +1,5 @@
 """The commands and the package explain themselves."""
 
-from __future__ import annotations
-
 import argparse
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """No message or page suggests installing by bare name: on PyPI, that name belongs to an unrelated project."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Scripts, clusters and recordings list the fault methods by hand. The lists must match ``Simulation``."""
 
-from __future__ import annotations
-
 from inspect import isfunction
 
 from labkit.cluster import Cluster

@@ -1,7 +1,5 @@
 """The example in docs/final_project.md gives the results that the page states."""
 
-from __future__ import annotations
-
 import re
 import runpy
 import sys

@@ -1,7 +1,5 @@
 """The Makefile installs a small project with the real pip, from an index on loopback or a folder."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

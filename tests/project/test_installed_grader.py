@@ -1,7 +1,5 @@
 """The kit alone, and the kit with the grader, installed from wheels and used outside a checkout."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

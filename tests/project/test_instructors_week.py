@@ -3,8 +3,6 @@
 The class has 12 students, or as many as LABKIT_CLASS_SIZE says.
 """
 
-from __future__ import annotations
-
 import csv
 import json
 import os

@@ -1,7 +1,5 @@
 """A command, a node and a passing check import only what they need. Each test starts a new interpreter."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

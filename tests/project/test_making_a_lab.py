@@ -1,7 +1,5 @@
 """The first steps of docs/making_a_lab.md end with passing tests, and its check for a project works."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """The course declares the kit's interface version, in the form that installed kits read."""
 
-from __future__ import annotations
-
 from labkit.course.files.folder import lab_folders
 from labkit.course.files.location import installed_course
 from labkit.course.files.minimum_kit import (

@@ -3,8 +3,6 @@
 The notebooks run offline in test_build.py and in the browser tests, through the ``offline`` fixtures.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import socket

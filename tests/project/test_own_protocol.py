@@ -1,7 +1,5 @@
 """The example in docs/own_protocol.md behaves as that page says."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """The built package contains the kit and the student-facing course files, but no solutions."""
 
-from __future__ import annotations
-
 import ast
 import re
 import subprocess

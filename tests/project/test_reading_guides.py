@@ -1,7 +1,5 @@
 """Every core lab has a reading guide for students, and marking notes that only instructors get."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The READMEs and the docs agree with the repository: pictures, links, counts and the API reference."""
 
-from __future__ import annotations
-
 import importlib.util
 import re
 from pathlib import Path

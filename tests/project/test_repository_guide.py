@@ -1,7 +1,5 @@
 """``.gitattributes``, the README of ``grading/`` and ``docs/architecture.md`` match the repository."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -3,8 +3,6 @@
 The tests also compare the installed packages with these files.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """The shards partition the slow tests, and the make targets run the subset that they promise."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """The package version is the minute of the project's last commit, however the sources were obtained."""
 
-from __future__ import annotations
-
 import os
 import runpy
 import shutil

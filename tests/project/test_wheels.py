@@ -3,8 +3,6 @@
 uv resolves the dependencies, because pip evaluates environment markers only for the machine it runs on.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """The course in a clone with ``core.autocrlf=true``, the default of Git for Windows."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The GitHub workflows spend no minutes on a result that nobody can use."""
 
-from __future__ import annotations
-
 import subprocess
 
 import pytest

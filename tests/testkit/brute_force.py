@@ -5,8 +5,6 @@ are already illegal. This module also generates small random histories, both val
 operations have no response.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from random import Random
 from typing import Any

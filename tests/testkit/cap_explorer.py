@@ -1,7 +1,5 @@
 """Makes lab 07's ``explorer`` package importable in tests, as it is in the lab's notebooks."""
 
-from __future__ import annotations
-
 import importlib
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Read the HTML of a report as text."""
 
-from __future__ import annotations
-
 import re
 from html import unescape
 

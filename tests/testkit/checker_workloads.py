@@ -1,7 +1,5 @@
 """Random workloads that generate small histories of each data type, to test the consistency checkers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from random import Random

@@ -1,7 +1,5 @@
 """Nodes for real-cluster tests: a counter under load, and nodes that misbehave."""
 
-from __future__ import annotations
-
 import os
 import sys
 from typing import Any

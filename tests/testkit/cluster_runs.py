@@ -1,7 +1,5 @@
 """Helpers for cluster tests: short runs, and conditions to wait for."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 from typing import Any

@@ -1,7 +1,5 @@
 """Lab 92, a small project lab without a notebook, for the tests of the authoring commands."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Small protocols for the debugger's tests."""
 
-from __future__ import annotations
-
 from collections import deque
 
 from labkit import Client, Node, Simulation, System, message

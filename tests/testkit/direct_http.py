@@ -1,7 +1,5 @@
 """Send HTTP requests to local test servers."""
 
-from __future__ import annotations
-
 from urllib.request import ProxyHandler, Request, build_opener
 
 

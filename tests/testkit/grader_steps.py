@@ -1,7 +1,5 @@
 """Single steps of the grader's commands, for tests that need only that step."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Write the events of a history in each format that ``check-history`` reads."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

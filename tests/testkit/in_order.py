@@ -1,7 +1,5 @@
 """Play a student who solves a lab in order, and checks each answer while the later ones are unwritten."""
 
-from __future__ import annotations
-
 import re
 
 from grading.content.course import open_lab

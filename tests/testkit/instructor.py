@@ -1,7 +1,5 @@
 """A simulated instructor, who runs the grader's commands on submissions to the one-lab test course."""
 
-from __future__ import annotations
-
 import csv
 import json
 import zipfile

@@ -1,7 +1,5 @@
 """Real Jupyter servers for tests, each with its own home folder, reached over the REST API."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket

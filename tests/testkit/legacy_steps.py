@@ -1,7 +1,5 @@
 """Build the texts that earlier releases saved in the steps of a counterexample."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Test support for lab 91, a small project lab: correct and faulty programs, and their notebooks."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Test support for lab 91: its reference solution, split into several files."""
 
-from __future__ import annotations
-
 from tests.testkit.mirror import FILE
 
 PROTOCOL = """\

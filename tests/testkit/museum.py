@@ -1,7 +1,5 @@
 """A test course for ``check`` and ``replay``, made from the new-lab template: a museum's visitor counter."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from grading.authoring.build import build

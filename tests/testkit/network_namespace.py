@@ -3,8 +3,6 @@
 They keep tests offline. Without them, a test that starts unmodified Ray would query cloud metadata servers.
 """
 
-from __future__ import annotations
-
 import ctypes
 import fcntl
 import os

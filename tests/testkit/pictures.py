@@ -1,7 +1,5 @@
 """Small pictures, and Markdown cells that they are pasted into."""
 
-from __future__ import annotations
-
 import base64
 import struct
 import zlib

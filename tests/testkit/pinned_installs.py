@@ -1,7 +1,5 @@
 """Install a pinned tool outside the project's environment. Use this for tools that only one test needs."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """List the experiments (batches of runs) of a project's checks, without running them."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 from unittest.mock import patch

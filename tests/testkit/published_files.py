@@ -4,8 +4,6 @@ The list is complete, because later versions record a handout's source. If ``fin
 ``python -m tests.testkit.published_files``.
 """
 
-from __future__ import annotations
-
 import subprocess
 import textwrap
 

@@ -4,8 +4,6 @@ Each host has its own network stack, host name, process ids, monotonic clock and
 are connected by a bridge in a fourth namespace, and have no route to any other network.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import secrets

@@ -1,7 +1,5 @@
 """Helpers for Ray tests: drive a cluster from a new Python process, and inspect Ray's processes."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

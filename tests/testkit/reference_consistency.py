@@ -1,7 +1,5 @@
 """Brute-force test oracles for the consistency models. They try every order, so histories must be small."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from itertools import permutations
 from random import Random

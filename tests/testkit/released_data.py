@@ -1,7 +1,5 @@
 """Access to the files that earlier releases wrote; see ``tests/data/released/README.md``."""
 
-from __future__ import annotations
-
 import tarfile
 from functools import cache
 from pathlib import Path, PurePosixPath

@@ -8,8 +8,6 @@ grade them, and compare the grades with the expected ones:
     python -m tests.testkit.sample_class DIR OUT
 """
 
-from __future__ import annotations
-
 import ast
 import json
 import re

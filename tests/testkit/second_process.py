@@ -5,8 +5,6 @@ analysis nor repeating a step in one process finds such a dependency. The progra
 `Bundle`), so the processes share nothing.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -4,8 +4,6 @@
 the standard library, so that ``.ci/run`` can reject a wrong value before it installs anything.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -1,7 +1,5 @@
 """A simulated student: a JupyterLab server, started by ``labkit lab``, with one kernel."""
 
-from __future__ import annotations
-
 import json
 import os
 import secrets

@@ -4,8 +4,6 @@ The Makefile sets the options. If LABKIT_PASSED names a file, the tests that it 
 tests that pass are added to it.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Run Python in a real terminal, as a student or an instructor does."""
 
-from __future__ import annotations
-
 import io
 import os
 import signal

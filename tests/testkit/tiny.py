@@ -1,7 +1,5 @@
 """A test course with one small lab, and helpers to create submissions for it."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

@@ -4,8 +4,6 @@ Each case is an implementation of lab 90's `double`, or scratch code around one.
 in a kernel.
 """
 
-from __future__ import annotations
-
 from textwrap import indent
 
 from tests.testkit.tiny import DOUBLE

@@ -1,7 +1,5 @@
 """Support for the update tests: building releases, and editing notebooks as learners and tools do."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """One build of the website, which all tests of the built pages share."""
 
-from __future__ import annotations
-
 import importlib.util
 import os
 import subprocess

@@ -5,8 +5,6 @@
 The website is served from a subdirectory on the loopback interface, and the browser can reach no other host.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The website's three demonstrations, and its front page's animation."""
 
-from __future__ import annotations
-
 import base64
 import re
 import tempfile

@@ -1,7 +1,5 @@
 """A notebook's page: the student's cells, with the reference run's outputs converted for a static website."""
 
-from __future__ import annotations
-
 import base64
 import json
 import re

@@ -1,7 +1,5 @@
 """A notebook's page works in Chromium without a kernel, even if it is opened as a file."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

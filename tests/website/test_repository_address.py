@@ -1,7 +1,5 @@
 """One setting tells the website's readers where to get the course."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 

@@ -1,7 +1,5 @@
 """The website's navigation, its handling of links, and the errors of a build."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

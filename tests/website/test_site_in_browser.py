@@ -1,7 +1,5 @@
 """The built website in Chromium, served from a subdirectory."""
 
-from __future__ import annotations
-
 import pytest
 from playwright.sync_api import expect
 

@@ -1,7 +1,5 @@
 """The built website contains no solution, hidden check or hint, and the search for them can fail."""
 
-from __future__ import annotations
-
 import base64
 import gzip
 import html

@@ -1,7 +1,5 @@
 """A page shows no given code that is close to a solution. No test here executes a notebook."""
 
-from __future__ import annotations
-
 import ast
 import html
 import re

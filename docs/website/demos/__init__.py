@@ -1,7 +1,5 @@
 """The website's three demonstrations, which work without a kernel, and the README's pictures."""
 
-from __future__ import annotations
-
 import hashlib
 import shutil
 from collections.abc import Iterable

@@ -3,8 +3,6 @@
 The result of a click depends on all earlier clicks, so the recorded views form a tree.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from itertools import product

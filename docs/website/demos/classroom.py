@@ -4,8 +4,6 @@ Feedback and oral sheets quote the submitted code, so the class hands in a toy p
 course. Its files are in ``auction/``, as text, because they can be imported only as part of a lab.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -3,8 +3,6 @@
 It is an SVG image with SMIL animations and no script, so it plays in an ``<img>`` element, also on GitHub.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator
 from itertools import groupby

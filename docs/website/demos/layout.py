@@ -1,7 +1,5 @@
 """The templates that turn each demonstration into one self-contained page."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -3,8 +3,6 @@
 The screenshots need Chromium, and the feedback page needs the grader's sandbox.
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Figure 8 of the Raft paper with a caption for each step, and the debugger's view of the same run."""
 
-from __future__ import annotations
-
 import tomllib
 from collections.abc import Mapping, Sequence
 from pathlib import Path

@@ -5,8 +5,6 @@ after its text has been wrapped, quoted or highlighted. Text that is also in a s
 unless it is only in the notes, which are published and must be searched themselves.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator

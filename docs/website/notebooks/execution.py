@@ -3,8 +3,6 @@
 A cached notebook contains the solutions and all widget state, so the cache must never be published.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

@@ -3,8 +3,6 @@
 In a notebook, each figure carries its own copy of about 70 kB of JavaScript and CSS.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -7,8 +7,6 @@ message classes that the exercises need.
 Code that resembles an exercise of its own notebook is not withheld: whoever has the exercise has that code.
 """
 
-from __future__ import annotations
-
 import ast
 import html
 import re

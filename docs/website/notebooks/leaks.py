@@ -4,8 +4,6 @@ Run it on any folder with ``python -m docs.website.notebooks.leaks FOLDER``. It 
 It cannot find a paraphrase, or text in a raster image.
 """
 
-from __future__ import annotations
-
 import argparse
 import base64
 import html

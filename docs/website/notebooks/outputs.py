@@ -1,7 +1,5 @@
 """Convert the outputs of an executed cell for a page that has no kernel."""
 
-from __future__ import annotations
-
 import re
 import sys
 import tempfile

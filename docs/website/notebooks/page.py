@@ -1,7 +1,5 @@
 """Assemble a notebook's page from the student's cells and the outputs of the reference run."""
 
-from __future__ import annotations
-
 import ast
 import re
 from pathlib import Path

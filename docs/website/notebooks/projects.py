@@ -4,8 +4,6 @@ Designing the nodes' state is the main task of a project, so a debugger, a clust
 replicas would give the answer away. These outputs are published only for the examples in the notebook itself.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable
 

@@ -4,8 +4,6 @@
 the record gets a flag.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 

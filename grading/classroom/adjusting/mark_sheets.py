@@ -6,8 +6,6 @@ A sheet is in a marker's folder, and its name says its item, as in ``lab24-Ann/2
 its item's folder, under any name, as in ``24-oral/Ann.csv``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field

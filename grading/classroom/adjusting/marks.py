@@ -9,8 +9,6 @@ The "basis" identifies the work that the marker saw. If Ada resubmits other work
 A mark is never part of the lab's score. A doubtful mark is reported and left out.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress

@@ -8,8 +8,6 @@ day, and has 2 slip days left. The result is::
 Slip days are shared by all labs, so a `Policy` remembers each submission that it has seen.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
 

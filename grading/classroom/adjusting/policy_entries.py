@@ -12,8 +12,6 @@ The first entry also matches a student called Ada Okafor. A match that needs the
 with Li Wei and Wei Li, is only a *guess*: it is applied, but the instructor is asked to confirm it.
 """
 
-from __future__ import annotations
-
 import difflib
 import re
 from collections.abc import Collection, Iterator

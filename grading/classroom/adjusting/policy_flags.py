@@ -1,7 +1,5 @@
 """Count a submission's late days, and find the missing or contradictory times that make the count a guess."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta, tzinfo
 from typing import NamedTuple

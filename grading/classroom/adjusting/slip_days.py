@@ -11,8 +11,6 @@ If a time is missing or in doubt, the ledger also knows the fewest and the most 
 penalty is a *guess* if these two extremes, in this lab and the others, give different grades.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime
 from operator import itemgetter

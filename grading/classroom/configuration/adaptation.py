@@ -9,8 +9,6 @@ For example, this leaves notebook 05c ungraded, and makes question 5.1 worth 3 p
     "5.1" = 3
 """
 
-from __future__ import annotations
-
 import difflib
 import re
 from collections.abc import Collection, Iterator, Mapping

@@ -5,8 +5,6 @@
 (0.5, 1.0)
 """
 
-from __future__ import annotations
-
 import hashlib
 import hmac
 from dataclasses import dataclass, field, replace

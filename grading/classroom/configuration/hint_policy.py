@@ -1,7 +1,5 @@
 """The ``withhold_hints`` setting in ``course.toml``, which removes hints from the student handout."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 

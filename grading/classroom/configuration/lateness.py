@@ -1,7 +1,5 @@
 """Late submission policy: days late, penalties and slip days."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta

@@ -14,8 +14,6 @@ Each lab's table stays a dict with the same keys, in which some values are conve
 An invalid value raises ValueError with a message for the instructor, in which `name` says where it is.
 """
 
-from __future__ import annotations
-
 import difflib
 import math
 import re

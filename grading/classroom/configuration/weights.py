@@ -3,8 +3,6 @@
 If ``course.toml`` gives a question other points, its checks share them in their original proportions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property

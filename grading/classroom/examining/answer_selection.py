@@ -6,8 +6,6 @@ For example, suppose that exercise 1.2 is graded, and its answer calls the answe
 finds 1.4, and `with_only_answers` then replaces all answers but those two with ``pass``. No code is run.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Collection, Iterable, Iterator, Sequence

@@ -13,8 +13,6 @@ student's own answers to them, which ``passes_with_own_answers`` tries once all 
 ``Work`` builds each of these programs. A ``LabJudge`` runs checks on one, and returns a verdict per check.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace

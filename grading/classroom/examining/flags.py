@@ -9,8 +9,6 @@ passed, or may have passed, on the student's machine::
 The student cannot run the hidden checks, so a wrong answer that only those find is no disagreement.
 """
 
-from __future__ import annotations
-
 import platform
 import re
 from collections.abc import Iterable, Mapping, Sequence

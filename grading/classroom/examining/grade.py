@@ -6,8 +6,6 @@ their verdicts to points. The result is a record, a dict that is stored as JSON:
     {"student": "ada", "assignment": "09_raft", "score": 71.0, "questions": {...}, "flags": [], ...}
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

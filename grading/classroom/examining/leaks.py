@@ -6,8 +6,6 @@ and then quote them in an error message. A failure's details are therefore withh
 introspection, or if the details contain a line of a reference solution.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterable, Iterator

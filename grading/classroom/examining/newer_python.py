@@ -4,8 +4,6 @@ Such work gets no total until it is graded with that version. The student contro
 postpone a grade, but never earn a point.
 """
 
-from __future__ import annotations
-
 import platform
 from collections.abc import Mapping, Sequence
 

@@ -3,8 +3,6 @@
 In a project, the student's Python files are embedded in special cells of the notebook.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from grading.classroom.reading.submissions import Submission

@@ -4,8 +4,6 @@ Each check earns all of its points or none. If exercise 1.2 passes a check worth
 3, its result is ``{"points": 2, "max": 5, "checks": [...]}``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 

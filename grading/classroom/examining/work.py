@@ -10,8 +10,6 @@ A notebook's `number` is its index in ``lab.parts``. A project has only notebook
 solutions.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence, Set

@@ -1,7 +1,5 @@
 """Read submission metadata, and look up students by name, email address or ID."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from dataclasses import asdict, dataclass

@@ -11,8 +11,6 @@
 similar name. `match` chooses among the rated rows.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

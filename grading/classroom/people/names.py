@@ -3,8 +3,6 @@
 The grader uses it to recognize the same student in file names, the roster and the course settings.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Iterable

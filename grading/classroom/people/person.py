@@ -7,8 +7,6 @@ Each identifier has a kind, so that a Canvas ID is not mistaken for a student ID
 (['00417'], {'417'}, set())
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -10,8 +10,6 @@ The id of a cell that was handed out, such as "ex-01-2", gives its kind (``kind_
 [('1.2', 'retry')]
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterable, Iterator, Sequence

@@ -3,8 +3,6 @@
 A check can compute a path, so the list errs on the side of too many files. That only costs a regrade.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

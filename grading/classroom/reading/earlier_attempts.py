@@ -5,8 +5,6 @@ changed since. The choice among them is made whenever the submission is read, be
 make other notebooks optional after collecting.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime, tzinfo

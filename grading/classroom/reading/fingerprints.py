@@ -1,7 +1,5 @@
 """Digests of submissions, checks and the grading code, so that unchanged submissions are not regraded."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 import stat

@@ -1,7 +1,5 @@
 """Unpack the notebooks of a hand-in archive."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import stat

@@ -8,8 +8,6 @@ affect the points. They can only cause a flag, or postpone the total. A manifest
      "files": [{"sha256": "<digest of a notebook>", "results": {"1.2": {"<check>": "passed"}}}]}
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

@@ -8,8 +8,6 @@ their cell ids, and selects the second. If the lab has another notebook with poi
 Notebooks may also come in a hand-in archive.
 """
 
-from __future__ import annotations
-
 import stat
 from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import replace

@@ -4,8 +4,6 @@ The author or the instructor can make a notebook *optional*, so that it earns no
 it contains the answer to a graded exercise, or if a graded notebook loads one of its answers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from grading.content.course import CourseLab

@@ -9,8 +9,6 @@ nothing except imports from labkit that no answer needs::
     import math                    # work, since it can repair an answer
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Mapping, Sequence, Set
 

@@ -1,7 +1,5 @@
 """Read the Python files submitted for a project."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from pathlib import Path

@@ -12,8 +12,6 @@ A *module* is another of the student's files, which the program imports. Its emb
 too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path

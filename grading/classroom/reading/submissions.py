@@ -4,8 +4,6 @@ Stray files and unknown folders are also returned as submissions, so that they g
 field says why they cannot be graded.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from datetime import datetime, tzinfo

@@ -6,8 +6,6 @@ The grader always runs its own checks, so editing or deleting a check cell canno
 instructor is told about it.
 """
 
-from __future__ import annotations
-
 import stat
 from collections import Counter
 from collections.abc import Iterator, Sequence

@@ -7,8 +7,6 @@ one is rejected:
 2027-02-13 20:15:00 None
 """
 
-from __future__ import annotations
-
 import re
 import stat
 import unicodedata

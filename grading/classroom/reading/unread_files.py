@@ -7,8 +7,6 @@ entries of a submission's folder other than notebooks and zip files:
 - `other_files` are in any other format, such as PDF. They explain why a submission has no answers.
 """
 
-from __future__ import annotations
-
 import re
 from itertools import islice
 from pathlib import Path

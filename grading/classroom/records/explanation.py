@@ -1,7 +1,5 @@
 """Remove private details from a record before the student sees it. Only some flags are meant for students."""
 
-from __future__ import annotations
-
 import re
 import sys
 import tempfile

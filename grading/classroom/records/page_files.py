@@ -1,7 +1,5 @@
 """Locate the HTML pages that other commands write into the grades folder."""
 
-from __future__ import annotations
-
 import glob
 from pathlib import Path
 

@@ -5,8 +5,6 @@
 Here, "oral" is an item, and a flag follows the "!".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from grading.classroom.people.names import is_printable

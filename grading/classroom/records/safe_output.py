@@ -1,7 +1,5 @@
 """Write output files safely: never half-written, and with no text that a spreadsheet would execute."""
 
-from __future__ import annotations
-
 import csv
 import os
 import re

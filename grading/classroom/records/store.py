@@ -5,8 +5,6 @@ can skip a submission whose digest has not changed. `exclusive_run` keeps two ru
 store.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

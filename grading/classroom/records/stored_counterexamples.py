@@ -1,7 +1,5 @@
 """Decode a counterexample from a stored record."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 

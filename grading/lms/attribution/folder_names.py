@@ -3,8 +3,6 @@
 ``collect`` needs them to find the student in a path such as ``submissions/Tutorial 3/ada/final/lab.ipynb``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 

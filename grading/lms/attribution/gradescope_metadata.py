@@ -9,8 +9,6 @@ The file has an entry for each submission's folder. The bulky results are droppe
         score: 17.5
 """
 
-from __future__ import annotations
-
 import io
 import re
 from collections.abc import Iterator

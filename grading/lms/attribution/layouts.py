@@ -9,8 +9,6 @@ A download may mix several layouts. Unless the instructor gives a ``--pattern``,
 Students of one download who seem to share a name or an ID are kept apart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 

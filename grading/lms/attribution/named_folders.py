@@ -9,8 +9,6 @@ The search goes down from the top until it reaches a student. On the way, it ent
 such as ``submissions/``, which only add a level. `FolderClassifier` decides which folder is which.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace

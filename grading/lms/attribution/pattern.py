@@ -11,8 +11,6 @@ With ``{section}/{name}_{id}``, the file ``monday/Ada_s123/lab.ipynb`` gives an 
 stands in for the student. A later step finds the group's members on the roster.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -10,8 +10,6 @@
     GitHub Classroom    lab1-submissions/lab1-ada/lab.ipynb
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

@@ -5,8 +5,6 @@ Each file has its path as a tuple, `parts`. A *depth* is an index into that tupl
 ben at depth 1. An archive counts as a folder, as in ``ada.zip/a.ipynb``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """``Upload``: a submitted file, with the student and submission time inferred from its path."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 

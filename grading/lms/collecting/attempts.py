@@ -4,8 +4,6 @@ If Ada submits a.ipynb and b.ipynb on Monday, and a.ipynb again on Tuesday, she 
 attempts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime, tzinfo

@@ -15,8 +15,6 @@
 Two people *conflict* if both have identifiers of some kind, but share none of that kind.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace

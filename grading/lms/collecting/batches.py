@@ -3,8 +3,6 @@
 A download from an LMS is for a single lab.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace

@@ -4,8 +4,6 @@
 them to a folder, under safe versions of the names that the student gave them.
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 from contextlib import suppress

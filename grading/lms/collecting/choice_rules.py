@@ -7,8 +7,6 @@ Each rule updates a ``Choice``, in which `used` lists the notebooks to grade. A 
 wrongly adds a warning to the choice's `notes`, and the instructor sees it next to the grade.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import chain
 from pathlib import Path

@@ -12,8 +12,6 @@ The ``collect`` command passes each download as a list of uploads. For example, 
 5. Move the chosen files into the student's folder, and compare them with the earlier attempts.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Word the report that ``collect`` prints once it has sorted the submissions into folders."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 

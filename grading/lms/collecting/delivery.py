@@ -23,8 +23,6 @@ A submission's ``Origin`` has the student's identifiers, and warnings for the in
 its time, `history_notes` from comparing it with an earlier submission, and `notes` about anything else.
 """
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

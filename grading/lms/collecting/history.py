@@ -5,8 +5,6 @@ an attempt: it is *superseded* if the same upload was collected again, as with a
 ``classroom.reading.earlier_attempts`` uses the comparison to choose the time that counts.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from dataclasses import dataclass, replace

@@ -10,8 +10,6 @@ The digest identifies the submission that was stored. It is empty if the home co
 that is not listed had no files of the lab.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from datetime import UTC, datetime

@@ -4,8 +4,6 @@ Replacing a submission takes several renames, and in between the student has non
 submission names its backup during that time, so that the next run can move it back.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """Track the fate of every file that ``collect`` reads, so that none is dropped silently."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from enum import IntEnum

@@ -10,8 +10,6 @@ Files without a known submitter are reported and left out, unless the instructor
 ``--student``. Files that the LMS generated are ignored.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path

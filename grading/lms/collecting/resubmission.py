@@ -3,8 +3,6 @@
 Only the student's own work is compared, because running or updating a notebook also changes its file.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace

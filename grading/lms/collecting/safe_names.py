@@ -1,7 +1,5 @@
 """Turn untrusted text, such as the name of a student or of an uploaded file, into a safe file name."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 

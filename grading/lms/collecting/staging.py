@@ -6,8 +6,6 @@ rejected, with a note that the instructor sees next to her grade.
 This module decides which labs a student submitted. ``choice_rules`` then picks among each lab's files.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import tzinfo

@@ -6,8 +6,6 @@ all of its work.
 Among the copies of one notebook, the *main* copy is the one whose path ranks highest (see ``path_rank``).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from contextlib import suppress

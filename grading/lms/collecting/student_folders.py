@@ -8,8 +8,6 @@ but keeps her ID, she keeps her folder. Another "ada" with the different ID 77 g
 both have the *plain name* "ada".
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace

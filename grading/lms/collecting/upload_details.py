@@ -4,8 +4,6 @@
 each file, and has saved a temporary copy of each notebook.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 Formats are recognized by a file's first bytes. Each member becomes a ``File``, with a function that reads it.
 """
 
-from __future__ import annotations
-
 import bz2
 import gzip
 import io

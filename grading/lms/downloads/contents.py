@@ -10,8 +10,6 @@ rejected alone. If all notebooks and programs together exceed ``download.TOTAL_B
 A file's `depth` is the number of archives around it, not counting the download itself.
 """
 
-from __future__ import annotations
-
 import re
 import zipfile
 from collections.abc import Iterable

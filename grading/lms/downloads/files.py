@@ -3,8 +3,6 @@
 The ``collect`` command lists a ``Download`` as ``File``s, then examines each file to set its ``Content``.
 """
 
-from __future__ import annotations
-
 import unicodedata
 from collections.abc import Callable
 from contextlib import AbstractContextManager

@@ -5,8 +5,6 @@
 - Any other file or folder. All files are listed, without times.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

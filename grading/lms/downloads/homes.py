@@ -6,8 +6,6 @@ if it contains ``.labkit`` and ``labs/``. The search for it looks at names alone
 Nothing was uploaded, so the time when a file was last written (`changed`) serves as its submission time.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Collection, Iterator

@@ -8,8 +8,6 @@ rows and columns with a new grade, and the columns that identify students:
     Lovelace, Ada       48215    17.5
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

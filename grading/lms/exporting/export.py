@@ -10,8 +10,6 @@ record, in which "item" is its title.
 A student can have an adjustment even without a submission.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field

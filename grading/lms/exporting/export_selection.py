@@ -3,8 +3,6 @@
 Messages about anything that is left out are added to the `export`.
 """
 
-from __future__ import annotations
-
 from grading.classroom.last_run import RunDetails
 from grading.classroom.records.record import Record, has_grade, item_record, lab_of
 from grading.lms.exporting.export import Export

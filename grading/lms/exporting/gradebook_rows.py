@@ -4,8 +4,6 @@ A ``Match`` has the `rows` that may be a student's, the `row` if it is unambiguo
 why the match is uncertain, if it is.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field

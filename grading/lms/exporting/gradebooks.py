@@ -5,8 +5,6 @@ Each function returns an ``Export``: the rows to write, and notes for the instru
 detect it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

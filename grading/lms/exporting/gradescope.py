@@ -5,8 +5,6 @@ Each check becomes a Gradescope test.
 Source: "Autograder Specifications" at gradescope-autograders.readthedocs.io.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

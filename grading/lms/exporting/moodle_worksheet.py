@@ -6,8 +6,6 @@ A worksheet has a row for each student. Only the grade and an empty feedback com
     Participant 657742    Ada Lovelace          17.50   20.00
 """
 
-from __future__ import annotations
-
 import html
 import re
 from collections.abc import Sequence

@@ -3,8 +3,6 @@
 Dolos compares files, not folders, so each submission is one file. The other two accept that layout as well.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path

@@ -4,8 +4,6 @@
 headings. Under "Name,Username", the row "Ada Lovelace,ada" matches a submission under either value.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections.abc import Iterable, Iterator, Sequence

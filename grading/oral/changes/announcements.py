@@ -15,8 +15,6 @@ handler call for a duplicate request prints:
 ['request_id = 1, self.last = 1']
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Sequence
 
 from grading.oral.changes.observation import Observation

@@ -15,8 +15,6 @@ The file has the settings of the search, and the bank of general questions::
     answer = "..."
 """
 
-from __future__ import annotations
-
 import random
 import tomllib
 from collections.abc import Collection, Mapping, Sequence

@@ -3,8 +3,6 @@
 A check without scenarios runs as a whole (``is_whole_check``).
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

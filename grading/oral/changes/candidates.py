@@ -27,8 +27,6 @@ source of an expression that imports the kit's value formatter.
 ``announcements`` parses the output.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -6,8 +6,6 @@ and operations) is repeated here without the invariants. A *continuation* then e
 servers, and reads the keys back.
 """
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing

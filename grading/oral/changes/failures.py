@@ -4,8 +4,6 @@ A failure makes a good question if it occurs only under a fault (such as a crash
 short explanation. It should also differ from the others on the sheet. Each shortcoming adds to its weakness.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from enum import IntEnum

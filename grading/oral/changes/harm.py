@@ -7,8 +7,6 @@ No correct store fails these tests, whatever the order of concurrent operations.
 violation of linearizability, but they name the write that is lost or repeated.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple

@@ -16,8 +16,6 @@ A failure that clients barely see gets a ``Weakness``, which lowers its rank as 
 A search that ends in one of the last two rows is *fruitless*.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace

@@ -7,8 +7,6 @@ Each node's handle is wrapped, to count and record its handler calls::
         outcome = program.run(scenario, events_max=10_000)
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from contextlib import closing, contextmanager, suppress

@@ -5,8 +5,6 @@ A change that only makes the program raise an exception violates no property, an
 Several invariants may test the same property. `synonyms` maps their names to the property's name.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 

@@ -3,8 +3,6 @@
 ``explaining.contrast`` compares the recorded calls with and without the change.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import Enum, auto

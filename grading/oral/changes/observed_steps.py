@@ -4,8 +4,6 @@ An oral check's sheet explains a failure with these steps. Recording a node's st
 steps have it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -6,8 +6,6 @@ changes at once, as in weak mutation testing (Howden 1982). A probe reports thro
 leaves the sandbox as an effect of the handler. The reports only decide which runs are worth trying.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import defaultdict
 from collections.abc import Mapping

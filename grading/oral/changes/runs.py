@@ -4,8 +4,6 @@ A check usually simulates many systems and workloads, each under several seeds. 
 runs only one at a time: ``Scenario(check, number=3, seed="a")`` is the third.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass, field
 from typing import Any

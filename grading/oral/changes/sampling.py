@@ -3,8 +3,6 @@
 The search for oral questions then tries small changes to the program on the scenarios that it has passed.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
 

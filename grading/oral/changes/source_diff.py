@@ -1,7 +1,5 @@
 """Diff a student's source against a changed copy. Comments are omitted: they could give the answer away."""
 
-from __future__ import annotations
-
 import difflib
 import io
 import tokenize

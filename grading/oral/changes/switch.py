@@ -7,8 +7,6 @@ running node's clock.
 The added code must not add names to the program, so it consists of lambdas and ``__import__``.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple

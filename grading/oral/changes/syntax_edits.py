@@ -4,8 +4,6 @@ A mutant has the ``span`` of the old code, and the new code as the text ``after`
 to put a combination of both in that place, such as ``NEW if is_on else OLD``.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Iterator
 

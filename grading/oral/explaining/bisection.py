@@ -5,8 +5,6 @@ submitted code partway through. If it passes when only the first 16 calls skip t
 first 17 do, then the 17th is decisive.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Sequence
 from typing import NamedTuple
 

@@ -10,8 +10,6 @@ Three versions of the failed run are compared::
     submitted_run    returns to the submitted code at the decisive step
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

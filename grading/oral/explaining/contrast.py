@@ -12,8 +12,6 @@ Removing a save makes no difference if the storage already holds those values, s
 out what the node has saved before.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple, TypedDict

@@ -8,8 +8,6 @@ The lines are ranked, with 0 as the most useful, so that a sheet that lacks room
 [(1, "sends n2 'ack'"), (0, "sends c1 'done'")]
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from itertools import islice

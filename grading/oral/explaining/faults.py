@@ -4,8 +4,6 @@ Faults are crashes, restarts, pauses and changes to the network. Simultaneous on
 ``REPAIRED`` is the trace's note "the network is reliable from here on".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import groupby, islice

@@ -7,8 +7,6 @@ A ``StateChange`` is one difference between two states: a path such as ``("log",
 value. If it ``is_items``, these are only the items that a collection lost and gained.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from itertools import chain

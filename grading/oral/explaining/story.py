@@ -10,8 +10,6 @@ The story is a table with a row for each chosen step or group of faults::
 This module names the outline. The kit's ``Excerpt`` adds other steps, as in a student's failure report.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import chain, zip_longest
 

@@ -10,8 +10,6 @@ Each row is a step or a group of faults::
 A step's results have the words of a student's failure report.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import TypedDict

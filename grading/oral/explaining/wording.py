@@ -10,8 +10,6 @@ twice, and shortening could remove exactly that value. ``SheetWording`` then add
 "'a a a a a… b b b b' [with 'x1']"
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -11,8 +11,6 @@ The instructor's ``Adaptation`` can make notebooks optional. If a required noteb
 one of those, its solutions must be included.
 """
 
-from __future__ import annotations
-
 import json
 import shlex
 import tomllib

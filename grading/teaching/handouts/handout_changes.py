@@ -8,8 +8,6 @@ The handout's ``UpdateRecord`` has the digests of all file versions that updates
 of the latest ones (``delivered``). A file with any other digest was edited in the handout.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path

@@ -5,8 +5,6 @@ later ran the ``handout`` command from an unmodified package, the old wording wo
 ``require_no_conflict`` stops that second command.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

@@ -7,8 +7,6 @@ do line endings:
 True
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 

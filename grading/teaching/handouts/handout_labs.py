@@ -3,8 +3,6 @@
 It has the labs that it had before, those that ``--labs`` adds, and any earlier lab whose code they use.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Sequence
 from pathlib import Path

@@ -4,8 +4,6 @@ The *course map* is the page that lists the labs. If a handout lacks lab 09, the
 that lab, and a link such as ``[Raft](09_raft/)`` in running text becomes ``Raft``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator
 from pathlib import Path

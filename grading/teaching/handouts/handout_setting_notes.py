@@ -3,8 +3,6 @@
 The settings arrive as an ``Adaptation``. For each lab that it changes, it has weights and a scale.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path

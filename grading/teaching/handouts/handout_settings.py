@@ -11,8 +11,6 @@ The instructor sets these in ``course.toml``. They arrive as an ``Adaptation``, 
     }
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict

@@ -5,8 +5,6 @@ lab's folder, which maps exercise ids to source code. Those that were released e
 students' copy.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Collection, Mapping, Sequence

@@ -3,8 +3,6 @@
 ``handout_conflicts`` refuses an update from another source.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import asdict, dataclass, field

@@ -4,8 +4,6 @@ Each version has a *declaration*: the file that states the interface version of 
 instructor is told when students must upgrade.
 """
 
-from __future__ import annotations
-
 import shutil
 import stat
 from collections.abc import Iterator, Mapping

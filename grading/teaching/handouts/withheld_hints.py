@@ -11,8 +11,6 @@ The ``handout`` command calls ``withhold`` on `stage`. It then updates the hando
 calls ``require_absent``.
 """
 
-from __future__ import annotations
-
 import html
 import json
 import re

@@ -16,8 +16,6 @@ Read ``Host`` below and its ``config``, and then:
 This package does not depend on Ray: commands reach ``Host.ask`` through a pipe or a Ray actor.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import os

@@ -6,8 +6,6 @@ the real interval. If the history says that one operation finished before anothe
 clients of a cluster run on one machine, so they share this clock.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any

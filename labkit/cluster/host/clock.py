@@ -1,7 +1,5 @@
 """The clock that timestamps the events of a cluster, so that the logs of its processes can be merged."""
 
-from __future__ import annotations
-
 import time
 
 from labkit.cluster.host.windows import IS_WINDOWS

@@ -8,8 +8,6 @@ special key: the message ``Vote(term=3)`` becomes ``{TAGGED: ["message", "Vote",
 the bytes cannot name an arbitrary class to create.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from functools import cache, partial
 from math import inf

@@ -1,7 +1,5 @@
 """The settings that a ``Cluster`` sends to a new process, to tell it which node or client to run."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any, NotRequired, TypedDict
 

@@ -8,8 +8,6 @@ between any two effects therefore leaves the same state as a crash at that point
 Each process keeps to the run's end time itself, because the controller may stop it much later.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 import os

@@ -3,8 +3,6 @@
 ``watch_lag`` logs the delays in the node's process, and ``lag_ms`` finds the longest in the cluster's trace.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable
 from functools import partial

@@ -13,8 +13,6 @@ The log survives SIGKILL, but there is no fsync, so a machine failure can lose t
 simulator models the loss of unsynced writes in a node crash.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from pathlib import Path

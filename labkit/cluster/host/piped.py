@@ -6,8 +6,6 @@ command, arguments]``, and a response is ``[number, error or None, result]``. Th
 closes, so it does not outlive the process that owns the cluster.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import os

@@ -9,8 +9,6 @@ example, n1 receives message 7 from n2, and its handler has two effects, a save 
     1520     "send"     "n1"  "n2"  pack(Pong())       9
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re

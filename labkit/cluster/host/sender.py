@@ -8,8 +8,6 @@ A message travels as a frame, ``(time_us, number, body)``, where the body is the
 the log is ``(time_us, kind, node, peer, body, number)``. Both are plain tuples, for speed.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import defaultdict, deque
 from collections.abc import Callable

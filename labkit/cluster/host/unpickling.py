@@ -3,8 +3,6 @@
 The controller never calls these functions: unpickling there would overwrite the learner's own classes.
 """
 
-from __future__ import annotations
-
 import builtins
 import io
 import logging

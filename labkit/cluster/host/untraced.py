@@ -7,8 +7,6 @@ A process handles all messages that have arrived, writes their saves at once (gr
 Facts and prints are discarded, and a server's log gets only its start and its first exception.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sys

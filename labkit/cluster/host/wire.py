@@ -14,8 +14,6 @@ In the handshake, both nodes prove that they know the cluster's secret:
 A proof is an HMAC of both nonces. Each direction uses its own label, to prevent reflection attacks.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hmac
 import secrets

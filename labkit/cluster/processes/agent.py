@@ -5,8 +5,6 @@ or stuck. If the controller dies, Ray kills the agent, and the agent's ``Cluster
 node processes and files on its machine.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The environment variables of the Python processes that the kit starts."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

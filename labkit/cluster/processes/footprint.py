@@ -3,8 +3,6 @@
 The sizes are private memory, measured with the labs' programs (docs/machines.md).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from labkit.cluster.processes.limits import MEGABYTE, free_bytes, free_threads, worker_count

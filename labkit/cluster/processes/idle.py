@@ -1,7 +1,5 @@
 """Idle timeouts for clusters: ``when_idle`` stops an unused demo, and ``IdleTimer`` an unused Ray."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import threading

@@ -1,7 +1,5 @@
 """Control when Jupyter's Stop button (SIGINT) takes effect while a cluster starts."""
 
-from __future__ import annotations
-
 import signal
 import threading
 from collections.abc import Callable, Iterator

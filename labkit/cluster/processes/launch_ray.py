@@ -5,8 +5,6 @@ nodes do not go through Ray. Each node or client is one actor in its own process
 are disabled, and nodes never see its failure detection.
 """
 
-from __future__ import annotations
-
 import atexit
 import sys
 from pathlib import Path

@@ -4,8 +4,6 @@ It is lightweight and starts in about a third of a second, but uses only this ma
 (``host.piped``). ``process`` documents the two interfaces that this module implements.
 """
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import os

@@ -4,8 +4,6 @@ Each launcher starts on first use. It runs until this process exits, except that
 timeout once its last ``hold`` is released.
 """
 
-from __future__ import annotations
-
 import atexit
 from collections.abc import Callable
 

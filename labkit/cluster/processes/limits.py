@@ -5,8 +5,6 @@ slice, a Slurm job.  The tightest one applies.  Both cgroup versions are read; s
 So are ``ulimit -u``, and the variables MEM_LIMIT and CPU_LIMIT, in which JupyterHub declares its limits.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ The controller sends a process signals and commands (RPCs), and each command ret
 process's files directly from disk, so they are available even when the process is paused, busy or dead.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Mapping
 from concurrent.futures import Future, wait

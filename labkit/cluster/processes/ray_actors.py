@@ -8,8 +8,6 @@ messages call it a "host". Ray is imported inside functions, because it is optio
 before its first import.
 """
 
-from __future__ import annotations
-
 import os
 import threading
 from collections.abc import Callable

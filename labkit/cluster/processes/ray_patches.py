@@ -3,8 +3,6 @@
 They depend on Ray's version: see ``tests/labkit/cluster/processes/test_ray_assumptions.py``.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Preflight checks and error messages for starting Ray: why it cannot start, and what to do."""
 
-from __future__ import annotations
-
 import importlib.util
 import platform
 import re

@@ -6,8 +6,6 @@ no address outside the machine (``EXTRAS``). Some of this depends on Ray's versi
 ``tests/labkit/cluster/processes/test_ray_assumptions.py``.
 """
 
-from __future__ import annotations
-
 import logging
 import os
 import secrets

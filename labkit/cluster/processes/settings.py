@@ -1,7 +1,5 @@
 """The environment variables with which an operator configures clusters (docs/machines.md)."""
 
-from __future__ import annotations
-
 import math
 import os
 

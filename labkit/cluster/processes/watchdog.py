@@ -5,8 +5,6 @@ a line, the shell runs ``python -m labkit.cluster.processes.session FOLDER``. A 
 second Python interpreter. Windows has no POSIX shell, so the Windows watchdog is a Python process.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import subprocess

@@ -5,8 +5,6 @@ lab's own clients, and records their history. Read ``main``, ``supervisor``, ``g
 ``resp`` is the Redis protocol, ``endpoint`` the socket, and ``prompt`` reads commands from the terminal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """The socket at which Redis clients connect. Other users of the machine must not be able to use it."""
 
-from __future__ import annotations
-
 import secrets
 import shlex
 import socket

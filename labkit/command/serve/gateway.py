@@ -1,7 +1,5 @@
 """Answer the commands of Redis clients and of the prompt."""
 
-from __future__ import annotations
-
 import asyncio
 import hmac
 from collections.abc import Awaitable, Callable

@@ -1,7 +1,5 @@
 """The command line of ``labkit serve``: find the program, serve it with a prompt, and check the history."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import shlex

@@ -1,7 +1,5 @@
 """The prompt of ``labkit serve``, which reads commands from the terminal in its own thread."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import sys

@@ -1,7 +1,5 @@
 """RESP2, the protocol of Redis. Strings are decoded as Latin-1, so that each character is one byte."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Run operations on the student's store, within the limits, and write their history."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Callable

@@ -3,8 +3,6 @@
 A restart therefore delays no request, and a client's endless loop cannot make the command hang.
 """
 
-from __future__ import annotations
-
 import asyncio
 import threading
 import traceback

@@ -7,8 +7,6 @@ The checkers compare and measure such strings as they are, and reports show them
 ('café', 5)
 """
 
-from __future__ import annotations
-
 import re
 
 from labkit.consistency.formats.event_fields import Entry

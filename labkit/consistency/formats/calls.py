@@ -4,8 +4,6 @@
 event, such as adding "x" to a counter, before any checker runs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """The ``check-history`` command: report whether a history is consistent, with a counterexample if not."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import re

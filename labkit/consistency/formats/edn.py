@@ -12,8 +12,6 @@ dropped. The `edn_format` package can parse any value, but takes about a millise
 two parsers agree.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import re

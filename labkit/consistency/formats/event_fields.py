@@ -1,7 +1,5 @@
 """Read and validate the fields of one event of a history file, whatever the file's format."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime, timedelta
 from typing import Any

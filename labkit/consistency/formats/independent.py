@@ -4,8 +4,6 @@ The Jepsen test framework uses this format to record many objects in one history
 writes 3 to the register x. A file does not declare the format, so ``check-history`` infers it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

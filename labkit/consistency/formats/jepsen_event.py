@@ -6,8 +6,6 @@
 The types "fail" and "info" may be followed by an error message, so their values are ignored.
 """
 
-from __future__ import annotations
-
 import re
 
 from labkit.consistency.formats import edn

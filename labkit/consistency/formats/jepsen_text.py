@@ -14,8 +14,6 @@ In a log, each event has a prefix, and the lines of other loggers are skipped::
 [(1, {'type': 'ok', 'f': 'read', 'process': 1, 'value': 3})]
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

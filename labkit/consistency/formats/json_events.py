@@ -4,8 +4,6 @@ This is the JSON format of ``check-history``. Unlike `json.loads`, the parser re
 non-finite numbers and values nested more than `MAX_DEPTH` deep.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -9,8 +9,6 @@ that in two ways, which may disagree. Unless the user chooses one:
   client, and no times.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

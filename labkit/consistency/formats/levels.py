@@ -1,7 +1,5 @@
 """The consistency and isolation levels that ``check-history`` supports, and their checkers."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from labkit.consistency import isolation

@@ -1,7 +1,5 @@
 """Parsers and patterns for single lines of JSON Lines, Jepsen's etcd logs and Porcupine's key-value logs."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from typing import Any

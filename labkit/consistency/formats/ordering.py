@@ -4,8 +4,6 @@ An event is identified by its index in the file. A `recording` holds each event'
 the operations in `calls`. A call's `start` and `end` are the indexes of its two events.
 """
 
-from __future__ import annotations
-
 from itertools import groupby
 from math import inf
 from typing import Any

@@ -1,7 +1,5 @@
 """Detect the format of a history file, and read it into a `History` and its model."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from itertools import chain, islice

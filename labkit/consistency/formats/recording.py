@@ -14,8 +14,6 @@ such value. Two signatures get special treatment: `WRITE`, which takes any value
 (compare-and-set), whose response repeats its arguments.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any

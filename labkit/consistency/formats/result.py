@@ -1,7 +1,5 @@
 """The result of ``check-history``, as text for people and as JSON for programs."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple

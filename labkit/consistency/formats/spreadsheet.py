@@ -10,8 +10,6 @@ a collection in EDN, Jepsen's notation. Spreadsheets reformat numbers, which cou
 values that were rounded or have thousands separators are rejected.
 """
 
-from __future__ import annotations
-
 import csv
 import io
 import re

@@ -4,8 +4,6 @@ For example, ``check-history`` points out that 1 was written but "1" was read. `
 made `history` from a file, and still has its line numbers and options.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any

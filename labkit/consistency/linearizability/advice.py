@@ -1,7 +1,5 @@
 """Say what makes a key's operations hard to decide, after the search has run out of budget."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from itertools import pairwise

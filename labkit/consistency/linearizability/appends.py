@@ -14,8 +14,6 @@ unambiguously if no written string is a prefix of another, because at most one t
 The check raises `NotApplicable` if there is such a prefix, a duplicate value, a delete or a compare-and-set.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from itertools import accumulate, pairwise
 from typing import Any

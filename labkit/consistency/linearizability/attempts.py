@@ -3,8 +3,6 @@
 `check_linearizable` uses this when no specialized algorithm applies.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

@@ -11,8 +11,6 @@ A write with an unknown outcome is ignored unless its value was observed. Duplic
 a violation.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Sequence
 from typing import Any

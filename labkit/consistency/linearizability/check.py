@@ -5,8 +5,6 @@ values are unique. The other keys go to a backtracking search. A violation is th
 counterexample. A linearizable history gets a `Witness`, which computes a linearization lazily.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from functools import cached_property

@@ -25,8 +25,6 @@ a higher slot's window never opens or closes earlier than a lower slot's, so the
 The helpers report a violation by raising `ChainConflict` with its operations.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Sequence

@@ -15,8 +15,6 @@ it were not shown, the first read would seem to be the culprit. With it, the cul
 should be.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence

@@ -9,8 +9,6 @@ and a timeline such as this one:
 Figures use the ``core``, ``possible``, ``order`` and ``stuck`` attributes of a `Contradiction`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace

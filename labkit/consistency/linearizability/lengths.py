@@ -7,8 +7,6 @@ one written string is a prefix of another, it guesses how to split the reads, so
 `has_impossible_length` needs no search, and no unique values. Shrinking uses it.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace

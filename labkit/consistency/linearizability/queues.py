@@ -23,8 +23,6 @@ so on. If this assignment shows one of the patterns, so does every other assignm
   assignment.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Sequence
 from dataclasses import dataclass

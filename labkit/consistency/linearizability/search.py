@@ -27,8 +27,6 @@ This is Wing and Gong's algorithm ("Testing and verifying concurrent objects", 1
 visited configurations ("Testing for linearizability", 2017).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from heapq import heappop, heappush

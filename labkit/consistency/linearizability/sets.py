@@ -22,8 +22,6 @@ the operation's return.
 Apart from sorting, the cost is one pass over the values read.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Any

@@ -14,8 +14,6 @@ Weakening never makes a linearizable history invalid, so a violation that remain
 reached one of its limits, weakening any one more operation makes the history linearizable.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Callable, Sequence
 from dataclasses import replace

@@ -4,8 +4,6 @@ A server that never answers a read gives a history that is consistent, but prove
 operation may stay unfinished in a correct protocol. So may one that was in flight when the run was cut off.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from labkit.nodes.history import History, Operation

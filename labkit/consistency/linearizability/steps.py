@@ -8,8 +8,6 @@ For example, a register that starts as None has state 0. If write(7) is call 0, 
 runs the model once, gives the value 7 the state id 1, and returns 1.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from labkit.consistency.models import ANYTHING, ILLEGAL, Model, canonical

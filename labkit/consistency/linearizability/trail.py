@@ -4,8 +4,6 @@ The order a, b is the trail ``((None, a), b)``. Appending c gives ``(trail, c)``
 branches of the search share their common prefix.
 """
 
-from __future__ import annotations
-
 from labkit.nodes.history import Operation
 
 Trail = tuple["Trail", Operation] | None

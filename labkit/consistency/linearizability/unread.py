@@ -5,8 +5,6 @@ read starts with a string, further appends cannot make it readable, so only its 
 Merging such strings changes no operation's result, so both success and failure are conclusive.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Sequence
 from typing import Any

@@ -15,8 +15,6 @@ in time get different bits, and a bit is reused once its operation has returned,
 histories. Indeterminate writes get no bit and are tracked separately.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import deque
 from collections.abc import Sequence

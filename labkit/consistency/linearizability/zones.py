@@ -19,8 +19,6 @@ the interval between its first return and its last invocation:
   a zone is *backward*. This one lies inside the forward zone above, which is a violation.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ A result is compared with the return annotation, but only its outer type: any tu
 only if converting it makes the check pass.
 """
 
-from __future__ import annotations
-
 import sys
 from annotationlib import Format, get_annotations
 from collections.abc import Callable

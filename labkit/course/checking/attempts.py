@@ -7,8 +7,6 @@ The student may have run the cells in any order, so up to three versions of the 
 3. The program without top-level scratch code. Its report is used, with a warning, if it passes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from typing import NamedTuple

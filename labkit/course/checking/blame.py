@@ -13,8 +13,6 @@ is guilty, the report names a minimal group of suspects that fails without the o
 them. A part's check is then also tried with each reference solution that is installed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 from typing import NamedTuple

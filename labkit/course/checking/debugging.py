@@ -15,8 +15,6 @@ Whether it then passes depends on its origin:
 - A hidden check exists only in the grader, so its verdict is None.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -5,8 +5,6 @@ A lab declares one by having the package ``support/explainer/``. Its function
 Only ``check`` outside strict mode and ``labkit check`` call it, so grading never loads it.
 """
 
-from __future__ import annotations
-
 import io
 from contextlib import redirect_stderr, redirect_stdout
 from dataclasses import replace

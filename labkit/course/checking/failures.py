@@ -9,8 +9,6 @@ When ``check("9.1")`` fails, it writes these files in the learner's ``.labkit`` 
 A counterexample in the grader's feedback may come from a hidden check, which the learner cannot run.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable

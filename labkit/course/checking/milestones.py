@@ -1,7 +1,5 @@
 """``load_project`` and ``check_project``: import a project's code, and check all of its milestones."""
 
-from __future__ import annotations
-
 import types
 from collections.abc import Iterator
 from pathlib import Path

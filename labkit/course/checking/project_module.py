@@ -6,8 +6,6 @@ In a notebook, the bundle comes from the running kernel. In a script, it comes f
 notebook. It is loaded on top of the given code.
 """
 
-from __future__ import annotations
-
 import sys
 import types
 from functools import partial

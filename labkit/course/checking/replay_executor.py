@@ -1,7 +1,5 @@
 """Repeat one saved counterexample on a suite, for ``replay``."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path

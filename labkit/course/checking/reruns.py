@@ -3,8 +3,6 @@
 For example, ``fails_without(own_checks(job, "9.2"), ["9.3"])`` asks whether 9.2 fails even if 9.3 is a stub.
 """
 
-from __future__ import annotations
-
 import ast
 import io
 from collections.abc import Collection, Iterator

@@ -10,8 +10,6 @@ A report explains only its first failure. If that is a *message storm*, in which
 end, it may be just a symptom. The executors then go on looking for a safety violation to explain instead.
 """
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections.abc import Callable, Container, Iterable, Iterator, Sequence

@@ -5,8 +5,6 @@ never changes the status. Where a line could be intended, it says nothing. No ru
 the failure, so it comes after all other advice.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import Counter
 from collections.abc import Container, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Load a program together with the checks to run on it. Every process that runs checks does this once."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -9,8 +9,6 @@ The worker and its ``WorkerPool`` take turns to write one line of JSON, on the w
    pool acknowledges that with ``null``.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import signal

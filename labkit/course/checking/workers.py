@@ -7,8 +7,6 @@ A caller that checks several milestones shares its workers between them, so that
         reports = [run_job(job, every_check) for job in jobs]
 """
 
-from __future__ import annotations
-
 import io
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Find the answers in a cell, and tell whether they are still stubs."""
 
-from __future__ import annotations
-
 import ast
 import re
 

@@ -1,7 +1,5 @@
 """The hashes by which the course records a released cell's text (see "Stored formats" in the manual)."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Mapping

@@ -4,8 +4,6 @@ A released cell's id has the form ``<kind>-<lab>-<rest>``: ``ex-01-3`` holds exe
 checks part 9.E. Cells of the kind ``given`` hold given code.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable

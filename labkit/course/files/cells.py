@@ -7,8 +7,6 @@ Checks, hints, predictions, runs and charts are excluded. A cell that contains `
 whatever its id, because some front ends replace ids with new ones or with URIs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 from labkit.course.files.cell_answers import answered_in

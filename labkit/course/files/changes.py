@@ -5,8 +5,6 @@ new docstring to ``NOTEBOOK-changes.md``. If the requirements have changed, the 
 refers the learner to that page.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 import warnings

@@ -5,8 +5,6 @@ be bound to one program's copy of ``given``. So the files get unique names in ``
 ``import`` statements are resolved here.
 """
 
-from __future__ import annotations
-
 import builtins
 import zlib
 from collections.abc import Iterable, Mapping, Sequence

@@ -3,8 +3,6 @@
 A data set is a folder under ``datasets/`` whose ``README.md`` contains the checksum. Nothing is downloaded.
 """
 
-from __future__ import annotations
-
 import csv
 import hashlib
 import re

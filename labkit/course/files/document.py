@@ -12,8 +12,6 @@ code to warn the student about anything that the marker will not see.
 Only pictures that are stored in the notebook can be shown, as attachments of a cell or as data URLs.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from typing import TypedDict

@@ -1,7 +1,5 @@
 """Identify copies of this course by their content, since other courses may use the same folder names."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -4,8 +4,6 @@ Reformatting the code or sorting its imports does not count as an edit, unless t
 its hash.
 """
 
-from __future__ import annotations
-
 import ast
 import hashlib
 from collections.abc import Iterator

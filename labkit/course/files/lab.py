@@ -9,8 +9,6 @@ Each of these returns the ``Lab`` for ``labs/09_raft``::
     lab_containing("09", Path("labs/09_raft/given.py"))  # the same, but only if it is lab 09
 """
 
-from __future__ import annotations
-
 import os
 import re
 from pathlib import Path

@@ -13,8 +13,6 @@ A learner normally works in a copy of the course that the ``labkit lab`` command
 lab can also be standalone, or *packaged* inside the kit. A packaged lab is used if no course is found.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import types

@@ -11,8 +11,6 @@ A lab with several notebooks labels them with a letter and a topic, such as ``b_
     b_log/hidden.py         hidden    hidden_b_log
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from functools import lru_cache

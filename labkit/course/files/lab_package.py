@@ -1,7 +1,5 @@
 """Import a package that another lab provides, such as lab 07's explorer."""
 
-from __future__ import annotations
-
 import importlib.util
 import sys
 from types import ModuleType

@@ -10,8 +10,6 @@ suggestion continues from where they are, instead of going back to the first gap
 '9.3'
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from itertools import takewhile

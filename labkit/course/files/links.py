@@ -1,7 +1,5 @@
 """Recognize the navigation links that the build puts at the top and the bottom of each notebook."""
 
-from __future__ import annotations
-
 import re
 
 from labkit.course.files.folder import HOME_PAGE

@@ -4,8 +4,6 @@ A learner normally works in a copy that ``labkit lab`` made, or in a Git clone. 
 is used if no other is found.
 """
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

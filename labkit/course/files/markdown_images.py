@@ -4,8 +4,6 @@
 [MarkdownImage(target='log.png', description='the log')]
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from html import escape

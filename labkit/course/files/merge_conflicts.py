@@ -1,7 +1,5 @@
 """Read the markers that git leaves in a file with a merge conflict (git-merge(1))."""
 
-from __future__ import annotations
-
 import re
 
 MARKER = re.compile(r"^(<{7}|\|{7}|={7}|>{7})(?: [^\n]*|\r)?(?:\n|\Z)", re.MULTILINE)

@@ -7,8 +7,6 @@ A declaration says nothing about a lab that was copied out of its course or into
 not replace. So a lab also runs only if the kit has everything that its code imports.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -19,8 +19,6 @@ A learner who has *started* lab 03, by passing one of its questions, is not sent
 ['03']
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from labkit.course.files.lab_progress import LabProgress

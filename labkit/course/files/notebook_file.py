@@ -3,8 +3,6 @@
 Notebooks are parsed as plain JSON, so nbformat is not needed. They are never executed, repaired or written.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

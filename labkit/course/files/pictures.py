@@ -3,8 +3,6 @@
 ``document`` uses this on the pictures in a student's written work, before they are shown to the staff.
 """
 
-from __future__ import annotations
-
 import base64
 import struct
 import zlib

@@ -5,8 +5,6 @@ A question's *place* is the cell that calls ``check`` for it.
 This runs for every lab after every check, so files are searched as text. Parsing them would take seconds.
 """
 
-from __future__ import annotations
-
 import math
 import os
 import re

@@ -1,7 +1,5 @@
 """Read a lab's group (core, project or elective) and its prerequisites from its ``lab.toml``."""
 
-from __future__ import annotations
-
 import tomllib
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field

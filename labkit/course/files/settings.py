@@ -1,7 +1,5 @@
 """Read the instructor's settings that a handout carries: the title, optional notebooks and points."""
 
-from __future__ import annotations
-
 import json
 import math
 from collections.abc import Mapping, Sequence

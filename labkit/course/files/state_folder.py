@@ -1,7 +1,5 @@
 """Create the folder ``.labkit``, which holds a learner's saved answers and counterexamples."""
 
-from __future__ import annotations
-
 import errno
 from pathlib import Path
 from tempfile import TemporaryFile

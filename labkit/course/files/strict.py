@@ -1,7 +1,5 @@
 """Detect that a grading tool is running the notebook, so that a failing check must raise an exception."""
 
-from __future__ import annotations
-
 import os
 import re
 

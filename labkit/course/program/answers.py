@@ -4,8 +4,6 @@ When exercise 9.1 passes, ``keep_answers`` saves its cell in the lab's progress 
 ``find(lab, "9.1")`` returns that cell or, if there is none, the instructor's or the reference solution.
 """
 
-from __future__ import annotations
-
 import re
 from itertools import takewhile
 from pathlib import Path

@@ -9,8 +9,6 @@ A cell has two ids, which are usually equal:
 ``kind_of`` returns ``OWN`` for any id that is not an original one, as for a cell that the learner added.
 """
 
-from __future__ import annotations
-
 import time
 from contextlib import suppress
 from pathlib import Path

@@ -8,8 +8,6 @@ A pass is *provisional* if its checks skipped cases that need unwritten exercise
 so far". Its standing is still PASSED.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 from enum import Enum

@@ -6,8 +6,6 @@ file or no cell ids, or a grading tool runs the notebook from top to bottom, the
 cells. In a project, it may instead be in a file next to the notebook.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path

@@ -3,8 +3,6 @@
 ``pending`` uses this to trace, from cell to cell, the results that depend on an unwritten exercise.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 

@@ -12,8 +12,6 @@ A check collects the source of the executed cells in a bundle, and loads the bun
 The decorator therefore patches the notebook's class first, and later the bundle's copy of that class.
 """
 
-from __future__ import annotations
-
 import dis
 import inspect
 import re

@@ -1,7 +1,5 @@
 """Find the editing mistake behind a failed check: a draft that replaces code, or a helper that is gone."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator, Sequence
 from dataclasses import replace
 

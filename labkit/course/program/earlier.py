@@ -5,8 +5,6 @@ instructor released in the lab's ``answers.json``, and the second is the referen
 The chosen answer becomes part of the program, like a cell of the current notebook.
 """
 
-from __future__ import annotations
-
 import types
 
 from labkit.course.files.lab import lab_of, load_lab

@@ -8,8 +8,6 @@ A stored answer comes with its helpers. Suppose that the student deletes the hel
 calls it in 09b. The stored copy is then left out, so that the check fails as it does in the grader.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection, Container, Iterable, Iterator, Sequence
 from contextlib import suppress

@@ -4,8 +4,6 @@ Only the folder's own records decide whether a cell is edited, since the install
 release. They hold hashes, so the original text is shown only if some notebook still has it.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator
 from contextlib import suppress

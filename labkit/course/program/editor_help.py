@@ -4,8 +4,6 @@ The editor sends the kernel a cell's text and the cursor's position. This module
 handlers, ``do_complete`` and ``do_inspect``, and rewrites the text that they get. The cell does not change.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from contextlib import suppress

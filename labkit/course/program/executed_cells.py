@@ -4,8 +4,6 @@ A cell that ran after the last save is newer than the file. For any other cell, 
 may have been edited or deleted since it ran.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable, Sequence
 from dataclasses import replace

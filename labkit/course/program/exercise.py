@@ -10,8 +10,6 @@ Importing ``exercise`` or ``check`` from labkit calls ``record_cells``, which ho
 - Tab and Shift+Tab know the class of ``self`` in an answer.
 """
 
-from __future__ import annotations
-
 import sys
 from typing import Any
 

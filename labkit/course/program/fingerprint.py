@@ -12,8 +12,6 @@ False
 A ``TopLevelStatement`` is a top-level statement, with the global names that it defines and reads.
 """
 
-from __future__ import annotations
-
 import ast
 import hashlib
 from collections.abc import Iterable, Sequence

@@ -1,7 +1,5 @@
 """The submission (hand-in) file: a ZIP archive of a manifest and one lab's notebooks. See docs/grading.md."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import json

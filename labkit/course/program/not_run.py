@@ -4,8 +4,6 @@ An experiment uses only the cells that the kernel has executed, and so does a ch
 report the notebook's file. Other answers are found in that file, or else among those that have passed.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from contextlib import suppress

@@ -5,8 +5,6 @@
     bundle = NotebookProgram(lab, read_notebook(path)).program_for("9.1")
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container, Iterable, Sequence
 from functools import lru_cache

@@ -8,8 +8,6 @@ added.
 An exception in a handler is tracked in the same way. Its notice follows the output of any kind of cell.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any

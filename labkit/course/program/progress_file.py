@@ -8,8 +8,6 @@ The file is replaced atomically under a lock, so that concurrent notebooks lose 
 nothing is saved or loaded, so that answers cannot leak between students.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import sys

@@ -3,8 +3,6 @@
 A student in a class usually has neither, and then nothing is found.
 """
 
-from __future__ import annotations
-
 import re
 from importlib.util import find_spec
 from pathlib import Path

@@ -11,8 +11,6 @@ The grader loads a saved notebook all at once, but a cell below a check should n
 first. If it fails, the grader tries again with cell 4. ``RunOrder`` also words the warnings about such cells.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Collection, Iterator, Sequence

@@ -9,8 +9,6 @@ Suppose that an answer reads ``PEERS``, which makes that name needed::
     import my_patches           pass
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator, Mapping, Set
 from dataclasses import replace

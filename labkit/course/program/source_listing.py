@@ -1,7 +1,5 @@
 """``show_source``, with which a notebook displays the code that a lab provides."""
 
-from __future__ import annotations
-
 import inspect
 import re
 import sys

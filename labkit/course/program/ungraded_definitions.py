@@ -5,8 +5,6 @@ LIMIT = 3            # in a cell that is not graded, such as a check cell
 exec("LIMIT = 3")    # a definition that static analysis cannot trace
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

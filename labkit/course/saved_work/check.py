@@ -1,7 +1,5 @@
 """``labkit check``: run a lab's public checks on saved notebooks or a project's files (docs/projects.md)."""
 
-from __future__ import annotations
-
 import argparse
 import re
 from collections.abc import Sequence

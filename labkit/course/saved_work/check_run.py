@@ -8,8 +8,6 @@ failures often share a cause. Only a project's first failure is shown in full. T
 to one line each.
 """
 
-from __future__ import annotations
-
 import argparse
 import shlex
 from collections.abc import Iterator, Sequence

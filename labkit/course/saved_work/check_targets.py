@@ -5,8 +5,6 @@ For example, ``labkit check 9`` gives a target for each ``check(...)`` cell in t
 milestones, such as "25.2".
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Collection, Sequence

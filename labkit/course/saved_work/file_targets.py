@@ -6,8 +6,6 @@ main Python file gives a target for every milestone.
 In this module, `file_arguments` are the command-line arguments that select the file.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path

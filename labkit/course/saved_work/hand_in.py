@@ -14,8 +14,6 @@ The output tells the student which versions of their files the ZIP holds::
 In a project, the student's Python files are embedded in the notebook, and are listed too.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import time

@@ -7,8 +7,6 @@ Each question gets one line::
     ✗ 9.3: fails 1 of 4 checks
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import nullcontext, redirect_stdout
 from io import StringIO

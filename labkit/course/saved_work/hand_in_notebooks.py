@@ -6,8 +6,6 @@ name of the first. The student gets a warning if the first file's answer is not 
 The chosen ``NotebookFile`` then has the `name` ``NAME.ipynb`` and the `path` ``NAME-Copy1.ipynb``.
 """
 
-from __future__ import annotations
-
 import os
 from collections import Counter
 from collections.abc import Callable, Container, Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """A student's saved notebook, as ``labkit hand-in`` and ``labkit check`` have read and identified it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path

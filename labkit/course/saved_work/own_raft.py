@@ -1,7 +1,5 @@
 """``--own-raft``: replace lab 26's given log with the student's lab 25, through the adapter in lab 26."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import fields, replace
 from typing import Any

@@ -7,8 +7,6 @@ No kernel is involved. For example, this checks exercise 9.1::
 The checks run on a ``Bundle`` of the student's program and the lab's ``given.py``.
 """
 
-from __future__ import annotations
-
 from copy import copy
 from dataclasses import replace
 from functools import cached_property

@@ -4,8 +4,6 @@ With checks A and B and ``--seeds 2``, the order is A and B with seed 1, then A 
 failure ends the sweep, and is the report's only verdict. An inconclusive verdict does not end it.
 """
 
-from __future__ import annotations
-
 import shutil
 import sys
 import time

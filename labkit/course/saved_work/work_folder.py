@@ -12,8 +12,6 @@ Unless the student names a path, these places are tried in order, here for lab 9
 5. The lab's folder in the Git clone that labkit runs from.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path

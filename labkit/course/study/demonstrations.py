@@ -4,8 +4,6 @@ A *demonstration* is an experiment in a notebook, whose outcome the learner pred
 unwritten exercise. The cell then shows a notice, not an error.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any

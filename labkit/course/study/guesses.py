@@ -6,8 +6,6 @@ questions and options without losing guesses. A question without a key is saved 
 releases; a lab's ``reworded_predictions.json`` maps those old texts to keys.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 In strict mode, the output is plain text and reveals no hints.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from html import escape

@@ -5,8 +5,6 @@ on which labs the student has. Notebook files therefore link only to the course 
 links when it sends a notebook to the browser, and restores them on save.
 """
 
-from __future__ import annotations
-
 import inspect
 import re
 from collections.abc import Awaitable

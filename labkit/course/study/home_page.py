@@ -4,8 +4,6 @@ Only a launch of JupyterLab creates the page. A check updates an existing one, s
 submission, a handout or the installed package.
 """
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from pathlib import Path

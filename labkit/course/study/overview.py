@@ -3,8 +3,6 @@
 For example, ``read_overview(labs_in(root)).suggested[0].next_notebook`` is the notebook to open next.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass

@@ -7,8 +7,6 @@ JupyterLab's Markdown viewer keeps only inline styles, without CSS variables. To
 themes, text inherits the theme's colour, and backgrounds are translucent.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import time

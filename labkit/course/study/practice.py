@@ -4,8 +4,6 @@ The questions are precomputed and stored in each core lab's ``practice.json``. I
 widget and no saved history.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from string import ascii_lowercase

@@ -3,8 +3,6 @@
 ``practice.Practice`` calls these functions with itself as the state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from html import escape
 from string import ascii_lowercase

@@ -4,8 +4,6 @@ The history identifies questions by *fingerprint*, a hash of their content, so i
 update adds or reorders questions.
 """
 
-from __future__ import annotations
-
 from dataclasses import asdict, dataclass, field
 from typing import Any
 

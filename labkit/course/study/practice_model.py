@@ -12,8 +12,6 @@ none. The condition after ``if`` is the *guard*. ``ProtocolModel`` parses this t
 executes it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container, Mapping
 from dataclasses import dataclass

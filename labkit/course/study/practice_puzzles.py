@@ -10,8 +10,6 @@ The steps are executed, so any schedule that violates a property solves the puzz
 precomputed, and stored in its ``practice_schedules.json``.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import zlib

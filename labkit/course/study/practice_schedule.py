@@ -4,8 +4,6 @@ The student chooses each step, to solve a puzzle. To *fire* an event is to run a
 message, such as a timeout.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from labkit.course.study.practice_model import RESTART, ProtocolModel

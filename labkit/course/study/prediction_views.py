@@ -1,7 +1,5 @@
 """The outputs of ``predict`` and ``reveal`` in a notebook: a question with buttons, and its outcome."""
 
-from __future__ import annotations
-
 import html
 from typing import Any
 

@@ -6,8 +6,6 @@ A lab's notebook makes one call above the run, and one below it::
     reveal("stale_read", "yes" if stale_reads else "no")
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -9,8 +9,6 @@ meant to, and only 9.3 is *failing*::
     "latest_failed": {"9.1": false, "9.2": true, "9.3": true}
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple

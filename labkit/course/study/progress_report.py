@@ -3,8 +3,6 @@
 In strict mode, the output is always text.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from labkit.course.files.lab import lab_around

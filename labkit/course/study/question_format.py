@@ -15,8 +15,6 @@ The parsers are lenient about case, spacing and brackets:
 ['S1', 'S3']
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import json

@@ -4,8 +4,6 @@ A lab supplies the measurements. They use fixed seeds and virtual time, so the s
 figures. ``python -m grading build --record LAB`` stores those of the reference solution.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import closing, contextmanager
 from dataclasses import dataclass

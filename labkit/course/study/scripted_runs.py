@@ -13,8 +13,6 @@
         )
 """
 
-from __future__ import annotations
-
 from typing import Any, ClassVar, NamedTuple
 
 from labkit.nodes.events import Row

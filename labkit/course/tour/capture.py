@@ -1,7 +1,5 @@
 """Record the events and states of one step, from which ``drawing`` makes its picture."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Collection, Mapping, Sequence
 from copy import copy

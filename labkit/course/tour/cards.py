@@ -1,7 +1,5 @@
 """Choose what the cards of a step say: each member's state before and after it, and the clients' requests."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any

@@ -1,7 +1,5 @@
 """Show every cut link between the lanes of a step's picture, for as long as it is cut."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from itertools import product
 

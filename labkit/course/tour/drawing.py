@@ -1,7 +1,5 @@
 """Choose the contents of a step's picture from its record: the messages, the lanes and the cards."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 from copy import deepcopy

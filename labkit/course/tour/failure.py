@@ -1,7 +1,5 @@
 """The exceptions with which a step of a tour fails, and their messages."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from labkit.nodes.facts import RAISED, Violation

@@ -10,8 +10,6 @@ It is a cluster panel plus a guide. This module handles the clicks, and starts a
 ``StepRunner`` runs the steps, and ``TourPanel`` shows the nodes.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable

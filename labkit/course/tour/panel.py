@@ -9,8 +9,6 @@ The plain ``Panel`` shows each node's own attributes. A script can change that:
 The subclass ``LiveTour`` adds the steps.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from copy import deepcopy

@@ -1,7 +1,5 @@
 """The picture of a tour's step: a message diagram between each member's cards, before and after the step."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Iterator, Mapping, Sequence

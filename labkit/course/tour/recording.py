@@ -6,8 +6,6 @@ solution instead.
 A recording stores the contents of each picture, which is drawn when the recording is shown.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path

@@ -11,8 +11,6 @@ A lab's author writes each step like this::
 A *call* is an (f, key, value) tuple, where f names the operation. The outcome "info" means unknown.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import time

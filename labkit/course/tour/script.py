@@ -3,8 +3,6 @@
 Labs use the subclass ``Tour`` (start.py), which can also start the tour.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass, field
 from pathlib import Path

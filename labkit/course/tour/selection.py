@@ -5,8 +5,6 @@ them, and in the messages that they cause. A message is *routine* if no request 
 also occurred shortly before the step, as a heartbeat's does.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 A tour warns if it runs answers that have not passed their checks, since one run can miss their bugs.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

@@ -5,8 +5,6 @@ raises ``StepFailed``. Either text goes to the guide. A step may also *reveal* t
 the learner has predicted.
 """
 
-from __future__ import annotations
-
 import warnings
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress

@@ -1,7 +1,5 @@
 """The updater's representation of a notebook cell: an id, a digest of the text, and the cell's JSON."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from pathlib import Path

@@ -4,8 +4,6 @@ A course is a folder with ``labs/`` and ``datasets/``. It may be a handout. Cach
 anyone who has worked in the folder, are left out.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Replace and back up the files in a learner's folder, preserving their permissions and owners."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from contextlib import suppress

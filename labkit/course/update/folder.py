@@ -9,8 +9,6 @@
 so running an interrupted update again completes it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from importlib import metadata
 from pathlib import Path

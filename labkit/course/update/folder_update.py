@@ -14,8 +14,6 @@ the one key ``WHOLE_FILE``.
 The new release is in the directory `course`, and may be a handout that omits some labs.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 from collections.abc import Collection, Iterable, Iterator, Mapping

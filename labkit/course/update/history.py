@@ -4,8 +4,6 @@
 cell ids stable. The updater uses it to recognise released cells that have lost their metadata.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

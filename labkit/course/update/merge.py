@@ -12,8 +12,6 @@ For example::
     the result is:         intro v2  ANSWER              summary
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field

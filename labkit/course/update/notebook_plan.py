@@ -1,7 +1,5 @@
 """Work out how a new release changes one of the learner's notebooks, without writing anything."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace

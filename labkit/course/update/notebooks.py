@@ -14,8 +14,6 @@ A *conflict* is a cell that both the learner and the new release changed. `confl
 the kind of change: "reworded", "relaxed" or "changed".
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path

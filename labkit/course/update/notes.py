@@ -4,8 +4,6 @@ A lab's *notes* are Markdown pages and their figures, which are copied along wit
 them. They are in ``labs/notes/`` and not in the lab's folder, so that a project can use them without the lab.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

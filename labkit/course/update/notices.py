@@ -1,7 +1,5 @@
 """The messages that an update shows to the learner."""
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 from typing import NamedTuple

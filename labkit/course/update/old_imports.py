@@ -5,8 +5,6 @@ imports of the modules that labs 24 to 27 have moved into packages. Only an upda
 knows whether a file such as ``scorecard.py`` came with the lab or is the learner's own.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Callable, Container, Iterator, Mapping

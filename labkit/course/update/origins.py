@@ -10,8 +10,6 @@ the grading tool nbgrader, was stored in its metadata at release, so editing the
 ``was_released_as(cell, text)`` tests whether `text` matches that checksum.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 

@@ -9,8 +9,6 @@ text. For example, a learner answers exercise 1.2 by filling in its stub:
    requirement, but this update reports only that the exercise was "reworded".
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path

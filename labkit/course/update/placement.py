@@ -10,8 +10,6 @@ helper for that exercise, and stays with the exercise instead. Here the learner 
 As with ``list.insert``, a cell that is inserted at a position goes before the cell that is there.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple

@@ -5,8 +5,6 @@ released versions in this record. Losing the record is safe: a file that matches
 edited.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import asdict, dataclass, field

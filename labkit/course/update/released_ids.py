@@ -5,8 +5,6 @@ of that id in its metadata, (3) its text, if the notebook has lost all ids, (4) 
 Its position in the notebook is never used.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ Authors classify each revision when they build the lab. The build records the cl
 ``labs/NN_name/.revisions.json``. An unclassified revision is assumed to change the requirements.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -8,8 +8,6 @@ browser tab overwrites the file. It is stored under ``metadata.labkit``, where "
      "outdated": "ex-01-2", "written": "ex-01-2:<digest>"}
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

@@ -5,8 +5,6 @@ from the installed course again if they are too old for the kit, or if files are
 the updater deleted their code and kept only the notebooks.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping

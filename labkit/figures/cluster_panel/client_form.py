@@ -3,8 +3,6 @@
 A *call* is an (operation name, key, value) tuple, and the form has a text field for each of the three.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

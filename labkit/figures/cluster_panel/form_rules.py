@@ -9,8 +9,6 @@ Each operation has a *rule* for its key and one for its value, as in ``{"get": (
 - A list of one rule: a nonempty tuple of such items.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

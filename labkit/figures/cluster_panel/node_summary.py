@@ -3,8 +3,6 @@
 A node's ``__display__`` method may say whether it leads. Otherwise, that is guessed from its role.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

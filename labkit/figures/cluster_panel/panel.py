@@ -11,8 +11,6 @@ The widget sends each click to ``apply``::
 The panel runs on the notebook's event loop, without threads, so a cell that waits must use ``await``.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext

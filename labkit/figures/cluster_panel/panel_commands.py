@@ -3,8 +3,6 @@
 The widget sends a command's name and arguments, and the method ``_do_NAME`` carries it out.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field

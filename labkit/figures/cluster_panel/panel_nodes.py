@@ -3,8 +3,6 @@
 The tables of the fields that a node's ``__display__`` method declares start unfolded.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The data that the cluster panel sends to its widget, and the part of it that comes from the trace."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, TypedDict
 

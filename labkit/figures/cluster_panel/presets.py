@@ -3,8 +3,6 @@
 Nodes in different groups cannot communicate. A node that is in no group can reach every node.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 Groups = tuple[tuple[str, ...], ...]

@@ -5,8 +5,6 @@ crowded together at the two ends. A diagram with few events therefore clamps the
 consecutive events. The caption then says "not to scale", and the tick labels show the true times.
 """
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_right
 from collections.abc import Callable, Iterator

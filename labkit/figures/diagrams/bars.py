@@ -4,8 +4,6 @@ Time runs to the right, and each process has a row. A *band* is the shaded inter
 (history.py) supplies the labels and the positions on its axis, and this module converts those to pixels.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Sequence
 from typing import Any, NamedTuple, Protocol

@@ -1,7 +1,5 @@
 """Find the handler that sent a message, and the messages that a client's requests caused."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator
 
 from labkit.figures.diagrams.scene import Arrow, Scene, Span

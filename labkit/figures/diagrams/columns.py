@@ -10,8 +10,6 @@ A message takes at least one column, a *hop*, and waiting takes almost no room. 
 A *landmark* is an event that is drawn even without a message, such as a crash or one with a callout.
 """
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_left, bisect_right
 from collections import defaultdict

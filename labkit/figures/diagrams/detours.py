@@ -1,7 +1,5 @@
 """Bend an arrow around the events of other nodes, which would otherwise seem to relay its message."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable
 

@@ -10,8 +10,6 @@ The *first screen* depends only on the kind of counterexample, and never on the 
 All the steps and all the state are in *folds*. Each `room` is a height in pixels.
 """
 
-from __future__ import annotations
-
 import warnings
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from functools import partial

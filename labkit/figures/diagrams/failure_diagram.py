@@ -1,7 +1,5 @@
 """Draw a schedule for a failure report: all its steps, with the numbers of those that the report lists."""
 
-from __future__ import annotations
-
 from collections.abc import Container
 
 from labkit.figures.diagrams.columns import in_columns

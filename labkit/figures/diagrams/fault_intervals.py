@@ -3,8 +3,6 @@
 `source` is a run, a cluster or a history.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from labkit.figures.diagrams.reading import scene_of

@@ -4,8 +4,6 @@ Without the mark, a primary whose exchange with its backup is left out would see
 shows which message triggered a handler, but not which earlier ones it needed, so the text keeps them apart.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 

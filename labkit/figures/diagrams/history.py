@@ -17,8 +17,6 @@ durations.
 This module decides what to show. bars.py draws it as SVG, and js/history.js draws the interactive view.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The side and the width of a diagram's texts. text_boxes.py places them."""
 
-from __future__ import annotations
-
 from labkit.figures.diagrams.scene import NETWORK, Scene
 
 # Directions, as the sign of a change in x or y.

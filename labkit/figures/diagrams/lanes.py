@@ -3,8 +3,6 @@
 Each row has a time, a drawing across the lanes, and a description. A row shows a moment or an arrow.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 from labkit.figures.diagrams.causes import outage_of

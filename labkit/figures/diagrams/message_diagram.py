@@ -4,8 +4,6 @@ The scene's times are columns, which come from ``in_columns`` or from a script. 
 are horizontal and never left out. Equal messages that are sent together share a label.
 """
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator

@@ -1,7 +1,5 @@
 """Find the sides of a partition among a diagram's lanes, so that a band can be drawn between them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from itertools import permutations
 

@@ -7,8 +7,6 @@ Arrows have no labels: their dashes identify the message's type. picture_geometr
 The drawing methods return SVG markup, and the small numbers in them are offsets in pixels.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple

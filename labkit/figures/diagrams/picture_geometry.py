@@ -3,8 +3,6 @@
 Lanes are horizontal, and time runs to the right. A moment is at ``(x(moment.at), y(moment.node))``.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from labkit.figures.diagrams.axis import Axis

@@ -7,8 +7,6 @@ A *position* on the axis is an event's number if events are evenly spaced, and o
 milliseconds. So an operation from event 2 at 10 ms to event 5 at 90 ms spans either 2 to 5, or 10 to 90.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from bisect import bisect_left
 from collections.abc import Sequence

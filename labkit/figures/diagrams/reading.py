@@ -12,8 +12,6 @@ that moment's effects::
 Counterexamples are passed on to step_scene.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from itertools import pairwise
 from typing import Any

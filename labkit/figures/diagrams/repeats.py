@@ -8,8 +8,6 @@ A fold is drawn at its first message, so it ends at any *news* on its sender's o
 a message that has no repeats, or the first message with its label. Otherwise the news would seem to stop it.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Collection, Hashable

@@ -4,8 +4,6 @@ In a scene of a trace, times are in milliseconds; in a scene of a counterexample
 static image, the text form and the interactive view are all rendered from the ``Scene`` alone.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple

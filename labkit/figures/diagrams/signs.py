@@ -3,8 +3,6 @@
 Markers are distinguished by shape, not colour. Red is reserved for invariant violations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from labkit.figures.diagrams.scene import MarkerCode

@@ -8,8 +8,6 @@ arrow's colour identifies the sender. A node's line is tinted while it leads.
 interactive player folded below it. A long run opens in the player, where dashes identify a message's type.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

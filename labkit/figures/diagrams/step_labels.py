@@ -7,8 +7,6 @@ it comes in a long and a short version, and the layout takes the one that fits b
     role candidate→leader      role = leader
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from labkit.figures.diagrams.labels import LEFT, RIGHT

@@ -10,8 +10,6 @@ A report must fit on a screen without the help of a script, so each part comes w
 The estimates follow report.css, for a width of 830 pixels: a JupyterLab window of 1280 with its sidebar open.
 """
 
-from __future__ import annotations
-
 import re
 import textwrap
 from collections.abc import Iterable, Sequence

@@ -14,8 +14,6 @@ Some labs provide a replicated log for the learner's state machine. If the log a
 ``formatted.application`` describes them. The diagram shows that text instead of the log's message or timer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Place the labels and callouts of a diagram, so that they hide little and never overlap."""
 
-from __future__ import annotations
-
 import math
 import textwrap
 from collections.abc import Collection, Iterable, Sequence

@@ -1,7 +1,5 @@
 """The pieces that several charts share: their input, outlined cells, and a message if there is no data."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 from numbers import Real

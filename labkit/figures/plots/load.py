@@ -1,7 +1,5 @@
 """The chart of a replicated service under load: roles, throughput and latency on one time axis."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Mapping
 from typing import Any

@@ -5,8 +5,6 @@ For example::
     log_table({"n1": {"log": ["a", "b"], "commit_index": 1}, "n2": {"log": ["a"]}})
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 `source` is a run or a history. Times are in milliseconds on the history's clock.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """An Altair bar chart of a protocol's cost: its messages and bytes per client operation."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from labkit.figures.display import nothing_yet

@@ -1,7 +1,5 @@
 """Altair charts that evaluate protocols: throughput over time, and latency against throughput."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 from typing import Any

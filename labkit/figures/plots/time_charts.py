@@ -5,8 +5,6 @@
     availability(run, bin_ms=200, sides={"c1": "majority", "c2": "minority"})
 """
 
-from __future__ import annotations
-
 import math
 import statistics
 from collections.abc import Iterable, Mapping, Sequence

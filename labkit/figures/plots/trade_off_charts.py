@@ -7,8 +7,6 @@
 ``instead`` returns a placeholder chart with a message, and ``finished`` adds a title and a text alternative.
 """
 
-from __future__ import annotations
-
 import statistics
 from collections.abc import Sequence
 from typing import Any

@@ -9,8 +9,6 @@ Targets(globals=frozenset({'table'}), includes_arguments=False)
 True
 """
 
-from __future__ import annotations
-
 import ast
 from functools import lru_cache
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Turn the text of an IPython cell into plain Python with the same line numbers."""
 
-from __future__ import annotations
-
 import ast
 import re
 import textwrap

@@ -14,7 +14,6 @@ It distinguishes statements by how the loader, which extracts a program from a n
     loops, ``if``, ``with``, calls      no                 no
 """
 
-from __future__ import annotations
 import __future__
 
 import ast

@@ -10,8 +10,6 @@ An effect is attributed to the root of an expression. Calls are only listed here
 into the called functions.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple

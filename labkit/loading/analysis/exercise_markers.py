@@ -1,7 +1,5 @@
 """Find a learner's answers in a syntax tree, by their ``@exercise`` decorators."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 

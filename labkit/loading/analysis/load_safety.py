@@ -8,8 +8,6 @@ Checks, the grader and the nodes of a cluster all load the program, and must all
 'it uses open, so its result depends on the run or the machine'
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable
 

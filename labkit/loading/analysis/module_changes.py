@@ -11,8 +11,6 @@ The search resolves the call to the member ``install`` of ``handlers``, and find
 Otherwise it would continue with the members of other modules that ``install`` calls.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterable, Iterator, Mapping

@@ -12,8 +12,6 @@ statement mutates ``table``:
 program. A statement that defines an answer counts as mutating the pseudo-variable ``ANSWER``.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable, Iterator
 

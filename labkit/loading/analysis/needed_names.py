@@ -8,8 +8,6 @@ The search starts from the answers, and works backwards through the statements t
     def quorum(): return QUORUM  # 1. this is an answer, so QUORUM is needed
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Iterable, Mapping, Sequence
 

@@ -3,8 +3,6 @@
 The side-effect analysis tracks objects by variable name, so ``table[key].append(1)`` mutates ``table``.
 """
 
-from __future__ import annotations
-
 import ast
 
 

@@ -14,8 +14,6 @@ definitions and assignments run. Any other statement runs if it affects a needed
 docs/grading.md describes the selection for instructors.
 """
 
-from __future__ import annotations
-
 import ast
 import copy
 from collections.abc import Callable, Iterator, Mapping, Sequence

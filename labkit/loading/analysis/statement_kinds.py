@@ -4,8 +4,6 @@ A notebook mixes a learner's program with experiments. ``SIZE = 3`` is always lo
 but ``print(SIZE)`` and ``run = simulate(Server)`` are not.
 """
 
-from __future__ import annotations
-
 import ast
 
 ASSIGNMENTS = (ast.Assign, ast.AnnAssign, ast.AugAssign)

@@ -10,8 +10,6 @@ True
 Imports, definitions and assignments are loaded by default. ``selection`` decides on the other statements.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass

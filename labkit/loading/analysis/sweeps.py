@@ -9,8 +9,6 @@ When the loader reruns a notebook's cells, it skips loops that start simulations
     for line in open("p"): PEERS.append(line)    # no sweep, since it builds a part of the program: a warning
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Sequence, Set
 

@@ -8,8 +8,6 @@
 ``possible_roots`` treats a function's result as a variable, so ``f(1)[0]`` has the root "f()".
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable
 

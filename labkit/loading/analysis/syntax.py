@@ -1,7 +1,5 @@
 """Small queries on Python syntax trees, shared by the modules that analyse a learner's code."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable, Iterator
 

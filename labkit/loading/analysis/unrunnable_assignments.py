@@ -6,8 +6,6 @@ Loading never repeats a simulation, so a variable that held its result is undefi
 ('limit = 3; pass', {'size': 'run'})
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Container
 

@@ -9,8 +9,6 @@ debugger with a ``Breakpoint(find, result)``. Calling that object does one of tw
 An ignored call does not import the real module, so it is fast, and works even if that is not installed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cache, partial
 from types import ModuleType, SimpleNamespace

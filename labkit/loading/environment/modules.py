@@ -1,7 +1,5 @@
 """Create the module that a learner's program is loaded into, with its own ``import`` and ``print``."""
 
-from __future__ import annotations
-
 import builtins
 import itertools
 import sys

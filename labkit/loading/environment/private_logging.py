@@ -7,8 +7,6 @@ The copies write to a ``StepStream``. While a node handles an event, that stream
 run's trace. At other times, it passes a limited number of lines to the stream that it wraps.
 """
 
-from __future__ import annotations
-
 import builtins
 import io
 import os

@@ -7,8 +7,6 @@ Operations are intercepted through Python's audit events, so calls through any l
 catches mistakes, and is not a security boundary.
 """
 
-from __future__ import annotations
-
 import importlib
 import os
 import sys

@@ -4,8 +4,6 @@ After ``import urllib``, the name ``urllib.parse`` exists only if some code has 
 kernel has imported hundreds of them, and the grader's sandbox only a few.
 """
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections.abc import Iterator

@@ -12,8 +12,6 @@ modules, with these differences:
 - ``logging`` and ``warnings`` are private to the program, and write to the run's trace.
 """
 
-from __future__ import annotations
-
 import functools
 import random
 from collections.abc import Callable, Iterable, Sequence

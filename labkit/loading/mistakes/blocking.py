@@ -4,8 +4,6 @@ A check calls a handler thousands of times, so even a short sleep would stall th
 allowed in a real cluster, where it slows down only one node.
 """
 
-from __future__ import annotations
-
 import functools
 import time
 from collections.abc import Callable, Iterator

@@ -9,8 +9,6 @@ cannot work.
     Raft.send replaces the kit's method send (raft.py, line 40). Give your method another name.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 from collections.abc import Iterator, Mapping

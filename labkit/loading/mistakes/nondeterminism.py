@@ -4,8 +4,6 @@ Such calls keep working. They are observed instead of found by static analysis, 
 causes no report, and every alias of a function is covered.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from functools import wraps

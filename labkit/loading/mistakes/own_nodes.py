@@ -9,8 +9,6 @@ this module looks only at what the nodes' code can reach:
     watcher.modified          # "Replica.log"
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator
 from contextlib import contextmanager

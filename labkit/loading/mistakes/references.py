@@ -3,8 +3,6 @@
 Checks and the grader use it to notice that a student's program has changed its global state.
 """
 
-from __future__ import annotations
-
 import gc
 import operator
 from collections.abc import Iterable

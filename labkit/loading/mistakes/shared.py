@@ -13,8 +13,6 @@ function under ``lru_cache`` returns a list, every node gets the same list.
     shared.take_modified()  # "", since nothing has changed since the last call
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable, Iterator, Mapping
 from enum import Enum, EnumType

@@ -12,8 +12,6 @@ False
 A deep copy would not do: generators cannot be copied, and most objects do not equal their copies.
 """
 
-from __future__ import annotations
-
 import gc
 import operator
 from array import array

@@ -3,8 +3,6 @@
 Reports use this to hide the internals of given classes, while they show all of the learner's own state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from types import CodeType, FunctionType
 

@@ -13,8 +13,6 @@ Another is to run one node inside another::
     add_effects(node, take_effects(embedded))
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from contextvars import ContextVar
 from typing import Any

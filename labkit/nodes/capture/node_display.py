@@ -5,8 +5,6 @@ must not change the run. Given code is trusted with the real node. A learner's o
 hands out copies.
 """
 
-from __future__ import annotations
-
 from copy import deepcopy
 from functools import cached_property
 from inspect import getattr_static

@@ -9,8 +9,6 @@ A node that appends to this list gets the extra attribute "Server.log" in its sn
 node, this module remembers each container as it was in the latest snapshot of any node.
 """
 
-from __future__ import annotations
-
 import dis
 from collections import deque
 from collections.abc import Iterator, Mapping

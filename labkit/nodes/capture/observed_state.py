@@ -4,8 +4,6 @@ A snapshot includes the node's display. The node is in another process, so its `
 a stand-in that has the known values.
 """
 
-from __future__ import annotations
-
 import io
 from collections.abc import Mapping
 from contextlib import redirect_stdout, suppress

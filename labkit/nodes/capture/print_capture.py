@@ -3,8 +3,6 @@
 While a check runs, the text also goes to ``printing.sample``, which keeps the first lines for its report.
 """
 
-from __future__ import annotations
-
 import builtins
 import math
 import sys

@@ -4,8 +4,6 @@ A check calls handlers many thousands of times, so their output cannot go to the
 counterexample stores the output of each of its steps, and a `Sample` stores a check's first lines of output.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextvars import ContextVar
 from dataclasses import dataclass, field

@@ -5,8 +5,6 @@ Lower is better      yours  reference
 latency (ms)          52.0       40.0
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterable, Mapping

@@ -9,8 +9,6 @@ Unseeded randomness also makes two nodes differ. So a difference counts only if 
 shadows, and in none of as many shadows whose time stands still.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any, Protocol

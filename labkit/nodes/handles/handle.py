@@ -11,8 +11,6 @@ An exception in a handler becomes the effect ``("error", text)``. It is reported
 traceback into the learner's cell, and does not crash the check.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress

@@ -5,8 +5,6 @@ class name), or calls an exercise function by name. ``LocalProgram`` runs the co
 implements the same interface with a separate process.
 """
 
-from __future__ import annotations
-
 import inspect
 import sys
 from collections.abc import Callable, Iterable, Mapping

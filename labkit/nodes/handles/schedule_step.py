@@ -4,8 +4,6 @@
 n1's timer 'election' fires, crashes after 1 effect and restarts
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

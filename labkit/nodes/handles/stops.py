@@ -3,8 +3,6 @@
 An exercise is *unwritten* while it still has its *stub*, the placeholder that raises NotImplementedError.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -3,8 +3,6 @@
 ``run.observe("n1").get("holdng")`` is None in every state, so an invariant that uses it tests nothing.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections import defaultdict
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ Their references to ``time`` and ``datetime`` are replaced only while a node's c
 notebook or script, the libraries, and a cluster's copy of the classes keep the real clock.
 """
 
-from __future__ import annotations
-
 import builtins
 import datetime
 import gc

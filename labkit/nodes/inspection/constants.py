@@ -3,8 +3,6 @@
 A copy of the node must hold these very objects, because a test may compare them by identity.
 """
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Collection, Iterable
 from contextlib import suppress

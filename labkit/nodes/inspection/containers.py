@@ -11,8 +11,6 @@ type's name and the shapes of the items, which are omitted if all of them are No
 ``_BUILDERS`` can be named. A subclass becomes its base, and any other object becomes its view.
 """
 
-from __future__ import annotations
-
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Mapping
 from functools import partial

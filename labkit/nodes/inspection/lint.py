@@ -11,8 +11,6 @@ handler calls ``random.random()``, the finding reads:
 The analysis is incomplete. The model checker finds other problems by running transitions twice.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 import dis

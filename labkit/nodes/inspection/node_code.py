@@ -1,7 +1,5 @@
 """Find the functions and variables that a node class can reach, outside libraries and the kit."""
 
-from __future__ import annotations
-
 import dis
 import gc
 import sys

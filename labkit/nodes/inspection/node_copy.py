@@ -4,8 +4,6 @@ Unlike a view, a copy has the type of its original. A value that Python cannot c
 is shared. So is a sentinel, which a test may compare by identity.
 """
 
-from __future__ import annotations
-
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Collection, Hashable
 from copy import deepcopy

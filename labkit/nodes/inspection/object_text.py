@@ -6,8 +6,6 @@
 A learner's object with only that default ``repr`` can be *opened* instead: shown as "Lock(owner='c1')".
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from types import MemberDescriptorType

@@ -3,8 +3,6 @@
 A lab's check gets views instead (see ``views``), because its nodes may run in another process.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from types import MemberDescriptorType
 from typing import Any

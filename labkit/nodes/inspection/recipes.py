@@ -13,8 +13,6 @@ A library's objects are rebuilt as ``pickle`` does it. That is not exact for a l
 methods such as ``__setitem__``. So they are rebuilt through their built-in base class, without their code.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict, defaultdict, deque
 from collections.abc import Callable, Iterable, Sequence
 from itertools import chain

@@ -6,8 +6,6 @@ For example::
       cell 3, line 2, in on_start: table['x']
 """
 
-from __future__ import annotations
-
 import dis
 import os
 import sys

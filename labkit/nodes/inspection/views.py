@@ -11,8 +11,6 @@ A view consists of plain data. Unlike a message, it may also hold an infinite fl
 ``within_size_limit`` truncates the views of a node's attributes, so that they can be sent to a check.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from enum import Enum

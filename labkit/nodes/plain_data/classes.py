@@ -10,8 +10,6 @@ A class need not be a global. It may be nested in another class, stored in a tab
 from another loaded module, such as an earlier lab's, it searches that module's globals too.
 """
 
-from __future__ import annotations
-
 import gc
 import re
 from collections import deque

@@ -8,8 +8,6 @@ instead, so that a mistaken ``reply.session is self.id`` is false everywhere.
 (True, False, False)
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from labkit.nodes.plain_data.message_class import Message, replace_attributes

@@ -4,8 +4,6 @@
 contains itself are not, so the depth of their values must be measured before they are sent.
 """
 
-from __future__ import annotations
-
 import types
 import typing
 from enum import Enum

@@ -13,8 +13,6 @@ The constructor of a ``@message`` class says which field is wrong. For example, 
     NotPlainData: Vote.term is '3', but it is declared as int. Pass a value of that type.
 """
 
-from __future__ import annotations
-
 import typing
 from collections.abc import Callable
 from dataclasses import MISSING

@@ -16,8 +16,6 @@ The constructor sets the fields and then checks their types. It has two builders
 - ``inline_init`` generates faster code for the usual class, whose constructor only stores its arguments.
 """
 
-from __future__ import annotations
-
 import copyreg
 import inspect
 import typing

@@ -19,8 +19,6 @@ frozenset is ``{tag: [items]}``:
 (0, 2, 2)
 """
 
-from __future__ import annotations
-
 import math
 import sys
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Format values, counts and differences for failure messages."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from enum import Enum
 from typing import Any

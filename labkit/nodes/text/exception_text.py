@@ -4,8 +4,6 @@ An exception crosses process boundaries as this text, and saved counterexamples 
 patterns must therefore keep matching what earlier versions of the kit wrote.
 """
 
-from __future__ import annotations
-
 import re
 from typing import NamedTuple
 

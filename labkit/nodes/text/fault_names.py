@@ -1,7 +1,5 @@
 """Display names, singular and plural, for the kinds of fault that ``Simulation.faults`` counts."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 NAMES = {

@@ -8,8 +8,6 @@ their fields to work out which links are down. Nothing here changes a network.
 ('n1 | n2', 'cut', [('n1', 'n2'), ('n2', 'n1')])
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from itertools import permutations, product

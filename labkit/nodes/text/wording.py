@@ -7,8 +7,6 @@ An event's id depends on the kind: the number of a message, the incarnation of a
 number of effects before a crash "within" a handler.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass

@@ -8,8 +8,6 @@ Each fault is an ``Injected`` record, whose ``row`` is its position in the trace
 An *interception* is a rule that drops or delays selected messages.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from functools import partial

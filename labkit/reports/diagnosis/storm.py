@@ -5,8 +5,6 @@ exceeds its limit on events. ``storm_in`` then returns the first *round* of that
 Append and its rejection. A report shows those, since the bug is near the storm's beginning.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace

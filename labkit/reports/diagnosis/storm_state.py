@@ -8,8 +8,6 @@ Space is limited, so each node's most relevant attributes come first. The ``Exce
 the report shows, and the subject values.
 """
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Sequence
 from itertools import chain

@@ -7,8 +7,6 @@ For a lost write of "c1-3":
 ``subjects.held_in(state)`` finds the attributes that contain such a value.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from labkit.nodes.inspection.views import view

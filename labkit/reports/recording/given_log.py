@@ -8,8 +8,6 @@ After ``hide_given_log``, that step's input is the Put, its cause is the step th
 acknowledgement is only counted.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Complete recorded steps with what a run's trace knows: causes, faults, and the effects that took place."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Any
 

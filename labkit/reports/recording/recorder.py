@@ -10,8 +10,6 @@ A trace has a run's events, but not the nodes' attributes. To get those, wrap th
 ids. ``linking.steps_of`` adds what only the runtime knows, such as causes and crashes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from typing import Any

@@ -4,8 +4,6 @@ Suppose that n1 sends a Ping in step 4, and n2 handles it in step 7. Then step 4
 which is one of its ``deliveries``. The Ping is step 7's ``event``, and n2's reply is among its ``effects``.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -9,8 +9,6 @@ entries:
     REPEATED: n1 applied an equal entry in step 14
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from labkit.nodes.plain_data.plain_text import counted

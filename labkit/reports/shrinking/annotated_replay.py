@@ -3,8 +3,6 @@
 A description lists the changes to the node's state and the handler's effects.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import islice

@@ -11,8 +11,6 @@ and n7's restarts:
 ['n2', 'n7']
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

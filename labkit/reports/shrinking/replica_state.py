@@ -11,8 +11,6 @@ a trace. It is attached to the *judge*, the function that checks a finished run,
 run has that function.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple

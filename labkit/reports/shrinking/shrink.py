@@ -18,8 +18,6 @@ times out and sends a request, then n3 times out, and then n2 fails on the reque
 front, which puts the request next to its delivery.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial

@@ -4,8 +4,6 @@
 new snapshot with the handler's effects. No node state carries over between calls.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator, Sequence
 from functools import partial

@@ -12,8 +12,6 @@ The second can do all that the first can, because it need never deliver b. It *s
 therefore not explored. With bit sets, ``x | y == x`` tests whether x includes y.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from math import inf

@@ -10,8 +10,6 @@ although it delivers every message and fires every timer. If ``at_rest`` fails i
 a *livelock*. A cycle that has an exit, such as two proposers that keep pre-empting each other, is none.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple

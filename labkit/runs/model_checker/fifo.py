@@ -12,8 +12,6 @@ Together they are a *configuration*, which determines all steps but restarts.
 A delivery removes the oldest message of a link. A crash breaks the node's links, which loses their messages.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from typing import Any

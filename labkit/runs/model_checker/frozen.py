@@ -19,8 +19,6 @@ A restored node must behave like the original, and two nodes that behave differe
 The model checker does this for every handler call, so the common types have inline fast paths.
 """
 
-from __future__ import annotations
-
 import builtins
 import gc
 import math

@@ -4,8 +4,6 @@ Attributes are compared by their *measures*: the numbers that ``Bounds.within`` 
 length or a ballot's round. Whole values would mislead, because a small set of votes has many combinations.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence, Sized
 from typing import Any, NamedTuple

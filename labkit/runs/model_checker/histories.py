@@ -4,8 +4,6 @@ Two histories count as equal if they have the same operations, outcomes and resu
 began after the same responses. Each distinct history is judged once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any

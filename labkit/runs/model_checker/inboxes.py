@@ -14,8 +14,6 @@ A link with `queue_max` messages or more is *full*, and takes no further ones:
 True
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from operator import attrgetter

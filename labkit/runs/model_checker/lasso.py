@@ -3,8 +3,6 @@
 A *lasso* is a schedule whose last steps form a cycle. It stands for the endless run that repeats this cycle.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass, fields
 from typing import Any, cast

@@ -8,8 +8,6 @@ A search allows each run a fixed budget of node restarts. A member's *inputs* ar
 sent to it, plus RESTART_BIT while that budget is not used up.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple

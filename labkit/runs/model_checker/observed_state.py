@@ -1,7 +1,5 @@
 """``ObservedState``: a global state of a search, in the form in which a condition reads it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

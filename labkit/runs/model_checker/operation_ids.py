@@ -4,8 +4,6 @@ A run numbers operations in order of invocation. A search fixes their ids in adv
 must not depend on the other clients.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from copy import copy
 from dataclasses import replace

@@ -17,8 +17,6 @@ The search checks facts (see ``nodes.facts``), the experiment's conditions and, 
 client histories such as linearizability. It uses neither symmetry nor partial-order reduction.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass, field, replace

@@ -19,8 +19,6 @@ Sharing is valid only if the same state and event always give the same result. A
 of a global counter gives two results. ``RepeatabilityCheck`` detects that by running some handlers twice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 

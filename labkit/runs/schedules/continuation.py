@@ -4,8 +4,6 @@ A continuation models a network that has become fast: messages and operations go
 the limits of the walk or search that it continues. It is one sample, so it cannot show that a run never ends.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -6,8 +6,6 @@
 ``schedule_of`` extracts a schedule from any run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import partial

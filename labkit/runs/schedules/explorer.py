@@ -15,8 +15,6 @@ event chains of known length. Nodes give no such guarantee, so here PCT is only 
 A third order is in ``split_brain``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, replace
 from math import inf

@@ -4,8 +4,6 @@ Most bugs in replication need two leaders or two quorums at once, which a unifor
 Messages between the groups are only delayed, so this injects no fault that another order does not.
 """
 
-from __future__ import annotations
-
 from labkit.nodes.message import NodeId
 from labkit.runs.random_stream import Stream
 from labkit.runs.schedules.world import Option, World

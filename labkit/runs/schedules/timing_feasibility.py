@@ -12,8 +12,6 @@ Bellman-Ford detects (Cormen et al., "Difference constraints and shortest paths"
 Steps are numbered from 1, and all initial boots together are step 0.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple

@@ -24,8 +24,6 @@ Options and rows put the acting node before its peer. A row's time is always Non
 ``Runtime`` keeps the trace, and applies a handler's effects (``_apply``).
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Mapping

@@ -15,8 +15,6 @@ handler iterates over a set. Each link and each node's timers have separate rand
 or a fault does not change the other draws.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from heapq import heappop, heappush
 from typing import Any, Final, Self

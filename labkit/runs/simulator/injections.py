@@ -12,8 +12,6 @@ Injections are identified by kind and time, because a test reacts to the nodes a
 in the new run. The run is unchanged up to the first omission.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 

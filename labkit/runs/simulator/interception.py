@@ -15,8 +15,6 @@ Rules draw no random numbers, so they do not change the delays of other messages
 A scenario uses only a rule's public members. The others are for ``Interception``, which applies the rules.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from inspect import currentframe

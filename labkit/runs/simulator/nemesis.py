@@ -12,8 +12,6 @@ A check typically does this::
     is_live = recovers(simulation, has_leader, within_ms=1000)
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from itertools import islice

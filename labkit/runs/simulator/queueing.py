@@ -9,8 +9,6 @@ begins. The messages that it sends leave when the service ends.
 This is a subclass, so that other simulations do not pay for it.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from math import inf, log1p

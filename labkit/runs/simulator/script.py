@@ -10,8 +10,6 @@ A script is a dict of JSON texts:
 A rule's predicate cannot be serialized, so a script has the rules' decisions instead.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field

@@ -23,8 +23,6 @@ Several events can have the same time, so a script places each call at a *positi
 of events already processed at that time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial

@@ -15,8 +15,6 @@ This module has the faults that can strike each member. The rest is inherited:
   keeps the trace, where ``_log`` adds a row to ``_rows``.
 """
 
-from __future__ import annotations
-
 import weakref
 from collections.abc import Iterable
 from functools import partial

@@ -3,8 +3,6 @@
 The watchdog uses them to interrupt a learner's code that is stuck, as in an infinite loop.
 """
 
-from __future__ import annotations
-
 import _thread
 import signal
 import sys

@@ -1,7 +1,5 @@
 """Atomic file replacement: an interruption leaves either the old content or the new content."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Iterator

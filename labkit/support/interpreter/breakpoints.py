@@ -19,8 +19,6 @@ The kit records what a handler prints, and shows it later in a report. That woul
 prompt, so a debugger runs inside ``at_prompt``.
 """
 
-from __future__ import annotations
-
 import bdb
 import signal
 import sys

@@ -4,8 +4,6 @@ A class keeps its whole program alive, and every check loads the program again. 
 too, but these caches are read for every message and event, where a weak lookup is too slow.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache
 from typing import Any

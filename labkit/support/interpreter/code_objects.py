@@ -1,7 +1,5 @@
 """Read a function's compiled code together with that of its lambdas, comprehensions and inner functions."""
 
-from __future__ import annotations
-
 import dis
 from collections.abc import Iterator
 from types import CodeType

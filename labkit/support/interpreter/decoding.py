@@ -4,8 +4,6 @@ A legacy encoding such as Windows-1252 is refused. Its bytes do not say which on
 silently turns Łukasz into £ukasz.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

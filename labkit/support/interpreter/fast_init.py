@@ -1,7 +1,5 @@
 """A faster constructor for the frozen dataclasses that a run creates at every step."""
 
-from __future__ import annotations
-
 from functools import update_wrapper
 from typing import Any
 

@@ -22,8 +22,6 @@ from what the author wrote:
 (True, False)
 """
 
-from __future__ import annotations
-
 import annotationlib
 import inspect
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """Python 3.15's ``frozendict``, under a name that also exists in 3.14."""
 
-from __future__ import annotations
-
 import builtins
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import batched, chain

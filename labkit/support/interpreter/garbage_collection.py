@@ -1,7 +1,5 @@
 """Pause Python's cyclic garbage collector during work that allocates many long-lived objects."""
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -4,8 +4,6 @@ Both use almost no CPU time. But a blocked thread gives up its core voluntarily,
 machine the scheduler preempts a thread that could have continued. Only Linux counts these for each thread.
 """
 
-from __future__ import annotations
-
 import sys
 import time
 from typing import NamedTuple

@@ -10,8 +10,6 @@ An ordinary KeyboardInterrupt in ``work()`` would not end this loop::
         rest()      # 3. The hook raises a new Interrupt, now outside the try block.
 """
 
-from __future__ import annotations
-
 import sys
 from types import FrameType
 from typing import NoReturn

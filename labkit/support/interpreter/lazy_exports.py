@@ -8,8 +8,6 @@ The module lists each name once, in the form that type checkers and editors unde
     export_lazily(__name__)
 """
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections.abc import Callable

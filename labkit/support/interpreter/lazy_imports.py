@@ -3,8 +3,6 @@
 Code that reads a program's globals from their dictionary sees the placeholder, unless it calls ``resolved``.
 """
 
-from __future__ import annotations
-
 import types
 from collections.abc import Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Stop a learner's top-level statement from starting a simulation, cluster or check while a program loads."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar

@@ -1,7 +1,5 @@
 """The global namespaces of a program. A project's program has one for each of its files."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

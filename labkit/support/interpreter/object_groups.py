@@ -1,7 +1,5 @@
 """Walk through a large structure one level at a time, without a loop in Python over its objects."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Set
 from itertools import chain, compress, repeat
 from operator import is_

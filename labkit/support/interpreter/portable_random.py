@@ -4,8 +4,6 @@ Times are floats, so ``randint`` and ``randrange`` accept a float that is a whol
 has an algorithm of its own, on which stored counterexamples depend.
 """
 
-from __future__ import annotations
-
 import operator
 from numbers import Number
 from random import Random

@@ -1,7 +1,5 @@
 """Track the node whose handler is running in this process."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

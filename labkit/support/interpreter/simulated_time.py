@@ -4,8 +4,6 @@
 stopwatches leave out the jumps of that clock. Outside a simulated node, the substitutes read the real clock.
 """
 
-from __future__ import annotations
-
 import datetime
 import sys
 import time

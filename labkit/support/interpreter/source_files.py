@@ -5,8 +5,6 @@ label is also the file name of the part's code objects. Tools take that name for
 brackets.
 """
 
-from __future__ import annotations
-
 import linecache
 import os
 from collections.abc import Iterator

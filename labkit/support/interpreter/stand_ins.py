@@ -1,7 +1,5 @@
 """Build substitutes for standard modules and classes, which a program cannot tell from the originals."""
 
-from __future__ import annotations
-
 from types import ModuleType
 from typing import Any
 

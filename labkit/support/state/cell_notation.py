@@ -7,8 +7,6 @@
 '[committed], changed in this step*'
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

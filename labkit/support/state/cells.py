@@ -7,8 +7,6 @@
 ``replicas`` and ``keyed_table`` arrange such cells.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 

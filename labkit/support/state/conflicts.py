@@ -10,8 +10,6 @@ Only declared fields can be marked. A field may also declare the facts that it h
 term.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, NamedTuple
 

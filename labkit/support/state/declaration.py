@@ -8,8 +8,6 @@
 Declared fields are shown first, in this order. All other state is still shown, but folded.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 

@@ -6,8 +6,6 @@ The functions for lists and logs take the `path` from the node to the sequence, 
 `new`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from itertools import groupby

@@ -16,8 +16,6 @@ In a long log or dict, only some keys get a column. If replicas with 20 log entr
 ['gap', 7, 8, 9, 'gap', 19, 20]
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import chain, groupby, takewhile

@@ -20,8 +20,6 @@ A ``ValuePair`` holds the two values, and a ``PairGroup`` holds the pairs of the
 pair's rows are padded to the same width, so that joining them keeps the items aligned.
 """
 
-from __future__ import annotations
-
 import unicodedata
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from enum import Enum

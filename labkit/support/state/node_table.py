@@ -12,8 +12,6 @@ store
 ['store, key y: n1: 1; n2: 2']
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -8,8 +8,6 @@ storage is listed only if it differs from the attribute:
 [('term', 'value'), ('votes', 'table'), ('saved term', 'value')]
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ Each replica's own declared ``Field`` says how to index the value. For example, 
 while n2's, after compaction, starts at index 40.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 

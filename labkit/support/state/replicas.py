@@ -21,8 +21,6 @@ log: first difference at index 2
 A difference is marked only if the field is expected to be equal on all replicas (``Field.agrees``).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress

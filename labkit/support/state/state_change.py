@@ -11,8 +11,6 @@ Or a collection lost and gained items:
 votes: removed 'n1'; added 'n2'
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 

@@ -12,8 +12,6 @@ Replicas ([committed])
     n2     t1 put y
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from typing import Any, NamedTuple

@@ -3,8 +3,6 @@
 A client runs its operations one at a time, and the run's history lists them once they have started.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any
 

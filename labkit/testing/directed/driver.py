@@ -23,8 +23,6 @@ The run is then minimized for the report.
 A lab adds the steps of its own protocol, such as moving a shard, in a subclass.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from inspect import isroutine
 from types import ModuleType

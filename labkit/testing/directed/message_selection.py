@@ -1,7 +1,5 @@
 """Validate, apply and describe the filters of a call such as ``driver.drop("n1", "c1", kinds=Reply)``."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Any
 

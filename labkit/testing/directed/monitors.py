@@ -1,7 +1,5 @@
 """The two ways in which ``drive`` finds violations: a monitor during a run, and a judge after it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from typing import Any, Protocol

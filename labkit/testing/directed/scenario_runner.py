@@ -1,7 +1,5 @@
 """The three ways in which ``drive`` runs scenarios. A failure raises ``CheckViolation``."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass

@@ -14,8 +14,6 @@ A scenario's *context* describes the run's faults:
             return "One server was down"
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Iterator
 from dataclasses import replace

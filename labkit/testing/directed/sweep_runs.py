@@ -8,8 +8,6 @@ A ``Case`` describes the fault. This runs the first two phases, and then restart
 The sweep then calls the case's ending, which tests whether the system has survived.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass, field, fields
 from enum import Enum, StrEnum

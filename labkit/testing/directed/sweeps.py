@@ -21,8 +21,6 @@ With the phases [elect, replicate] and the target n1, ``glitches()`` adds two ca
     case 1: elect, replicate until n1's 1st (2nd, 3rd, ...) kind of step, cut n1 off, ending
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import permutations, product

@@ -7,8 +7,6 @@ premise from the trace before it reports missing progress.
     uptime.stopped  # {"n2"}, if only n2 was down at some point since row `start` of the trace
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Container
 from typing import Any

@@ -4,8 +4,6 @@ The HTML needs no script or kernel, and stays readable if its styles are removed
 screen, unless its message is very long: its steps get only the room that the text leaves.
 """
 
-from __future__ import annotations
-
 import re
 import textwrap
 from collections.abc import Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """A report that opens the debugger, so that ``replay("9.1").trace`` works like ``debug("9.1").trace``."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any

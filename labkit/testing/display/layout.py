@@ -24,8 +24,6 @@ the first lines are enough to act on. The others follow further down::
       (9 steps)
 """
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Container, Iterator, Sequence
 from typing import NamedTuple

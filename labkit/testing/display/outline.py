@@ -12,8 +12,6 @@ how to debug it. Further failures usually have the same cause, so they are only 
 The names on the right are properties of ``Outline``. ``verdict.what`` is the message of a verdict.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """``Report``: the result of ``check``, which displays as text in a terminal and as HTML in a notebook."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, Self

@@ -10,8 +10,6 @@ Jupyter can clear only a cell's whole output. ``ProgressCell`` does that, so it 
 output. ``ProgressLine`` suits any cell, but leaves an empty output behind. Neither is thread-safe.
 """
 
-from __future__ import annotations
-
 import ast
 import io
 import sys

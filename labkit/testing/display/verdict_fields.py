@@ -6,8 +6,6 @@ A failure gets labelled fields::
     what happened   n1 and n2 both lead term 3
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from labkit.nodes.plain_data.plain_text import counted

@@ -1,7 +1,5 @@
 """Find the files of the script or test that called the kit."""
 
-from __future__ import annotations
-
 import sys
 import types
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Run a direct call of ``model_check``, ``walks`` or ``scenarios`` as a check, and show its report."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The public ``model_check``, ``walks`` and ``scenarios``, which also take classes, as ``simulate`` does."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from functools import wraps

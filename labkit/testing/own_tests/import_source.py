@@ -8,8 +8,6 @@
     ImportSource("Server", "__main__", "")                    # a class in a notebook
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Sequence
 from functools import cache, partial

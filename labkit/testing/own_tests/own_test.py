@@ -4,8 +4,6 @@ A test *passes*, *fails* or is *inconclusive*. It is inconclusive if it found no
 *caveat*: a reason why it may have been unable to find one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import wraps
 from types import TracebackType

@@ -9,8 +9,6 @@ in the file, which only says where to import each part::
     "sources": [["Server", "store", "/home/ada/store.py"]]
 """
 
-from __future__ import annotations
-
 import json
 from collections import deque
 from collections.abc import Sequence

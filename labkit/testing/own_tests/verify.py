@@ -8,8 +8,6 @@ controls one simulation through a driver. The check runs like one of a lab's che
 return value or an exception.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from types import ModuleType
 from warnings import warn

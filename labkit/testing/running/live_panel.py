@@ -1,7 +1,5 @@
 """``panel(...)``: the cluster panel, with a watchdog on the handlers that it runs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any

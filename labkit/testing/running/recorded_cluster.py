@@ -4,8 +4,6 @@ It lets the notebook's later cells run unchanged: ``cluster.crash("n1")`` does n
 ``cluster.observe("n1")`` returns n1's state at the end of a run that the lab's author has recorded.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """``simulate(...)``: set up and run one seeded simulation with a single call."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Decide whether a learner's own test that found no violation was able to find one."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 

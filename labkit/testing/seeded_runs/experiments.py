@@ -7,8 +7,6 @@ that found it is repeated.
 Numbers follow the order of the calls in the check's source, even if ``Check.order`` runs them in another.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 from typing import NoReturn

@@ -9,8 +9,6 @@ This is delta debugging (Zeller and Hildebrandt 2002) over time intervals. The b
 result does not depend on the machine, unless the program is so slow that the search reaches ``CPU_S_MAX``.
 """
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import Callable, Sequence

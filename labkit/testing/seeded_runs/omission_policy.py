@@ -7,8 +7,6 @@ A check is *reducible* if it declares that a correct program passes it with any 
 A *group* is all faults (``FAULTS``), all client operations (``OPERATIONS``), or one kind, such as "loss".
 """
 
-from __future__ import annotations
-
 from enum import Enum, auto
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 The scenario is the `play` of ``scenarios``, or the function that ``drive`` calls.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from inspect import isasyncgen, iscoroutine, isgenerator
 from types import CodeType

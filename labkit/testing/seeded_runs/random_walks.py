@@ -4,8 +4,6 @@ A failure raises ``CheckViolation`` with a shrunk schedule. A pass adds a line s
 to the trial's evidence.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from math import inf

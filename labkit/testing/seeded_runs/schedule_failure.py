@@ -4,8 +4,6 @@ In a replay, the check fails again if the steps still lead to a violation. Other
 it pass.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from math import inf

@@ -4,8 +4,6 @@ Breadth-first search can spend all its states on shallow variations, such as eve
 schedule goes deep at once, so it finds many of the bugs that need 20 steps or more.
 """
 
-from __future__ import annotations
-
 from itertools import cycle
 
 from labkit.runs.model_checker.search import Bounds

@@ -10,8 +10,6 @@ A failure raises ``CheckViolation``. A pass adds a line to the trial's evidence.
 every event, on the facts that nodes state and that the `derive` functions extract from events.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 

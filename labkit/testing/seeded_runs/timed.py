@@ -5,8 +5,6 @@
 When the learner replays a minimized counterexample, both the original and the minimized run are repeated.
 """
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 from contextlib import closing

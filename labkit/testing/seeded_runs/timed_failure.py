@@ -14,8 +14,6 @@ first case, and "run" in the others. After minimization, "omitted" lists what wa
 Throughout, `outcome` is a simulation with its violation, and `example` is the report that is built from it.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 

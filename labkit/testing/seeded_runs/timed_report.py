@@ -11,8 +11,6 @@ The report on a stall also has evidence from ``reports.diagnosis.stalls``. This 
 it that need the learner's program.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace

@@ -16,8 +16,6 @@ Apart from the scenario's assertions, violations come from:
     experiment.verdict(run)  the former if there is one, and otherwise the latter
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Sequence
 from contextlib import closing, suppress

@@ -7,8 +7,6 @@ For example, this check of exercise 9.1 calls the learner's function ``majority`
         expect_equal(program.call("majority", 4), 3, "the majority of four nodes is wrong")
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """``BrokenRule``: the failure of a short scenario, which a report shows before that of a whole cluster."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from labkit.reports.formatted_step import FormattedStep

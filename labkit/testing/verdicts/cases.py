@@ -9,8 +9,6 @@ current case already uses. Using an older node again merges the cases:
     old.deliver("n2", Ping())                    # step 3: it starts at 0 again
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple

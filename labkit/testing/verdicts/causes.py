@@ -4,8 +4,6 @@ An ``Inspector`` finds them. For example, if all nodes share one ``votes`` list 
 report should say so, instead of blaming the election algorithm.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The types that describe a check and its result, and the exceptions that end a check."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from contextlib import ContextDecorator
 from dataclasses import dataclass, field

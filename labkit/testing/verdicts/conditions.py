@@ -3,8 +3,6 @@
 Unlike a judge, a condition returns True for a correct state.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Sequence
 from typing import Any

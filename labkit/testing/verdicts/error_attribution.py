@@ -4,8 +4,6 @@ An answer that returns a malformed result fails the check. A bug in the check mu
 answer.
 """
 
-from __future__ import annotations
-
 import re
 import traceback
 from enum import Enum

@@ -5,8 +5,6 @@ stopped for another reason, such as an exception, because the code may well obey
 handler raises KeyError in the check "one vote per term", the failure's title is "an exception was raised".
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

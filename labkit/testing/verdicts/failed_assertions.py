@@ -1,7 +1,5 @@
 """Describe a failed assertion to the learner, and identify it among the failures of other runs."""
 
-from __future__ import annotations
-
 import traceback
 from pathlib import PurePath
 from types import CodeType, FrameType

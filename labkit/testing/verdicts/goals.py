@@ -4,8 +4,6 @@ A correct program's design may avoid a goal. A missed goal therefore ends the ru
 check reports the goal as not exercised.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 from labkit.runs.simulator.simulation import Simulation

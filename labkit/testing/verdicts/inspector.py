@@ -4,8 +4,6 @@ An ``Inspector`` runs in the process that holds the learner's nodes, and ``verdi
 to a verdict. Local checks and the grader both do this, so that they reach the same verdict.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cached_property
 from typing import Any

@@ -1,7 +1,5 @@
 """Interpret the result of a *judge*, the function that tests a finished run."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any

@@ -6,8 +6,6 @@ A *problem* is the message of a load error. It starts with the name of its secti
 A ``TopLevelStatement`` is one top-level statement, with the global names that it defines and reads.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -3,8 +3,6 @@
 The seed of a run has the form "base seed/experiment number/run number".
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import replace

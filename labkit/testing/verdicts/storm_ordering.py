@@ -3,8 +3,6 @@
 The storm is often only a symptom: two leaders of one term, for example, may correct each other forever.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from labkit.nodes.facts import STORM

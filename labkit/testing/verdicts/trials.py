@@ -8,8 +8,6 @@ A check's function receives only the program under test. The helpers that it cal
     trial().evidence.append(f"{runs} runs")  # shown if the check passes
 """
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 from collections.abc import Iterator

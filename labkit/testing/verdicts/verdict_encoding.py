@@ -1,7 +1,5 @@
 """Convert the result of a check to JSON-serializable data and back, so that a worker can return it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any, TypedDict

@@ -13,8 +13,6 @@ answer. The watchdog is disabled in a browser and outside the main thread. In th
 button still shows which line the program was executing.
 """
 
-from __future__ import annotations
-
 import sys
 import traceback
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """An author's mistake never leaks an answer, loses a file or changes a grade silently."""
 
-from __future__ import annotations
-
 import json
 import random
 import shutil

@@ -1,7 +1,5 @@
 """The shortcuts that ``execute`` takes do not change its results or the course."""
 
-from __future__ import annotations
-
 import pytest
 import vl_convert
 

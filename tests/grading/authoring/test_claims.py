@@ -1,7 +1,5 @@
 """Claim cells: evaluated in both executions of a notebook, and never handed out."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

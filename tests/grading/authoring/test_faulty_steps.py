@@ -1,7 +1,5 @@
 """A step is faulty if the right program, in the same state, would have handled its event differently."""
 
-from __future__ import annotations
-
 import pytest
 
 from grading.authoring.edits import apply_edits

@@ -1,7 +1,5 @@
 """Editing the course in a fork, and merging a later release into it."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import subprocess

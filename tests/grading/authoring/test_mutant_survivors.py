@@ -1,7 +1,5 @@
 """``mutants`` confirms each survivor with a larger budget before it reports it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

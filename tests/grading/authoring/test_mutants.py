@@ -1,7 +1,5 @@
 """Mutation testing: each mutant makes one change, and surviving mutants are reported."""
 
-from __future__ import annotations
-
 import ast
 from pathlib import Path
 

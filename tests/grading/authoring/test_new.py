@@ -1,7 +1,5 @@
 """``python -m grading new`` creates a complete lab whose checks and sample answers work."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The commands that read a lab's stored answers, on a project."""
 
-from __future__ import annotations
-
 import json
 import zipfile
 

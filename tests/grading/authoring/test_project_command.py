@@ -1,7 +1,5 @@
 """``python -m grading project try`` and ``project bugs``, on a project that has no notebook yet."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """The soak test of a project: which seeds each program gets, what is found, and what is resumed."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import subprocess

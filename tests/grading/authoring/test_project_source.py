@@ -1,7 +1,5 @@
 """The source format of projects, and the files that ``build`` generates from it."""
 
-from __future__ import annotations
-
 import pytest
 
 from grading.authoring.build import stale_files, verify_notebooks

@@ -1,7 +1,5 @@
 """An author cannot build an edited exercise without saying whether its requirements changed."""
 
-from __future__ import annotations
-
 import pytest
 
 from grading.authoring.build import stale_files

@@ -1,7 +1,5 @@
 """``soak`` runs correct answers under many seeds and saves its progress; ``matrix`` lists rejections."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from pathlib import Path

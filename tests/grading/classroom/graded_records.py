@@ -1,7 +1,5 @@
 """Grade submissions to lab 90, and read the records."""
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A ``course.toml`` with due dates and a late policy."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 POLICY = """

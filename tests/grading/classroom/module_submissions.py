@@ -1,7 +1,5 @@
 """Hand in and grade lab 91 as a program of several files."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit.__main__ import main as labkit

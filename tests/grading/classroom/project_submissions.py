@@ -1,7 +1,5 @@
 """Submit lab 91 to a simulated instructor."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

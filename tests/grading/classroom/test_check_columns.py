@@ -1,7 +1,5 @@
 """Each check has one column in ``grades.csv``, whichever titles the records were graded with."""
 
-from __future__ import annotations
-
 import csv
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A file that is not UTF-8 changes no stored grade, and the manual's script converts it."""
 
-from __future__ import annotations
-
 import codecs
 import csv
 import json

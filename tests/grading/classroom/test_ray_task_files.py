@@ -1,7 +1,5 @@
 """The files that are sent to a Ray task."""
 
-from __future__ import annotations
-
 from grading.classroom import ray_workers
 from grading.classroom.reading import fingerprints
 from grading.classroom.reading.submissions import Location

@@ -1,7 +1,5 @@
 """Nothing is sent to an existing Ray cluster that does not require a token."""
 
-from __future__ import annotations
-
 import sys
 from types import SimpleNamespace
 

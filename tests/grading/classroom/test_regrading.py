@@ -1,7 +1,5 @@
 """Resuming, regrading, grading in parallel, and comparing two runs."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

@@ -1,7 +1,5 @@
 """A sample of ``tests/testkit/sample_class.py``: every kind of submission, each to one of the three labs."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """A cell keeps its id from one build to the next."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit.course.files.cell_digests import HISTORY_FILE

@@ -1,7 +1,5 @@
 """Checks are identified by function name: rewording a title breaks no answers file, grade or replay."""
 
-from __future__ import annotations
-
 import csv
 import json
 from pathlib import Path

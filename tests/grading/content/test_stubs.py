@@ -1,7 +1,5 @@
 """The placeholders that replace an exercise's solutions in a student's notebook."""
 
-from __future__ import annotations
-
 import re
 
 from grading.content.source_cells import SourceCell

@@ -1,7 +1,5 @@
 """``labkit-grader exam`` writes reproducible, private exams whose keys match them."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

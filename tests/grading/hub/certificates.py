@@ -1,7 +1,5 @@
 """A TLS certificate for a test hub, or for another server on loopback."""
 
-from __future__ import annotations
-
 import datetime
 from ipaddress import ip_address
 

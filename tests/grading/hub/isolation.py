@@ -1,7 +1,5 @@
 """Assertions that students on a hub are isolated from each other while their Ray clusters are running."""
 
-from __future__ import annotations
-
 import re
 
 from tests.grading.hub.private_machine import HOMES

@@ -9,8 +9,6 @@ a new child of the test's cgroup. This option requires cgroup v1, because v2 wou
 processes.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

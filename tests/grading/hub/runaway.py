@@ -1,7 +1,5 @@
 """Assertions that the hub's memory limit stops a cell that keeps allocating memory."""
 
-from __future__ import annotations
-
 LIMIT = "1.5G"
 NOTICE = "Out of memory: the hub killed your largest process"
 RUNAWAY = """

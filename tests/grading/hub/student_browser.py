@@ -1,7 +1,5 @@
 """A simulated student who uses the test JupyterHub (see private_machine.py) through Chromium."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The profile and the nbgitpuller recipe of docs/hub.md, on a stock JupyterHub with a URL prefix."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

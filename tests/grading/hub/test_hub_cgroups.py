@@ -1,7 +1,5 @@
 """Finding and creating cgroups, in a folder that imitates the kernel's files and its rules for cgroup v2."""
 
-from __future__ import annotations
-
 import errno
 import os
 import sys

@@ -5,8 +5,6 @@ memory limit both with and without cgroups.
 The short version has two students, borrows the course's dependencies, runs lab 00 and grades lab 01.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """``labkit-grader hub``: its options, its accounts, and the unsafe installations that it refuses."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """The hub's settings and start-up steps that can be tested without starting a hub."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """JupyterLab's debugger, which opens a TCP port, is off on every hub."""
 
-from __future__ import annotations
-
 import sys
 from types import SimpleNamespace
 

@@ -1,7 +1,5 @@
 """Memory, CPU and process limits on real processes, with this machine's cgroups and without them."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

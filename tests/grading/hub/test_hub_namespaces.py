@@ -1,7 +1,5 @@
 """A server's processes and temporary files are cleaned up, however it is stopped."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

@@ -1,7 +1,5 @@
 """The commands of docs/hub.md show who is stuck before a deadline, and change nothing else."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Settings and fixtures for the tests that collect an LMS download."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

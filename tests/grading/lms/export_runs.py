@@ -1,7 +1,5 @@
 """Rosters as an LMS saves them, and a way to export grades into them."""
 
-from __future__ import annotations
-
 import csv
 import io
 from pathlib import Path

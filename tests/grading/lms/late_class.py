@@ -1,7 +1,5 @@
 """A small class with a late policy, for the tests of exports."""
 
-from __future__ import annotations
-
 from tests.testkit.instructor import SOLVED, write_files, write_zip
 
 LATE = '[grading]\ntimezone = "Europe/Berlin"\n[late]\npercent_per_day = 10\n[labs.90]\ndue = 2027-02-01\n'

@@ -1,7 +1,5 @@
 """Random classes through collect, grade and export: a grade is right, or a message names the student."""
 
-from __future__ import annotations
-
 import csv
 import os
 import random

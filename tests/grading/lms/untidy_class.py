@@ -1,7 +1,5 @@
 """Build untidy downloads, and collect them."""
 
-from __future__ import annotations
-
 import io
 import tarfile
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Real nbgrader, set up as docs/grading.md says, grades a lab from a handout."""
 
-from __future__ import annotations
-
 import csv
 import json
 import os

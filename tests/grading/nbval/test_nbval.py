@@ -3,8 +3,6 @@
 Each test runs pytest on the notebooks of a small lab; each kernel takes about a second of CPU time.
 """
 
-from __future__ import annotations
-
 import csv
 import json
 import os

@@ -1,7 +1,5 @@
 """The ``oral`` command, from graded submissions of a small project to the sheets."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

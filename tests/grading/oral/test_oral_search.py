@@ -1,7 +1,5 @@
 """The search for changes, in the sandbox."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The printed layout of an examiner's sheet."""
 
-from __future__ import annotations
-
 import re
 import shutil
 

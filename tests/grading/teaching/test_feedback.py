@@ -1,7 +1,5 @@
 """The feedback pages and the class overview."""
 
-from __future__ import annotations
-
 import base64
 import html
 import json

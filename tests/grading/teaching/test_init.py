@@ -1,7 +1,5 @@
 """``init`` with a clone's grader sets up the class folder, and keeps what a class already depends on."""
 
-from __future__ import annotations
-
 import stat
 from pathlib import Path
 

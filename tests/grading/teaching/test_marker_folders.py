@@ -1,7 +1,5 @@
 """Each marker gets a folder that can be sent as it is, and the roster can say who marks whom."""
 
-from __future__ import annotations
-
 import csv
 import json
 import re

@@ -1,7 +1,5 @@
 """The overview, the feedback and the markers' pages agree with ``summary.csv`` and with each other."""
 
-from __future__ import annotations
-
 import csv
 import html
 import re

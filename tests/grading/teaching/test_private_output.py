@@ -1,7 +1,5 @@
 """Other users can read what is written for students, and nothing about a class."""
 
-from __future__ import annotations
-
 import os
 import stat
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The sample class's project goes from the download to the gradebook, with the commands that it prints."""
 
-from __future__ import annotations
-
 import ast
 import csv
 import re

@@ -1,7 +1,5 @@
 """Message and enum classes for the tests of the sandbox's codec."""
 
-from __future__ import annotations
-
 from enum import IntEnum, StrEnum
 from typing import Any
 

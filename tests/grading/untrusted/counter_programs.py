@@ -1,7 +1,5 @@
 """Programs for lab 92 that each try one feature of Python."""
 
-from __future__ import annotations
-
 import textwrap
 
 from grading.content.course import CourseLab

@@ -1,7 +1,5 @@
 """A fixture that starts the template of the nodes' processes."""
 
-from __future__ import annotations
-
 import pytest
 
 from grading.untrusted.channel import Template

@@ -1,7 +1,5 @@
 """The marker for tests that need a sandbox."""
 
-from __future__ import annotations
-
 import pytest
 
 from grading.untrusted import sandbox

@@ -1,7 +1,5 @@
 """The codec between judge and node round-trips exactly, and decodes any bytes only to plain data."""
 
-from __future__ import annotations
-
 import msgpack
 import pytest
 from hypothesis import given

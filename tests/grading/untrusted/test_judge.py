@@ -1,7 +1,5 @@
 """The judge's validation of replies and answers files."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A node's process is reused if the program has only constants, and never after its state has changed."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """A Python that is reached through symbolic links runs in the sandbox, which shows only those links."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import sysconfig

@@ -1,7 +1,5 @@
 """The judge rebuilds every save exactly from a log's new entries, and rejects a delta that does not fit."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

@@ -1,7 +1,5 @@
 """Ordinary Python works, or the report's first line names the cause. The grader reaches the same verdict."""
 
-from __future__ import annotations
-
 import logging
 import shutil
 import sys

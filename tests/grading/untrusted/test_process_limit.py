@@ -1,7 +1,5 @@
 """Limits on processes and files: other programs must not exhaust them, and reaching one costs no points."""
 
-from __future__ import annotations
-
 import errno
 import socket
 import threading

@@ -1,7 +1,5 @@
 """How the workers of ``--jobs`` divide the cores."""
 
-from __future__ import annotations
-
 import os
 import time
 

@@ -1,7 +1,5 @@
 """Which nodes may share a process, and on which core the processes run."""
 
-from __future__ import annotations
-
 import os
 from contextlib import closing
 

@@ -1,7 +1,5 @@
 """Random schedules reuse the nodes' processes, which must not change a run or a verdict."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import replace
 from functools import partial

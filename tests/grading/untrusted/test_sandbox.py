@@ -1,7 +1,5 @@
 """In the sandbox, a submission cannot see the instructor's files, and its nodes share no state."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A local check applies the rules of the grader's sandbox, so a program gets the same verdict in both."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The judge displays a sandboxed node's snapshot, and treats it as untrusted data."""
 
-from __future__ import annotations
-
 import json
 import random
 import re

@@ -1,7 +1,5 @@
 """Hostile answers in the sandbox. Each gets a row and a reason, and costs only its own exercise."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Kill or interrupt a process that controls a cluster, with either launcher."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """A running cluster whose nodes send heartbeats."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

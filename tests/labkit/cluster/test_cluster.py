@@ -1,7 +1,5 @@
 """Real processes: injected faults take effect, and the trace records them."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 import time

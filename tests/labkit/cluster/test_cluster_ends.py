@@ -1,7 +1,5 @@
 """Clusters that fail to start, misbehave or shut down leave nothing behind."""
 
-from __future__ import annotations
-
 import gc
 import os
 import subprocess

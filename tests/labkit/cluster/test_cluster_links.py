@@ -1,7 +1,5 @@
 """Links between real processes can be cut, delayed or made lossy, in one or both directions."""
 
-from __future__ import annotations
-
 import asyncio
 from concurrent import futures
 from typing import Any

@@ -1,7 +1,5 @@
 """A cluster clearly reports problems caused by the OS, other programs or a missing ``await``."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import os

@@ -1,7 +1,5 @@
 """The names of the members' logs, and reading a log to its end."""
 
-from __future__ import annotations
-
 import re
 from types import SimpleNamespace
 

@@ -1,7 +1,5 @@
 """``Cluster.until`` leaves a pause of the kernel out of its timeout."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 from unittest.mock import Mock

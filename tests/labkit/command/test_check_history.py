@@ -1,7 +1,5 @@
 """``labkit check-history``: its levels, and its output for people and for programs."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

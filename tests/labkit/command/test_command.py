@@ -1,7 +1,5 @@
 """The ``labkit`` commands ``check``, ``progress``, ``demo`` and ``doctor``."""
 
-from __future__ import annotations
-
 import asyncio
 import importlib.util
 import json

@@ -1,7 +1,5 @@
 """The commands print correct output on terminals whose encoding is not UTF-8."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """The commands find the course folder under any name, and never mistake another course for it."""
 
-from __future__ import annotations
-
 import os
 import shutil
 

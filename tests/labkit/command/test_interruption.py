@@ -1,7 +1,5 @@
 """Ctrl-C ends a command without a traceback, a process that is left running or a half-written file."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import zipfile

@@ -1,7 +1,5 @@
 """The server that ``labkit lab`` starts has the course's settings, and the user's own settings win."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Installing and uninstalling the wheel changes nothing for Jupyter."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import sysconfig

@@ -1,7 +1,5 @@
 """The kernels of ``labkit lab`` listen where no other user can connect."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Iterator

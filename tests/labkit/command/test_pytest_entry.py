@@ -1,7 +1,5 @@
 """The pytest plugin loads the grader for nbval, and leaves other projects alone."""
 
-from __future__ import annotations
-
 import re
 import zipfile
 from types import SimpleNamespace

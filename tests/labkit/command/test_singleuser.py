@@ -1,7 +1,5 @@
 """Updating from an instructor's handout: ``labkit lab --from``, and ``labkit-singleuser`` at login."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

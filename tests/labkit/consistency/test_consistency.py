@@ -1,7 +1,5 @@
 """Sequential, causal, PRAM, session, staleness and convergence checkers against their definitions."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from dataclasses import replace

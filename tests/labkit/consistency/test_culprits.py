@@ -1,7 +1,5 @@
 """A violation blames the right operation, and its explanation stays short."""
 
-from __future__ import annotations
-
 import os
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Ambiguous files get the right verdict, a note, or an error that names the cause."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit.consistency.formats import edn, main, read_history

@@ -1,7 +1,5 @@
 """A history gets the same verdict in every format, and however an editor or a spreadsheet saves it."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from pathlib import Path

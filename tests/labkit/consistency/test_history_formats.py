@@ -1,7 +1,5 @@
 """The ``check-history`` command: its formats, exit statuses and error messages."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from random import Random

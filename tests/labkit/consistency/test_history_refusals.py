@@ -1,7 +1,5 @@
 """``check-history`` gives no verdict on a file that it would read only in part, or misread."""
 
-from __future__ import annotations
-
 import bz2
 import gzip
 import json

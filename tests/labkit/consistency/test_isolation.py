@@ -1,7 +1,5 @@
 """Isolation of transactions: known anomalies, and brute force over small histories."""
 
-from __future__ import annotations
-
 import json
 import random
 from copy import deepcopy

@@ -1,7 +1,5 @@
 """`check_isolation` against the definitions of the levels, by brute force, and on large histories."""
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 from collections.abc import Iterator, Sequence

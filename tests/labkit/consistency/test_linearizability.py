@@ -1,7 +1,5 @@
 """The linearizability checker against brute force, and its explanation of a violation."""
 
-from __future__ import annotations
-
 import os
 from random import Random
 from typing import Any

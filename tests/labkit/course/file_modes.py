@@ -1,7 +1,5 @@
 """Make file permissions apply in tests that run as root."""
 
-from __future__ import annotations
-
 import ctypes
 import os
 import sys

@@ -1,7 +1,5 @@
 """A copy of lab 01, with its reference solutions and wrong answers."""
 
-from __future__ import annotations
-
 import ast
 import json
 import shutil

@@ -1,7 +1,5 @@
 """Lab 91's folder with a student's own test in it."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.testkit.mirror import copy_project

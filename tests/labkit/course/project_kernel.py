@@ -1,7 +1,5 @@
 """Fixtures for a kernel in lab 91's folder."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

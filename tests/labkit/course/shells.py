@@ -1,7 +1,5 @@
 """An IPython shell that stands in for a notebook's kernel."""
 
-from __future__ import annotations
-
 import atexit
 import sys
 

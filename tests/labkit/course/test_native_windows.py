@@ -1,7 +1,5 @@
 """Behaviour that is specific to native Windows, tested by simulating the platform."""
 
-from __future__ import annotations
-
 import tempfile
 from pathlib import Path
 

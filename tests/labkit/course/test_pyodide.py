@@ -3,8 +3,6 @@
 The test runs the lab's exercises in a new interpreter in which all of these are blocked.
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Navigating a run, branching from it, and rerunning it on different code."""
 
-from __future__ import annotations
-
 import json
 import random
 

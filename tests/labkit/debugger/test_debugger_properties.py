@@ -1,7 +1,5 @@
 """Any sequence of moves and branches shows the state that its schedule gives when run from the start."""
 
-from __future__ import annotations
-
 import copy
 import random
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """A long run's snapshots are taken on demand, and equal those that are taken when a run is opened."""
 
-from __future__ import annotations
-
 import cProfile
 import random
 import sys

@@ -1,7 +1,5 @@
 """A trace, a counterexample and a history for the tests of figures."""
 
-from __future__ import annotations
-
 from xml.etree import ElementTree
 
 from labkit.nodes.handles.schedule_step import ScheduleStep

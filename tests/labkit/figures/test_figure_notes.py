@@ -1,7 +1,5 @@
 """A figure names its point: notes beside events, captions above narrow bars, and round ticks."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from labkit.consistency.linearizability import check_linearizable

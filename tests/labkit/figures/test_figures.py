@@ -1,7 +1,5 @@
 """The figures' content in each output format, and the escaping of students' text."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

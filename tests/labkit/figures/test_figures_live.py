@@ -1,7 +1,5 @@
 """Predictions and linked figures are widgets where possible, with text and image fallbacks."""
 
-from __future__ import annotations
-
 import sys
 from dataclasses import dataclass
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """The interactive views' logic, run in Node.js: causality, search, states and the time axis."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

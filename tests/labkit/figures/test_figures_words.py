@@ -1,7 +1,5 @@
 """The figures' messages when there is nothing to draw, and their summaries."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The cross on a cut link touches no other link, in the static ring and in the panel."""
 
-from __future__ import annotations
-
 import json
 import math
 import shutil

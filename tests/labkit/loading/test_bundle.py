@@ -1,7 +1,5 @@
 """A bundle holds a program as source text; loading it selects which statements of a notebook run."""
 
-from __future__ import annotations
-
 import importlib
 import sys
 import traceback

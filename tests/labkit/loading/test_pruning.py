@@ -1,7 +1,5 @@
 """Pruning removes what no answer can reach, and never changes what an answer computes."""
 
-from __future__ import annotations
-
 import linecache
 import sys
 

@@ -1,7 +1,5 @@
 """Old imports in stored code are migrated, and nothing else changes."""
 
-from __future__ import annotations
-
 import ast
 import io
 import pkgutil

@@ -1,7 +1,5 @@
 """Add a statement to lab 91's program, for the commands that check it."""
 
-from __future__ import annotations
-
 from tests.testkit.mirror import line_of
 from tests.testkit.mirror_modules import with_addition
 

@@ -1,7 +1,5 @@
 """A node gets copies of its inputs, so ``is`` between values is false here, as it is in the grader."""
 
-from __future__ import annotations
-
 from enum import Enum
 
 import pytest

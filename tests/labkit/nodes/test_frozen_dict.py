@@ -1,7 +1,5 @@
 """A frozendict is plain data. On Python 3.14, these tests use its stand-in, as a file from 3.15 does."""
 
-from __future__ import annotations
-
 import json
 from functools import reduce
 from types import GenericAlias

@@ -1,7 +1,5 @@
 """A history records the order of clients' invocations and responses, and each operation's outcome."""
 
-from __future__ import annotations
-
 import json
 from enum import Enum
 

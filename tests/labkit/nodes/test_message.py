@@ -1,7 +1,5 @@
 """Messages are immutable plain data, with a canonical encoding that round-trips."""
 
-from __future__ import annotations
-
 from enum import Enum
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A node receives events, and its only output is an ordered list of effects."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit.nodes.handles.handle import LocalHandle

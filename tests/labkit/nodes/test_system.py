@@ -1,7 +1,5 @@
 """A system is a value that describes the nodes, the clients and their workload."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit.nodes.system import System

@@ -1,7 +1,5 @@
 """The pre-save hook of a Jupyter server that has the course's settings."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """A counterexample is a named value that can be saved, loaded and formatted as text."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit.nodes.handles.schedule_step import ScheduleStep

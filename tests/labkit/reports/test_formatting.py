@@ -1,7 +1,5 @@
 """How values appear in the steps of a counterexample."""
 
-from __future__ import annotations
-
 from labkit import message
 from labkit.reports.formatting import changes
 from labkit.support.state.declaration import Snapshot

@@ -1,7 +1,5 @@
 """Every seeded bug is found, even without the nodes' own facts, and correct versions pass."""
 
-from __future__ import annotations
-
 import os
 from functools import cache
 from statistics import median

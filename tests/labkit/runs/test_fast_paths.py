@@ -1,7 +1,5 @@
 """The engine's caches and shortcuts give the same results as the general code."""
 
-from __future__ import annotations
-
 import gc
 from collections import deque
 from dataclasses import FrozenInstanceError, astuple, replace

@@ -1,7 +1,5 @@
 """The counterexample of a timed run does not label a node's first start as a restart."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit import Node, System, expect, scenarios, verify

@@ -1,7 +1,5 @@
 """Link parameters, delay bounds, random streams, and how corruption changes a message."""
 
-from __future__ import annotations
-
 from enum import Enum
 
 import pytest

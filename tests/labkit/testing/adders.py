@@ -1,7 +1,5 @@
 """A counter and its client, for the tests of the driver."""
 
-from __future__ import annotations
-
 from labkit import Client, Node, System, message
 
 

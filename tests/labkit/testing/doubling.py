@@ -1,7 +1,5 @@
 """A program that doubles numbers, and its results, for the tests of parallel runs."""
 
-from __future__ import annotations
-
 from labkit.loading.bundle import Bundle
 from labkit.loading.sections import Section
 

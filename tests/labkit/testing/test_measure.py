@@ -1,7 +1,5 @@
 """Measurements that are split into tasks give the same results as in one process."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit.cluster import ClusterError, tasks

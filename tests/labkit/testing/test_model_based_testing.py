@@ -1,7 +1,5 @@
 """Model-based testing of one node finds stale state and reports the shortest failing sequence."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit import expect, message, model_based_test, node_harness

@@ -1,7 +1,5 @@
 """The unit-test harness for one node."""
 
-from __future__ import annotations
-
 from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.message import message
 from labkit.nodes.node import Node

@@ -1,7 +1,5 @@
 """How runs are evaluated: which state a judge can inspect, and when."""
 
-from __future__ import annotations
-
 import pytest
 from bugs.bank import TWO_PHASE
 

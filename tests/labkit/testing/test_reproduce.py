@@ -1,7 +1,5 @@
 """A stored counterexample of any kind reproduces its complete run."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

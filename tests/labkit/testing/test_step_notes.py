@@ -1,7 +1,5 @@
 """A step check's report stays short if one handler saves or sends many times."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

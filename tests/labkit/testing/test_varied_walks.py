@@ -1,7 +1,5 @@
 """A learner's own ``walks`` varies its schedules within the caller's limits, and finds deep bugs."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """A check passes by returning. Every other outcome has its own verdict and message."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

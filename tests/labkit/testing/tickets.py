@@ -1,7 +1,5 @@
 """A ticket dispenser that may forget its counter in a crash."""
 
-from __future__ import annotations
-
 from labkit import (
     Client,
     Node,

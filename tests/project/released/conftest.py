@@ -1,7 +1,5 @@
 """Fixtures for the release that a test's parameter `release` names."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

@@ -1,7 +1,5 @@
 """Rebuild the folders that each release wrote; see ``tests/data/released/README.md``."""
 
-from __future__ import annotations
-
 import re
 import shutil
 

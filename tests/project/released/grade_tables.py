@@ -1,7 +1,5 @@
 """Run the grader in a released class folder, and read its tables."""
 
-from __future__ import annotations
-
 import csv
 import shlex
 

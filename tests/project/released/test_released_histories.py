@@ -1,7 +1,5 @@
 """The histories that ``labkit serve`` saved keep their verdicts; see ``tests/data/released/README.md``."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit.__main__ import main as labkit

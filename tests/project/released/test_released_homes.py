@@ -3,8 +3,6 @@
 The files are described in ``tests/data/released/README.md``.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -5,8 +5,6 @@ A recording has a copy of its release's given code, and no update replaces a rec
 The files are described in ``tests/data/released/README.md``.
 """
 
-from __future__ import annotations
-
 import html
 import json
 import re

@@ -7,8 +7,6 @@ The modules that belong are handed in and loaded with the answers::
     import my_charts       # does not belong, if it only draws results
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator, Sequence

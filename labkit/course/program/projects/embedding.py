@@ -9,8 +9,6 @@ Each file becomes a raw cell at the end of the notebook. The modules precede the
     class Raft(Node): ...
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator, Sequence
 

@@ -9,8 +9,6 @@ altair FileScope(file='raft.py', function='plot')
 Imports in a *main block*, ``if __name__ == "__main__":``, are not listed, because a node never runs it.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Container, Iterable, Iterator
 from typing import NamedTuple

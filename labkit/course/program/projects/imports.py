@@ -11,8 +11,6 @@ Optional modules are included because code can call a function without naming it
 run.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable, Sequence
 

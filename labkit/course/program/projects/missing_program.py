@@ -4,8 +4,6 @@ If the project asks for a class ``Raft`` in ``raft.py``, the student may have sa
 it in another folder, or moved the class to ``server.py`` without importing it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace

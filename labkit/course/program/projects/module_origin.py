@@ -8,8 +8,6 @@ Only the student's own modules are handed in with a program::
     import altair    # third party: installed on this machine
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from importlib.util import find_spec

@@ -9,8 +9,6 @@ functions, so the search goes in rounds::
     log.py:   from raft import helper
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

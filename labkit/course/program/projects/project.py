@@ -11,8 +11,6 @@ for a class ``Raft`` in ``raft.py``, the result is:
 The program is returned as cells, with the student's modules that it imports, and loads as in any other lab.
 """
 
-from __future__ import annotations
-
 import ast
 import json
 import re

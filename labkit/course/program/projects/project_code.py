@@ -7,8 +7,6 @@
 A main file counts as one cell. The last cell is generated, and marks the student's node classes as answers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 

@@ -6,8 +6,6 @@ The result is a ``ProjectCode``: the program, or a message that it is unusable (
 (`unwritten`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Prepare a project's source text for loading: order its cells, find syntax errors, disable main blocks."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable
 from functools import lru_cache

@@ -4,8 +4,6 @@ For ``import log``, ``ModuleFiles.read("log")`` returns the text of ``log.py``. 
 notebook, or embedded in it.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping

@@ -10,8 +10,6 @@ The imports in an unused function need not work in the grader. Here, ``plot`` is
 {FileScope(file='log.py', function='size')}
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator, Mapping
 from functools import lru_cache

@@ -11,8 +11,6 @@ shows as much of the top as fits:
 ``python -m grading.authoring.excerpt_quality`` measures the effect of a change.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 from itertools import chain

@@ -10,8 +10,6 @@ A given log's background is only counted. If a step applies entries of that log,
 application, rather than the log's internal message.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial

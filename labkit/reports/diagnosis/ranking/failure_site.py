@@ -10,8 +10,6 @@ From the strongest to the weakest, they are:
     only nodes, or nothing   n2 never caught up         n2's last change of state
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 from itertools import chain

@@ -3,8 +3,6 @@
 A failure report uses the path to find the servers and the last step that handled a failing operation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 
 from labkit.nodes.history import Operation

@@ -4,8 +4,6 @@ A lost write may have three moves: c1 submits it, n1 adds it to ``self.log``, an
 last move is the failure's symptom.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from itertools import chain

@@ -7,8 +7,6 @@ For the failure message "n2 lost 'c1-3'":
     subjects.held_in({"log": ["c1-3"], "role": "leader"}) # {"log": {"c1-3"}}
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping

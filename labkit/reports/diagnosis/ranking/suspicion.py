@@ -9,8 +9,6 @@ Halfway through the run, a suspect's view change scores 2.0 (ON_SUSPECT) + 1.5 (
 RECENT) - ln 1 = 5.0. The heartbeat after it scores 2.0 + 1.5 - ln 900 = -3.3.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections import Counter

@@ -19,8 +19,6 @@ tracer watches where execution goes next:
 It follows bytecode instructions instead of lines, because ``if done: return`` is a single line.
 """
 
-from __future__ import annotations
-
 import ast
 import linecache
 import sys

@@ -7,8 +7,6 @@ conditions that the handler evaluated:
       locks.py, line 18: `request.key not in self.locks` was false
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

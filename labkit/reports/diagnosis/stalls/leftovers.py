@@ -10,8 +10,6 @@ and n2's ``shards[7].locks`` have one pattern. An entry's age is compared with t
 entries of its pattern.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field

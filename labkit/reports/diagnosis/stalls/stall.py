@@ -17,8 +17,6 @@ only its second half counts. If a put from 200 ms has no result when the run end
 time from 600 ms on.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass

@@ -12,8 +12,6 @@ transfer = 7
 A *container* of entries is a dict, set or list, or an attribute that is None when it is not in use.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 

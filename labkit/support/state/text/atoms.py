@@ -10,8 +10,6 @@ A message is among them if it has a *short form*: a method ``short_form()`` whos
 True
 """
 
-from __future__ import annotations
-
 import re
 from enum import Enum
 from typing import Any

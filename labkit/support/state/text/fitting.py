@@ -9,8 +9,6 @@ longest fields, a container loses its middle items, and anything else is cut in 
 'abc…nop'
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

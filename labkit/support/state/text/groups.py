@@ -4,8 +4,6 @@
 ItemGroup(opening='{', items=[3], closing='}', labels=['n1'], is_record=False)
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import fields
 from typing import Any, NamedTuple

@@ -4,8 +4,6 @@
 'abcd…mnop'
 """
 
-from __future__ import annotations
-
 
 def cut(text: str, limit: int) -> str:
     """Shorten `text` to at most `limit` characters by replacing its middle with an ellipsis."""

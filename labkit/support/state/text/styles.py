@@ -10,8 +10,6 @@ n1
 'n1', 'n2'
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import Any

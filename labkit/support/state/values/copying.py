@@ -22,8 +22,6 @@ A snapshot is for display, so it does not always keep a value's type::
 The types on the right can also occur in the input, since the debugger takes snapshots of snapshots.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Collection, ItemsView, Iterator, KeysView, ValuesView

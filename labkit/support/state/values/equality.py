@@ -9,8 +9,6 @@ True
 False
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from itertools import chain, compress
 from operator import is_not

@@ -8,8 +8,6 @@ Dicts, lists, tuples, sets and immutable values keep their types. Other values a
     anything else, such as a function  Text("<retry>")
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Late penalties, extensions and adjustments."""
 
-from __future__ import annotations
-
 import random
 from datetime import UTC, datetime, timedelta
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Items that are marked by hand: from the blank sheets to the summary, the feedback and the exports."""
 
-from __future__ import annotations
-
 import csv
 import json
 import shutil

@@ -1,7 +1,5 @@
 """Slip days, points for one question, and flags for a policy that rests on a guess."""
 
-from __future__ import annotations
-
 import csv
 import json
 import random

@@ -1,7 +1,5 @@
 """A class's ``course.toml`` applies wherever a command is run, and an invalid one stops the command."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

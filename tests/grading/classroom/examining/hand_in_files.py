@@ -1,7 +1,5 @@
 """Hand-in files for lab 90, with chosen versions and local results."""
 
-from __future__ import annotations
-
 import json
 import sys
 import zipfile

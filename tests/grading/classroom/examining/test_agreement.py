@@ -1,7 +1,5 @@
 """The grader grades what is in the notebook, or flags the cause by name."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

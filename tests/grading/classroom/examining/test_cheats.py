@@ -1,7 +1,5 @@
 """Cheats that need no special system call: tampering with the notebook, and gaming the checks."""
 
-from __future__ import annotations
-
 import csv
 import json
 import os

@@ -1,7 +1,5 @@
 """An exercise can ask for a whole node class, whose messages the learner designs."""
 
-from __future__ import annotations
-
 import pytest
 
 from grading.authoring.attempt import try_answers

@@ -1,7 +1,5 @@
 """The hand-in file's local results: they earn no points, and a grade that contradicts them is flagged."""
 
-from __future__ import annotations
-
 import json
 import platform
 import zipfile

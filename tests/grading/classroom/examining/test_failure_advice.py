@@ -1,7 +1,5 @@
 """The grader's advice for an exception, and its points for a program with an infinite loop."""
 
-from __future__ import annotations
-
 import pytest
 
 from grading.classroom.records.record import checks_of

@@ -1,7 +1,5 @@
 """The flag of a program that relies on an import added to the given code names that cause."""
 
-from __future__ import annotations
-
 import pytest
 
 from grading.classroom.examining.flags import EDITED_GIVEN

@@ -1,7 +1,5 @@
 """Grading a class: every submission gets a row, and a hostile one costs only its own questions."""
 
-from __future__ import annotations
-
 import csv
 import json
 import os

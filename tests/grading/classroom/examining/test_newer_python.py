@@ -1,7 +1,5 @@
 """Work that may need a newer Python than the grader's has no total, and its flag names that version."""
 
-from __future__ import annotations
-
 import csv
 import json
 import sys

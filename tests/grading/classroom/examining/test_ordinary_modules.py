@@ -1,7 +1,5 @@
 """Ordinary uses of modules pass in the hand-in and in the grader, or both name what was left out."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """A correct answer may rely on the student's own answers to other exercises. A wrong one gains nothing."""
 
-from __future__ import annotations
-
 import pytest
 
 from grading.classroom.configuration.course_settings import Settings

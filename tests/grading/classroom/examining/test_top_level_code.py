@@ -1,7 +1,5 @@
 """Top-level code is graded as a kernel runs it, or ``labkit check`` and the grader both name it."""
 
-from __future__ import annotations
-
 import json
 import signal
 

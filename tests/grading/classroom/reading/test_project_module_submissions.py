@@ -1,7 +1,5 @@
 """A project of several files, from the hand-in through ``collect`` to the grade."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import zipfile

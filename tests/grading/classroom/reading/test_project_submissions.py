@@ -1,7 +1,5 @@
 """A project from the hand-in to the feedback page, wherever the student has put the program."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

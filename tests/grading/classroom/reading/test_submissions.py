@@ -1,7 +1,5 @@
 """Finding submissions by name and time: each one gets a row, and every uncertainty is flagged."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

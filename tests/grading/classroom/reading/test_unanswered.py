@@ -1,7 +1,5 @@
 """A notebook that is untouched or missing is flagged by name."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """A feedback page shows a message as the report does, although it has none of the program's classes."""
 
-from __future__ import annotations
-
 from grading.classroom.records.stored_counterexamples import counterexample_of, messages_of
 from labkit import message
 from labkit.nodes.handles.schedule_step import ScheduleStep

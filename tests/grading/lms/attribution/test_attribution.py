@@ -1,7 +1,5 @@
 """Attributing a file to a student by its path, and flagging guesses. All names are invented."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

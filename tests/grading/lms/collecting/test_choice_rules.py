@@ -1,7 +1,5 @@
 """The rules that decide which of a student's uploads count."""
 
-from __future__ import annotations
-
 from datetime import UTC
 
 import pytest

@@ -1,7 +1,5 @@
 """Collecting downloads. The samples follow the services' documented formats; no service is contacted."""
 
-from __future__ import annotations
-
 import json
 import os
 import random

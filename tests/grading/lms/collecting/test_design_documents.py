@@ -1,7 +1,5 @@
 """Two versions of a project's notebook that differ only in the design document."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

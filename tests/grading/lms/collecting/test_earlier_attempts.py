@@ -1,7 +1,5 @@
 """A late upload keeps the time of an earlier attempt if, and only if, the required work is the same."""
 
-from __future__ import annotations
-
 import json
 import os
 import random

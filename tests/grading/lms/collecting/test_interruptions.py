@@ -1,7 +1,5 @@
 """An interrupted ``collect`` loses nothing, and a full disk is named."""
 
-from __future__ import annotations
-
 import errno
 import shutil
 from pathlib import Path

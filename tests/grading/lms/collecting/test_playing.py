@@ -1,7 +1,5 @@
 """Playing with a notebook after the deadline changes no time, in an upload or in a home directory."""
 
-from __future__ import annotations
-
 import json
 from functools import cache
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Collecting more than once: no grade is lost, goes to another student, or comes from an outdated file."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A draft or a backup never replaces a student's work, or changes its time, without a flag."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 from pathlib import Path

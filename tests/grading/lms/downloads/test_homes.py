@@ -1,7 +1,5 @@
 """Home directories on a hub that other courses share, all with one user ID."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 from contextlib import contextmanager

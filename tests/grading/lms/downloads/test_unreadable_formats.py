@@ -1,7 +1,5 @@
 """A submission without a usable notebook gets a flag and feedback that name its files, and say why."""
 
-from __future__ import annotations
-
 import html
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Every file of a download is accounted for, and identity rests on evidence. All names are invented."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Exporting grades. The samples follow the services' documented formats; no service is contacted."""
 
-from __future__ import annotations
-
 import csv
 import json
 import random

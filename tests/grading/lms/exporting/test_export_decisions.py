@@ -1,7 +1,5 @@
 """An export respects manually entered grades and comments, and never releases a stale grade."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Grades stay right, or a message names the student, as labs are added and the settings change."""
 
-from __future__ import annotations
-
 import csv
 import html
 import json

@@ -1,7 +1,5 @@
 """Large Gradescope exports, and the autograder's deadline and due dates."""
 
-from __future__ import annotations
-
 import json
 import tracemalloc
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A grade whose late penalty would be a guess is left out of an export, until the instructor settles it."""
 
-from __future__ import annotations
-
 import csv
 import json
 import time

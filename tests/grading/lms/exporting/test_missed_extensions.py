@@ -1,7 +1,5 @@
 """A late penalty is not exported if the student's extension may have been missed."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

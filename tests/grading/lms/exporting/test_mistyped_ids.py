@@ -1,7 +1,5 @@
 """A mistyped ID in a file name does not give the grade to another student."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.grading.lms.export_runs import export

@@ -1,7 +1,5 @@
 """``export similarity``: one Python file for each submitted program, with the starter and the reference."""
 
-from __future__ import annotations
-
 import ast
 import json
 from pathlib import Path

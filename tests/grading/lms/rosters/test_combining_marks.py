@@ -1,7 +1,5 @@
 """Students' names keep their combining marks and joiners in matching keys and file names."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

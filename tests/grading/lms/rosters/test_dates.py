@@ -1,7 +1,5 @@
 """Times as services and people write them, dates without a time, and students' own due dates."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 from pathlib import Path

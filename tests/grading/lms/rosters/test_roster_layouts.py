@@ -1,7 +1,5 @@
 """Rosters and gradebooks as other tools and people write them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

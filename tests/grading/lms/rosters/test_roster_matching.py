@@ -1,7 +1,5 @@
 """Matching students to the rows of a roster, a gradebook or a times file."""
 
-from __future__ import annotations
-
 import pytest
 
 from grading.classroom.people.identity import Directory, Origin

@@ -1,7 +1,5 @@
 """The question banks, and how questions are drawn from them."""
 
-from __future__ import annotations
-
 import pytest
 
 from grading.content.course import open_lab

@@ -1,7 +1,5 @@
 """The changes to a program, their diffs, and the probes that tell when a change could matter."""
 
-from __future__ import annotations
-
 import ast
 import itertools
 from types import SimpleNamespace

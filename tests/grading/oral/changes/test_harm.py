@@ -1,7 +1,5 @@
 """The rules that name the harm in a history."""
 
-from __future__ import annotations
-
 import pytest
 
 from grading.oral.changes.harm import DUPLICATE, LOST_WRITE, MISSED_WRITE, STALE_READ, no_progress, wrong_read

@@ -1,7 +1,5 @@
 """The contrast between two versions of a program in one step."""
 
-from __future__ import annotations
-
 from itertools import permutations
 
 from grading.oral.explaining.contrast import CallComparison

@@ -1,7 +1,5 @@
 """The words of an examiner's sheet for values and faults."""
 
-from __future__ import annotations
-
 import pytest
 
 from grading.oral.explaining.faults import is_fault, is_repair

@@ -1,7 +1,5 @@
 """The handout has the labs and solutions that were released, and nothing else."""
 
-from __future__ import annotations
-
 import json
 import re
 import stat

@@ -1,7 +1,5 @@
 """A handout has the notes that its labs link to, and keeps them up to date."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 

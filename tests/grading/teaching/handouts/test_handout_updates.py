@@ -1,7 +1,5 @@
 """Updating a handout lists its changes, announces upgrades, and does not undo customisations."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

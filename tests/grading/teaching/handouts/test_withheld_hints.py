@@ -1,7 +1,5 @@
 """An instructor withholds hints from a handout, and releases them later."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import sys

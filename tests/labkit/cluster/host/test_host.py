@@ -1,7 +1,5 @@
 """The components of a real node's host: its clock, log, connections and client operations."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

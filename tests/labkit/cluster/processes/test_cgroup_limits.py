@@ -1,7 +1,5 @@
 """Memory, CPU and thread limits, read from stand-ins for /proc and the cgroup file systems."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from pathlib import Path

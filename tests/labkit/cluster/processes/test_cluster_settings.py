@@ -1,7 +1,5 @@
 """The operator's settings: the launcher, an existing Ray cluster, and the release of an idle Ray."""
 
-from __future__ import annotations
-
 import pickle
 import threading
 

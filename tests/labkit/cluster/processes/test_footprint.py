@@ -1,7 +1,5 @@
 """A cluster runs on Ray, runs as plain processes or is refused, depending on its size and on the limits."""
 
-from __future__ import annotations
-
 import sys
 from types import SimpleNamespace
 from unittest.mock import Mock

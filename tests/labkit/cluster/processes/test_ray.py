@@ -1,7 +1,5 @@
 """The fault injection of test_cluster.py on Ray, which is the students' default launcher."""
 
-from __future__ import annotations
-
 import shutil
 import socket
 import sys

@@ -1,7 +1,5 @@
 """Starting Ray sends no requests outside the machine, not even to detect its environment."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """The kit's assumptions about Ray, with one test for each that a new version could break."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Once the kit has started Ray, no call starts another one. A stand-in replaces ``ray.init`` throughout."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.testkit.ray_runs import fresh

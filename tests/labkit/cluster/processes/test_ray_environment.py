@@ -1,7 +1,5 @@
 """Ray alongside the user's other tools: interrupts, ``uv run``, and programs that read its logs."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Clusters on an existing Ray cluster of three hosts, with real link and host failures."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

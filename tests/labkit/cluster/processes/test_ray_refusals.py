@@ -1,7 +1,5 @@
 """When Ray cannot start, a one-line error says what to do."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit.cluster import ClusterError

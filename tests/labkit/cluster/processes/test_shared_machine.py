@@ -1,7 +1,5 @@
 """Ray on a machine that a class shares: other users, killed kernels, and a container's restrictions."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -3,8 +3,6 @@
 Elsewhere, a ``sitecustomize`` module turns those branches on in the controller and in all of its children.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

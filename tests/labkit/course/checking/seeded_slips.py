@@ -1,7 +1,5 @@
 """Make mechanical slips in the reference solutions, and check the resulting programs as a notebook would."""
 
-from __future__ import annotations
-
 import ast
 import random
 import re

@@ -1,7 +1,5 @@
 """A report accuses another exercise only if a rerun shows its guilt."""
 
-from __future__ import annotations
-
 import pytest
 
 from grading.authoring.edits import apply_edits

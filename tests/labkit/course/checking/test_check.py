@@ -1,7 +1,5 @@
 """The output of ``check``, ``replay``, ``hint``, ``predict`` and ``solution``, tested on lab 01."""
 
-from __future__ import annotations
-
 import io
 import json
 import re

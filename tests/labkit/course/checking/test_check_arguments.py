@@ -1,7 +1,5 @@
 """``check`` rejects a mistyped option before it runs or saves anything."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit.course.checking.check import check

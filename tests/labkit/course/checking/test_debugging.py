@@ -1,7 +1,5 @@
 """``debug`` and ``replay`` on the failures of checks, in lab 01."""
 
-from __future__ import annotations
-
 import json
 import shutil
 

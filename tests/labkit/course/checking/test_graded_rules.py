@@ -1,7 +1,5 @@
 """In a kernel, ``check``, ``replay``, ``debug`` and tours run the program as the grader does."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

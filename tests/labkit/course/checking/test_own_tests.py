@@ -1,7 +1,5 @@
 """A student's own tests: they run in scripts and under pytest, and a failure opens in the debugger."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Checks in worker processes: the same verdicts in order, up to the first failure, and no process left."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

@@ -1,7 +1,5 @@
 """``print`` in a handler shows up in reports, is bounded, and changes nothing else."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A pass that skipped cases is provisional. ``tests/benchmarks/bench_blame.py`` plays more students."""
 
-from __future__ import annotations
-
 import pytest
 
 from grading.authoring.stored import wrong_answers

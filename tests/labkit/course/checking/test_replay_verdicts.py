@@ -1,7 +1,5 @@
 """A saved counterexample gets the right verdict, however its check has been reworded since."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A check whose search is skipped still passes, and every form of its report says so."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

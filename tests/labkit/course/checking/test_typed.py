@@ -1,7 +1,5 @@
 """In an IPython shell: suggested commands work, and checks compare the session with the saved file."""
 
-from __future__ import annotations
-
 import re
 import shutil
 

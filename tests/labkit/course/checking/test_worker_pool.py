@@ -1,7 +1,5 @@
 """A project's checks in workers give the results of one process, whatever happens to a worker."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

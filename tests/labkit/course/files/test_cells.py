@@ -1,7 +1,5 @@
 """Selecting the cells that form the program, and the errors for invalid notebook files."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """A lab's checks may be the package ``checks/``, with ordinary imports and no shared state between loads."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """A damaged ``hints.json`` or ``answers.json`` gives an error that names the file."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit import hint

@@ -1,7 +1,5 @@
 """Each picture in a student's text is either kept for the marker or reported."""
 
-from __future__ import annotations
-
 import json
 import random
 import re

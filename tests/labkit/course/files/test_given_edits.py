@@ -1,7 +1,5 @@
 """Checks ignore an edit of the given code, and say so. Reordered imports are no edit."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 

@@ -1,7 +1,5 @@
 """A stray or damaged file in a lab's folder neither changes a check silently nor causes a traceback."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Using answers from earlier notebooks and labs in a later program."""
 
-from __future__ import annotations
-
 import json
 import shutil
 

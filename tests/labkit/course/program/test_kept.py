@@ -1,7 +1,5 @@
 """Saving answers, with full or read-only disks and with any front end's cell ids."""
 
-from __future__ import annotations
-
 import errno
 import json
 import re

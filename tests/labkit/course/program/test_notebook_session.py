@@ -1,7 +1,5 @@
 """Output in a real kernel: hints under Run All, checks after a restart, and progress."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from typing import Any

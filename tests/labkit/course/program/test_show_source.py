@@ -1,7 +1,5 @@
 """``show_source`` says which class a method belongs to."""
 
-from __future__ import annotations
-
 import ast
 
 from labkit import Client, Node, show_source

@@ -1,7 +1,5 @@
 """``check`` in IPython accepts the cells that the grader accepts, and names the same statements."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit.course.program.cell_recorder import recorder

@@ -1,7 +1,5 @@
 """Output that depends on an unwritten exercise names the exercise, and nothing else is replaced."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from pathlib import Path

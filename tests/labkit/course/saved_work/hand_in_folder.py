@@ -1,7 +1,5 @@
 """Fixtures that save lab 90's notebook and run ``labkit`` in its folder."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit.__main__ import main

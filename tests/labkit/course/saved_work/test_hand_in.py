@@ -1,7 +1,5 @@
 """``hand_in()`` and ``labkit hand-in`` write one file, and the grader finds in it what they report."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """A command works on the student's files wherever they are, or says that it found none."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

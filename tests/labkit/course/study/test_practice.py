@@ -1,7 +1,5 @@
 """``practice`` asks new questions, marks typed answers, and is reproducible in automated runs."""
 
-from __future__ import annotations
-
 import json
 import re
 import sys

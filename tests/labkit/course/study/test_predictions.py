@@ -1,7 +1,5 @@
 """Predictions keep their saved guesses when reworded, and get their answer from the run."""
 
-from __future__ import annotations
-
 import ast
 import json
 import subprocess

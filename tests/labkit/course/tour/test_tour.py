@@ -1,7 +1,5 @@
 """A guided tour on plain processes: its steps, its failures, free play, and its recording."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -1,7 +1,5 @@
 """``labkit lab`` copies the course once and then updates it cell by cell, without losing student work."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

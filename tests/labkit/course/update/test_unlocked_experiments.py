@@ -1,7 +1,5 @@
 """An update makes the experiments of an existing course folder editable."""
 
-from __future__ import annotations
-
 import nbformat
 import pytest
 

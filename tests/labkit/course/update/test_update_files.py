@@ -1,7 +1,5 @@
 """An update keeps file properties, refuses to downgrade, and reports every problem with its remedy."""
 
-from __future__ import annotations
-
 import errno
 import json
 import os

@@ -1,7 +1,5 @@
 """A kit that is too old for a handout changes nothing, says how to upgrade, and still opens the folder."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

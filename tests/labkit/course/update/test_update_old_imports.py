@@ -1,7 +1,5 @@
 """An update migrates the old imports in the learner's cells and files, after a backup."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Labs from before the first interface version get one message, and an update replaces all of them."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 from types import SimpleNamespace

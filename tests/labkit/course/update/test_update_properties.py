@@ -4,8 +4,6 @@ The model follows each cell by its text, which is unique, so it does not depend 
 the builder and the merge work with.
 """
 
-from __future__ import annotations
-
 import copy
 import json
 import random

@@ -1,7 +1,5 @@
 """Updating the real lab 01, starting from the folders that released versions wrote."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import signal

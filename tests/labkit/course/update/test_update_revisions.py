@@ -1,7 +1,5 @@
 """An update says that an exercise's requirements have changed only if they have."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

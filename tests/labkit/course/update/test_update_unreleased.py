@@ -1,7 +1,5 @@
 """A handout leaves the labs that it has not released alone, and damaged ones are repaired."""
 
-from __future__ import annotations
-
 import json
 import shutil
 

@@ -1,7 +1,5 @@
 """The content and behaviour of the cluster panel and the charts."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """The panel's client form, and its list of requests and replies."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

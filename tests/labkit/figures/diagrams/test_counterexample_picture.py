@@ -1,7 +1,5 @@
 """A counterexample's picture, the labels of steps, and the tint of a leader's line."""
 
-from __future__ import annotations
-
 import base64
 import re
 from dataclasses import replace

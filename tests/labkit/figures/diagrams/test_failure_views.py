@@ -1,7 +1,5 @@
 """A report's views depend only on the kind of counterexample, and show only what was recorded."""
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import replace

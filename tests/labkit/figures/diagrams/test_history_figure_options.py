@@ -1,7 +1,5 @@
 """The history figure on a true time axis, with highlighted operations and named rows."""
 
-from __future__ import annotations
-
 from xml.etree import ElementTree
 
 import pytest

@@ -1,7 +1,5 @@
 """The kit and the labs compute percentiles by the nearest-rank method."""
 
-from __future__ import annotations
-
 import random
 import runpy
 from pathlib import Path

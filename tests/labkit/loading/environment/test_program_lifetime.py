@@ -1,7 +1,5 @@
 """A loaded program is freed once nothing uses it, and works for as long as something does."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import sys

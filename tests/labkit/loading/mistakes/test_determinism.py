@@ -1,7 +1,5 @@
 """Nondeterminism is detected by static analysis and by a second process. Correct nodes pass both."""
 
-from __future__ import annotations
-
 import random
 import threading
 import time

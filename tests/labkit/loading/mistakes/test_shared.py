@@ -1,7 +1,5 @@
 """A check fails if a node modifies state that all simulated nodes share."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit.loading.bundle import Bundle

@@ -1,7 +1,5 @@
 """The report of a message storm shows its cycle, and a violated safety property takes precedence."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

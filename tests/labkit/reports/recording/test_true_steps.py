@@ -3,8 +3,6 @@
 The handlers are generated. Each effect has a serial number, so that the tests can find it in any text.
 """
 
-from __future__ import annotations
-
 import json
 import random
 import re

@@ -1,7 +1,5 @@
 """Shrinking counterexamples: which steps are removed or kept, and how they are ordered and shown."""
 
-from __future__ import annotations
-
 from statistics import median
 
 import pytest

@@ -1,7 +1,5 @@
 """Shrinking and replay add no fault that the original run did not have."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

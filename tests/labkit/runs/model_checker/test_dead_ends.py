@@ -3,8 +3,6 @@
 A protocol is a table of reactions. The independent search reads that table, and shares no code with the kit.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from random import Random
 

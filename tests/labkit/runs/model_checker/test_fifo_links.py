@@ -1,7 +1,5 @@
 """With ``fifo=True``, every runtime delivers each link's messages in order and at most once."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 from functools import partial

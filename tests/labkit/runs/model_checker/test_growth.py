@@ -1,7 +1,5 @@
 """An incomplete search names the attribute that grows, and its advice makes the search end."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """A search with a judge meets exactly the histories that brute force over whole runs does."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

@@ -1,7 +1,5 @@
 """The exhaustive search reaches the same states as a search without optimizations."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

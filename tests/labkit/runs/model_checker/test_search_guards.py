@@ -1,7 +1,5 @@
 """The search's guards against hidden state, incomparable state and unbounded message growth."""
 
-from __future__ import annotations
-
 import random
 import weakref
 

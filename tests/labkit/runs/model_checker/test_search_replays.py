@@ -1,7 +1,5 @@
 """The model checker agrees with replays about random numbers, and claims no dead state without proof."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit import Node, System, message

@@ -1,7 +1,5 @@
 """Untimed exploration: any pending event may run next. Covers random walks and loosely matched replays."""
 
-from __future__ import annotations
-
 import pytest
 from bugs import raft
 from bugs.bank import PAXOS, RAFT, RPC

@@ -1,7 +1,5 @@
 """Whether a schedule is feasible in time, for shrunk timed runs and for handwritten schedules."""
 
-from __future__ import annotations
-
 from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.handles.schedule_step import ScheduleStep
 from labkit.nodes.inspection.tracebacks import origin

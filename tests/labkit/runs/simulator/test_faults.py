@@ -1,7 +1,5 @@
 """Link, node and disk faults in the simulator: their effects and their counters."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit import Link, Node, Simulation, System, message

@@ -1,7 +1,5 @@
 """Nemeses and recovery: every kind of fault occurs, is counted, and ends."""
 
-from __future__ import annotations
-
 import pytest
 from bugs.bank import GOSSIP, RAFT, TWO_PHASE
 

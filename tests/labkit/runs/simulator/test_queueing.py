@@ -1,7 +1,5 @@
 """Service times and open-loop load agree with queueing theory, and survive faults and replays."""
 
-from __future__ import annotations
-
 import numpy
 import pytest
 

@@ -1,7 +1,5 @@
 """The simulator: virtual time, ordered effects, crashes between effects, and fault counters."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

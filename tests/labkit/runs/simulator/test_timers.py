@@ -1,7 +1,5 @@
 """Timers that are set, reset and cancelled, compared with a model of when each must fire."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

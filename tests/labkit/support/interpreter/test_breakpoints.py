@@ -1,7 +1,5 @@
 """A breakpoint opens a debugger where somebody can answer it, and is ignored with a warning elsewhere."""
 
-from __future__ import annotations
-
 import re
 import time
 

@@ -1,7 +1,5 @@
 """A user's file is decoded as Unicode or refused. ``json.detect_encoding`` is undocumented."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

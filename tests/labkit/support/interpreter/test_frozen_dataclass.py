@@ -1,7 +1,5 @@
 """A message behaves like a frozen dataclass, although its methods are copied from a template."""
 
-from __future__ import annotations
-
 import copy
 from dataclasses import FrozenInstanceError, dataclass, field, replace
 from typing import Any

@@ -1,7 +1,5 @@
 """A node's random numbers are the same on every supported Python."""
 
-from __future__ import annotations
-
 import random
 from decimal import Decimal
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Reports name each state change by its path."""
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from dataclasses import dataclass, field
 from enum import Enum

@@ -1,7 +1,5 @@
 """A violated invariant marks the values that conflict, and names the steps that set them."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

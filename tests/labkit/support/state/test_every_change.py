@@ -1,7 +1,5 @@
 """``differences`` is empty only if the state is unchanged, also through the sandbox's codec."""
 
-from __future__ import annotations
-
 import random
 from collections import Counter, OrderedDict, defaultdict, deque
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Displaying a node's state never changes a run or a verdict, and never crashes a report."""
 
-from __future__ import annotations
-
 import sys
 from collections import OrderedDict, UserDict, defaultdict, deque
 from enum import Enum, Flag

@@ -1,7 +1,5 @@
 """A message shows expected above actual, and shortening it hides neither the difference nor part of a row."""
 
-from __future__ import annotations
-
 import random
 import re
 from html import escape

@@ -1,7 +1,5 @@
 """A snapshot sees changes in unusual places, and a shortened value keeps the parts that identify it."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 from typing import ClassVar
 

@@ -1,7 +1,5 @@
 """Values in reports have field names, real dicts and no private fields of given code."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit import System, debug, expect, message, node_harness, scenarios

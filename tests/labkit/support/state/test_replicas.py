@@ -1,7 +1,5 @@
 """The replica comparison: alignment, differences, compaction, large logs and untrusted text."""
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import dataclass

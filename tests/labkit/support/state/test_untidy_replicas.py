@@ -1,7 +1,5 @@
 """The replica comparison on state that students organize in their own ways."""
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import dataclass
 from typing import NamedTuple

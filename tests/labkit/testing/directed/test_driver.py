@@ -1,7 +1,5 @@
 """The scenario driver: its steps, its monitor hook, and its errors."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit import Client, Driver, Link, Simulation, System, Violation, drive, verify

@@ -1,7 +1,5 @@
 """A student's test that tests nothing fails, or at least warns."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import pytest

@@ -1,7 +1,5 @@
 """Sweeps: each kind of fault finds the bug that needs it, and the failure names that fault and replays."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit import Client, Link, Node, Simulation, System, checks, drive, expect, message

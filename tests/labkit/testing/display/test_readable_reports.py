@@ -1,7 +1,5 @@
 """Reports abbreviate large messages, and keep passing and waiting checks short."""
 
-from __future__ import annotations
-
 from labkit import Node, expect, message, node_harness
 from labkit.nodes.handles.program import LocalProgram
 from labkit.nodes.handles.schedule_step import ScheduleStep

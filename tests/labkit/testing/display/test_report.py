@@ -1,7 +1,5 @@
 """A report shows each cause once, and shows a run up to the step that lost the data."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from labkit.course.checking.runner import check_bundle

@@ -1,7 +1,5 @@
 """coverage.py reports on a student's real files, and reports still name those files without their folder."""
 
-from __future__ import annotations
-
 import json
 import shutil
 

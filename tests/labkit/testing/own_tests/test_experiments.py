@@ -1,7 +1,5 @@
 """A learner's own experiments: a failure, or a test that checked nothing, never looks like a pass."""
 
-from __future__ import annotations
-
 import json
 import pickle
 import random

@@ -1,7 +1,5 @@
 """``invariant`` and ``at_rest`` in a learner's own experiments, and the limits of a direct search."""
 
-from __future__ import annotations
-
 import re
 from functools import partial
 from html import unescape

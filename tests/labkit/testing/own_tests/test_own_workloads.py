@@ -1,7 +1,5 @@
 """A learner's own test of a long workload, and of a client that ends an operation twice."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from functools import partial
 

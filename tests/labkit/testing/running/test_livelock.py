@@ -1,7 +1,5 @@
 """``at_rest`` on runs that never end: livelock fails, and endless heartbeats get a verdict."""
 
-from __future__ import annotations
-
 import json
 from functools import partial
 

@@ -1,7 +1,5 @@
 """``start_cluster`` without Ray: falling back to a recording or to plain processes."""
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

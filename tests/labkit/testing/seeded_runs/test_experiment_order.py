@@ -1,7 +1,5 @@
 """A check's ``order`` changes when its experiments run, but not their seeds or their replays."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit import Node, System, checks, expect, scenarios

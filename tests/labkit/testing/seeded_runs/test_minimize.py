@@ -1,7 +1,5 @@
 """A timed failure is minimized, and its report shows the cause."""
 
-from __future__ import annotations
-
 import json
 import random
 from dataclasses import replace

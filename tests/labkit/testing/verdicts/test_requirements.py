@@ -1,7 +1,5 @@
 """A failure's title, advice and reference are those of the rule that was broken."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit import Node, Requirement, System, checks, expect, node_harness, scenarios, walks

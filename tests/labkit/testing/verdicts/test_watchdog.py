@@ -1,7 +1,5 @@
 """A handler that hangs is reported within seconds, and an interrupt shows none of the kit's frames."""
 
-from __future__ import annotations
-
 import signal
 import threading
 import time

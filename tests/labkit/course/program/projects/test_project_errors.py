@@ -1,7 +1,5 @@
 """A project's reports on an exception, and on code that never returns."""
 
-from __future__ import annotations
-
 import re
 import shutil
 

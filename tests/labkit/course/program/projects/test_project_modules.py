@@ -1,7 +1,5 @@
 """A project's program can import the student's own modules: in checks, the debugger and real clusters."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

@@ -1,7 +1,5 @@
 """An excerpt shows the change of state that caused a failure, however much routine follows it."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from functools import cache

@@ -1,7 +1,5 @@
 """The steps of a report leave out counting ticks, and keep every message and each of its fields."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit import Node, Simulation, System, checks, message, scenarios

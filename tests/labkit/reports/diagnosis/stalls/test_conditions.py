@@ -1,7 +1,5 @@
 """A reported condition has the outcome that it really had, in generated code of every shape."""
 
-from __future__ import annotations
-
 import linecache
 import random
 import sys

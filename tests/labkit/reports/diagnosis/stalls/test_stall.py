@@ -1,7 +1,5 @@
 """The evidence on a stall, for a small lock server that forgets to release one lock."""
 
-from __future__ import annotations
-
 import pytest
 
 from labkit import System, checks, expect, scenarios
