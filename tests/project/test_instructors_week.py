@@ -70,6 +70,8 @@ def test_a_week_with_a_crash_late_work_an_extension_a_corrected_check_and_an_app
     with (folder / "course.toml").open("a") as file:
         file.write(APPEAL + '"Student 007" = { points = 0 }\n')
     assert "1 graded" in do([*grade, "--student", "Student 005", "--force"])
+    do(export, status=2)  # the gradebook is older than the first export
+    (folder / "gradebook.csv").touch()  # as if it were downloaded again
     for command in (overview, feedback, export):
         do(command)
     raw = {
