@@ -91,7 +91,8 @@ def test_the_packaged_course_is_used_outside_a_course_folder(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The installed package contains a course, whose state is saved in the home directory."""
-    packed = tmp_path / "site-packages" / "labkit" / "course"
+    packed = tmp_path / "site-packages" / "labkit" / "course" / "bundled"
+    monkeypatch.setattr(location, "KIT_FOLDER", packed.parents[1])
     (packed / "labs" / "00_start_here").mkdir(parents=True)
     monkeypatch.setattr(location, "PACKED", packed)
     monkeypatch.setenv("HOME", str(tmp_path))

@@ -4,7 +4,7 @@
 
 # %% setup
 from labkit import check, hint, load_project, simulate, start_cluster, verify
-from labkit.notebook.demonstrations import your_code
+from labkit.course.study.demonstrations import your_code
 from given import *
 
 # %% [markdown]
