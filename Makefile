@@ -30,6 +30,8 @@ STAGES = ran=; $(call STAGE,not ray and not browser,$(1) $(ON_ALL_CORES)); \
 	[ -n "$${ran}$(PASSED)" ] || { echo "No test was selected." >&2; failed=1; }
 
 export RAY_USAGE_STATS_ENABLED := 0
+# Many images set this, and then each of the tests' processes compiles the same modules.
+unexport PYTHONDONTWRITEBYTECODE
 # Use this environment's kernel even if the home directory has one with the same name.
 export JUPYTER_PREFER_ENV_PATH := 1
 # PASSED=FILE: record passing tests in FILE, and skip the tests that it already lists.
