@@ -25,7 +25,7 @@ from labkit.loading.renamed import kit_imports, only_code
 from labkit.support.errors import CourseError
 from labkit.support.interpreter.decoding import read_text
 
-INTERFACE_VERSION = "2027.01.09.1711"
+INTERFACE_VERSION = "2027.01.09.2157"
 """The version of the interface that this kit offers to labs. docs/releasing.md says when to raise it.
 
 The package's version cannot replace it. That version is stale in a clone after ``git pull``, and too high in
