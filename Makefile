@@ -7,7 +7,7 @@ PY := $(VENV)/bin/python
 INSTALL := $(PY) .ci/install.py
 SETUP := pyproject.toml constraints.txt
 # .ci/lint_labs.py checks the format of the labs.
-FORMATTED := labkit grading docs tests .ci datasets --config 'format.exclude=["grading/[0-9]*/**", "*.md"]'
+FORMATTED := labkit grading docs tests .ci datasets --config 'format.exclude=["grading/labs/**", "*.md"]'
 LINT := $(PY) -m ruff check && $(PY) -m ruff format --check $(FORMATTED) && $(PY) -m mypy && $(PY) .ci/lint_labs.py
 LAB_ARGS ?=
 HUB_ARGS ?=

@@ -51,7 +51,7 @@ def modules_of(lab: Path) -> dict[str, Path]:
 
     A project's programs are whole modules, so they are included.
     """
-    grading = Path("grading", lab.name)
+    grading = Path("grading", "labs", lab.name)
     modules = {path.name: path for path in sorted(lab.glob("*.py"))}
     for package in ("checks", "support"):
         modules |= {path.relative_to(lab).as_posix(): path for path in sorted(lab.glob(f"{package}/**/*.py"))}
@@ -81,7 +81,7 @@ def problems_of(lab: Path) -> str:
 
 def _newer_files(lab: Path) -> list[str]:
     paths = [lab / name for name in NEWER_FILES]
-    paths.append(Path("grading", lab.name, "note_examples.py"))
+    paths.append(Path("grading", "labs", lab.name, "note_examples.py"))
     return [str(path) for path in paths if path.exists()]
 
 

@@ -30,7 +30,7 @@ COPIED = (
     "labs/figures/*.svg",
     "datasets/README.md",
     "datasets/*/README.md",
-    "grading/*/rival_tests.md",
+    "grading/labs/*/rival_tests.md",
 )
 CONTENT = Path(__file__).with_name("content")
 """The pages that exist only on the website."""
@@ -63,7 +63,7 @@ def _write_navigation(source: Path, labs: Sequence[Path]) -> None:
     data = {ROOT / "datasets/README.md": "Data sets", **cards}
     with (source / "labs/README.md").open("a", encoding="utf-8") as course_map:
         course_map.write(lab_toctrees(labs) + notes_toctree(labs) + toctree(data, "Data"))
-    for path in source.glob("grading/*/*.md"):  # linked from the comparison, but not in the sidebar
+    for path in source.glob("grading/labs/*/*.md"):  # linked from the comparison, but not in the sidebar
         path.write_text("---\norphan: true\n---\n" + path.read_text(encoding="utf-8"), encoding="utf-8")
 
 

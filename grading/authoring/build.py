@@ -1,6 +1,6 @@
 """``python -m grading build``: generate a lab's notebooks and hints from its source, and verify them.
 
-For example, ``build`` turns the source in ``grading/09_raft/`` (``lab.own``) into the notebooks in
+For example, ``build`` turns the source in ``grading/labs/09_raft/`` (``lab.own``) into the notebooks in
 ``labs/09_raft/`` (``lab.lab.folder``). The same source and saved cell ids give the same bytes everywhere.
 
 With ``--check``, ``stale_files`` compares the files on disk with a fresh build, and ``verify_notebooks``
@@ -63,7 +63,7 @@ def verify_notebooks(lab: CourseLab, only: str = "") -> Iterator[str]:
 
         cells = {lab.ids[cell]: cell for cell in lab.cells_by_notebook[name]}
         for problem in misleading(cells, solved_run, unsolved_run):
-            yield f"grading/{lab.name}/{problem}"
+            yield f"grading/labs/{lab.name}/{problem}"
 
 
 def _run_solved(lab: CourseLab, name: str, text: str) -> list[Executed]:

@@ -76,7 +76,8 @@ def elective_table(root: Path, whole: Path | None = None) -> str:
 def _folders(root: Path) -> dict[str, Path]:
     """Return the folder of each lab that has a notebook, by the lab's number."""
     folders = sorted({path.parent for path in root.glob("labs/[0-9][0-9]_*/*.ipynb")})
-    with_source = [folder for folder in folders if files_of(root / "grading" / folder.name, "source")]
+    sources = root / "grading" / "labs"
+    with_source = [folder for folder in folders if files_of(sources / folder.name, "source")]
     return {folder.name[:2]: folder for folder in (*folders, *with_source)}  # a lab overrides its copies
 
 

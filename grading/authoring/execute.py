@@ -121,7 +121,7 @@ def executed_path(lab: CourseLab, keep: str, name: str) -> Path:
 
 async def _evaluate_claim(kernel: Any, lab: CourseLab, claim: Claim, output: str) -> str:
     """Evaluate a claim in the kernel. Return a failure message with file and line, or "" if it holds."""
-    file = f"grading/{lab.name}/{claim.cell.file}"
+    file = f"grading/labs/{lab.name}/{claim.cell.file}"
     marker_line = claim.cell.line  # the claim's code starts below its cell marker
     code = kernel_code(claim.cell.text, file, marker_line + 1, output)
     options = {"silent": True, "store_history": False, "stop_on_error": False, "allow_stdin": False}

@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
+from grading.content.course import sources_of
 from grading.content.lint import FIRST_OWN_LAB
 from grading.content.source import read_source
 from labkit.course.files.prerequisites import LISTING_FILE
@@ -11,7 +12,7 @@ from labkit.support.errors import CourseError
 
 SKELETON = Path(__file__).parents[1] / "skeleton"
 IN_LABS = ("given", "checks", "lab")
-"""The templates of the files that students get, in ``labs/``. All other files go to ``grading/``."""
+"""The templates of the files that students get, in ``labs/``. All other files go to ``grading/labs/``."""
 
 
 def write_skeleton(name: str, root: Path) -> Iterator[Path]:
@@ -22,7 +23,8 @@ def write_skeleton(name: str, root: Path) -> Iterator[Path]:
     if not re.fullmatch(r"\d\d_[a-z][a-z0-9_]*", name):
         raise CourseError(f"{name!r} is not a valid lab name: use two digits and words, such as 40_my_lab")
     number, _, words = name.partition("_")
-    taken = [path.name for tree in ("labs", "grading") for path in (root / tree).glob(f"{number}_*")]
+    labs, sources = root / "labs", sources_of(root)
+    taken = [path.name for tree in (labs, sources) for path in tree.glob(f"{number}_*")]
     if taken:
         raise CourseError(
             f"number {number} is taken by {taken[0]}; choose an unused number from {FIRST_OWN_LAB}"
@@ -31,8 +33,8 @@ def write_skeleton(name: str, root: Path) -> Iterator[Path]:
     title = words.replace("_", " ").capitalize()
     for template in sorted(SKELETON.glob("*.txt")):
         file = LISTING_FILE if template.stem == "lab" else f"{template.stem}.py"
-        tree = "labs" if template.stem in IN_LABS else "grading"
-        path = root / tree / name / file
+        tree = labs if template.stem in IN_LABS else sources
+        path = tree / name / file
         path.parent.mkdir(parents=True, exist_ok=True)
         filled = template.read_text(encoding="utf-8").replace("TITLE", title)
         path.write_text(_numbered(filled, number), encoding="utf-8")

@@ -1,7 +1,7 @@
 """Regenerate the worked examples in a lab's notes.
 
 For example, in labs/notes/09_raft.md, the text between "<!-- example: NAME -->" and "<!-- end -->" is the
-result of the function NAME in grading/09_raft/note_examples.py, which runs the reference solution.
+result of the function NAME in grading/labs/09_raft/note_examples.py, which runs the reference solution.
 """
 
 import argparse

@@ -1,6 +1,6 @@
 """Load a project's programs, and run the project's checks on them in this process.
 
-A program is one Python file, as a student would write it. Every file in ``grading/<lab>/programs/`` is a
+A program is one Python file, as a student would write it. Every file in ``grading/labs/<lab>/programs/`` is a
 design, whose name is its file name without ".py". Nothing here needs the lab's ``source.py``, so an author
 can develop the checks before the notebook.
 

@@ -4,7 +4,7 @@ For example::
 
     lab = open_lab("09")
     lab.lab.folder          # labs/09_raft, which students get
-    lab.own                 # grading/09_raft: the source, hidden checks and sample answers
+    lab.own                 # grading/labs/09_raft: the source, hidden checks and sample answers
     lab.exercises["9.1"]    # the source cell of exercise 9.1, with its solution
     lab.checks              # the tests that award points
     lab.notebooks()         # the generated notebooks, by file name
@@ -56,7 +56,7 @@ class CourseLab:
     lab: Lab
     """The students' view of the lab: its folder in ``labs/``, with the public checks."""
     own: Path
-    """The instructor's own folder for the lab, in ``grading/``."""
+    """The instructor's own folder for the lab, in ``grading/labs/``."""
 
     @property
     def id(self) -> str:
@@ -337,18 +337,19 @@ def open_lab(id: str, root: Path = ROOT) -> CourseLab:
         if id.isdecimal() and int(id) >= FIRST_OWN_LAB and id not in all_labs(root):
             raise CourseError(f"{error}\n{FORK_ADVICE}.") from None
         raise
+    sources = sources_of(root)
     folders = lab.folder.parent.glob(f"{lab.id}_*")
-    names = sorted(path.name for path in folders if files_of(sources_of(root) / path.name, "source"))
+    names = sorted(path.name for path in folders if files_of(sources / path.name, "source"))
     if len(names) > 1:
         raise CourseError(
             f"The labs {' and '.join(names)} have the same number. Keep the one that your students have, and "
-            "move the other's folders out of labs/ and grading/, or remove them with git rm -r. "
+            "move the other's folders out of labs/ and grading/labs/, or remove them with git rm -r. "
             f"To keep both, renumber yours: the numbers from {FIRST_OWN_LAB} are reserved for instructors."
         )
-    grading_folder = sources_of(root) / lab.folder.name
-    if not files_of(grading_folder, "source"):
-        raise CourseError(f"lab {lab.id} has no source: {grading_folder / 'source.py'} does not exist")
-    return CourseLab(lab, grading_folder)
+    own = sources / lab.folder.name
+    if not files_of(own, "source"):
+        raise CourseError(f"lab {lab.id} has no source: {own / 'source.py'} does not exist")
+    return CourseLab(lab, own)
 
 
 def all_labs(root: Path = ROOT) -> list[str]:
@@ -357,9 +358,41 @@ def all_labs(root: Path = ROOT) -> list[str]:
     return sorted({path.name[:2] for path in folders if files_of(path, "source")})
 
 
-def sources_of(root: Path) -> Path:
-    """Return the folder that contains the sources, hidden checks and settings for the course at `root`."""
+def grading_folder(root: Path) -> Path:
+    """Return the folder that contains the labs' sources and the default settings of the course at `root`."""
     return GRADING if root == PACKED else root / "grading"
+
+
+def sources_of(root: Path) -> Path:
+    """Return ``grading/labs/``, which has a folder with each lab's source and hidden checks.
+
+    Raises CourseError if a lab has files directly under ``grading/``, because grading would leave them out.
+    """
+    grading = grading_folder(root)
+    sources = grading / "labs"
+    steps = [_move_step(old, sources) for old in sorted(grading.glob("[0-9][0-9]_*/")) if _has_files(old)]
+    if steps:
+        if not sources.is_dir():
+            steps.insert(0, "mkdir grading/labs")
+        heading = f"The labs' sources belong in {sources}. Move these in your fork, and try again:"
+        raise CourseError("\n  ".join([heading, *steps]))
+    return sources
+
+
+def _has_files(folder: Path) -> bool:
+    """Whether `folder` has more than the caches and hidden files that Git leaves behind when it moves one."""
+    for _, subfolders, files in folder.walk():
+        subfolders[:] = [name for name in subfolders if not name.startswith((".", "__pycache__"))]
+        if any(not name.startswith(".") for name in files):
+            return True
+    return False
+
+
+def _move_step(old: Path, sources: Path) -> str:
+    """Return the command that moves a lab's folder, or an instruction if ``git mv`` would refuse."""
+    if (sources / old.name).exists():
+        return f"Move the files in grading/{old.name} to grading/labs/{old.name}, or delete them."
+    return f"git mv grading/{old.name} grading/labs/"
 
 
 def _load_failure(error: Exception, files: Collection[Path]) -> str:

@@ -125,7 +125,7 @@ def _copy_lab(lab: CourseLab, folder: Path) -> None:
         paths = [*needed.files("source"), *(needed.files("hidden") if needed is lab else ())]
         project_solutions = (source.parent / REFERENCE_PROGRAM for source in needed.files("source"))
         paths += filter(Path.is_file, project_solutions)
-        files |= {f"grading/{path.relative_to(needed.own.parent).as_posix()}": path for path in paths}
+        files |= {f"grading/labs/{path.relative_to(needed.own.parent).as_posix()}": path for path in paths}
 
     for name, path in files.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)

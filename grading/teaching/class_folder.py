@@ -18,7 +18,7 @@ from pathlib import Path
 from grading.classroom.configuration.course_settings import Settings
 from grading.classroom.configuration.settings import named_secret, read_settings, settings_file
 from grading.classroom.records.store import STORE
-from grading.content.course import GRADING, sources_of
+from grading.content.course import GRADING, grading_folder
 from labkit.course.files.location import PACKED
 from labkit.support.errors import CourseError
 from labkit.support.interpreter.decoding import read_text
@@ -35,7 +35,7 @@ def initialise_here(root: Path) -> Iterator[str]:
     the secret only if it has grades, whose seeds must stay the same. A new class gets its own secret.
     """
     class_toml = Path("course.toml")
-    clone_toml = sources_of(root) / "course.toml"
+    clone_toml = grading_folder(root) / "course.toml"
     has_clone_settings = root != PACKED and clone_toml.is_file()
     if not has_clone_settings:
         yield from initialise(root, class_toml)

@@ -124,7 +124,7 @@ def execution_problems(name: str) -> list[str]:
 def executed(name: str, way: str) -> Path:
     """Return the executed copy of a notebook. Run it first if the copy is missing or out of date."""
     kept = ROOT / "build" / "executed" / way / name
-    folders = [ROOT / "labkit", *ROOT.glob(f"labs/{name[:2]}_*"), *ROOT.glob(f"grading/{name[:2]}_*")]
+    folders = [ROOT / "labkit", *ROOT.glob(f"labs/{name[:2]}_*"), *ROOT.glob(f"grading/labs/{name[:2]}_*")]
     files = (path for folder in folders for path in folder.rglob("*") if path.suffix in SOURCES)
     if not kept.exists() or kept.stat().st_mtime < max(path.stat().st_mtime for path in files):
         # Playwright's event loop occupies this thread, and nbclient needs a main thread for its own.

@@ -11,7 +11,7 @@ from labkit.consistency import check_causal, check_convergence, check_sequential
 from labkit.consistency.models import Register
 from labkit.nodes.history import History
 
-SOURCE = Path(__file__).resolve().parents[2] / "grading/07_cap_trade_offs/a_stores/source.py"
+SOURCE = Path(__file__).resolve().parents[2] / "grading/labs/07_cap_trade_offs/a_stores/source.py"
 EXAMPLES = dict(re.findall(r"(?m)^# \| (\w+) \| (A [^|]+;[^|]+) \|", SOURCE.read_text(encoding="utf-8")))
 MODELS = ["linearizable", "sequential", "causal", "session", "eventual", "nothing"]
 

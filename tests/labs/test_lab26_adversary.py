@@ -20,7 +20,7 @@ from tests.labs.projects import project_of
 
 pytestmark = pytest.mark.slow
 
-BUGS = ROOT / "grading" / "26_sharded_store_project" / "design_bugs_attempts.py"
+BUGS = ROOT / "grading" / "labs" / "26_sharded_store_project" / "design_bugs_attempts.py"
 ANY_ABORT = "an abort releases the locks of any attempt"
 ANY_YES = "a yes vote of any attempt counts"
 TWO_COORDINATORS = "any owner of a key coordinates, so two groups can coordinate one request"

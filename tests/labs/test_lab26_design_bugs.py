@@ -7,7 +7,7 @@ from grading.authoring.programs import public_checks
 from grading.content.course import ROOT
 from tests.labs.projects import not_rejected, project_of
 
-FOLDER = ROOT / "grading" / "26_sharded_store_project"
+FOLDER = ROOT / "grading" / "labs" / "26_sharded_store_project"
 
 
 @pytest.mark.slow

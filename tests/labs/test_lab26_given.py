@@ -62,8 +62,8 @@ def with_own_raft(design):
     """Paste the adapter and both programs into one file, as the released notebooks describe."""
     messages = ast.parse((ROOT / "labs/25_raft_project/given.py").read_text()).body
     wanted = ("LogEntry", "RequestVote", "AppendEntries", "InstallSnapshot", "MachineState")
-    raft = ast.parse((ROOT / f"grading/25_raft_project/programs/{design}.py").read_text()).body
-    store = (ROOT / "grading/26_sharded_store_project/programs/reference.py").read_text()
+    raft = ast.parse((ROOT / f"grading/labs/25_raft_project/programs/{design}.py").read_text()).body
+    store = (ROOT / "grading/labs/26_sharded_store_project/programs/reference.py").read_text()
     parts = [
         "from typing import Any\nfrom given import *\nfrom labkit import NodeId, message\nResult = Any",
         *(ast.unparse(one) for one in messages if getattr(one, "name", "").startswith(wanted)),

@@ -10,7 +10,7 @@ import pytest
 
 ROOT = Path(__file__).parents[2]
 LAB = "26_sharded_store_project"
-PROGRAMS = ROOT / "grading" / LAB / "programs"
+PROGRAMS = ROOT / "grading" / "labs" / LAB / "programs"
 SCRIPT = """
 import json, sys, types
 from support.run_charts import timeline

@@ -7,7 +7,7 @@ import pytest
 
 from grading.content.course import ROOT
 
-REFERENCE = (ROOT / "grading/26_sharded_store_project/programs/reference.py").read_text(encoding="utf-8")
+REFERENCE = (ROOT / "grading/labs/26_sharded_store_project/programs/reference.py").read_text(encoding="utf-8")
 UNREPLICATED = """
 def start_without_log(self):
     self.configs, self.sessions, self.values = [Config()], {}, {}

@@ -8,7 +8,7 @@ import pytest
 
 pytestmark = pytest.mark.lab("09")
 
-RECORD = Path(__file__).resolve().parents[2] / "grading" / "09_raft" / "record.py"
+RECORD = Path(__file__).resolve().parents[2] / "grading" / "labs" / "09_raft" / "record.py"
 
 
 @pytest.mark.slow
@@ -16,4 +16,4 @@ def test_the_recordings_are_up_to_date() -> None:
     script = runpy.run_path(str(RECORD))
     current = json.loads(json.dumps(script["recordings"]()))
     stored = json.loads(script["PATH"].read_text(encoding="utf-8"))
-    assert current == stored, "run python grading/09_raft/record.py"
+    assert current == stored, "run python grading/labs/09_raft/record.py"

@@ -23,7 +23,7 @@ TOURS = [
 ]
 FAILURES = [
     (path.parent.name[:2], failure)
-    for path in sorted(ROOT.glob("grading/*/tour_failures.toml"))
+    for path in sorted(ROOT.glob("grading/labs/*/tour_failures.toml"))
     for failure in tomllib.loads(path.read_text(encoding="utf-8"))["failure"]
 ]
 each_tour = pytest.mark.parametrize(("lab", "variable", "name"), TOURS)

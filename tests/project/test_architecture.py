@@ -91,8 +91,8 @@ def kit_modules() -> dict[str, Path]:
 MODULES = kit_modules()
 GRADER = {
     ".".join(path.relative_to(ROOT).with_suffix("").parts).removesuffix(".__init__"): path
-    for pattern in ("grading/*.py", "grading/[a-z]*/**/*.py")
-    for path in sorted(ROOT.glob(pattern))
+    for path in sorted(ROOT.glob("grading/**/*.py"))
+    if not path.is_relative_to(ROOT / "grading" / "labs")
 }
 
 

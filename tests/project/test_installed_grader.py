@@ -66,7 +66,7 @@ def test_the_grader_never_fetches_the_kit_from_a_package_index(tmp_path):
     required = re.findall(r"Requires-Dist: ([\w-]+)", metadata)
     assert "nbval" in required
     assert [name for name in required if "labkit" in name] == []
-    assert f"grading/{LAB.name}/hidden.py" in names
+    assert f"grading/labs/{LAB.name}/hidden.py" in names
     assert [name for name in names if "__pycache__" in name] == []
 
 
@@ -91,7 +91,7 @@ def test_nbval_imports_nothing_from_the_current_folder(workers, grader, tmp_path
 @pytest.mark.skipif(bool(sandbox.lacking()), reason="needs a sandbox")
 @pytest.mark.parametrize("workers", ["--jobs=2", pytest.param("--ray", marks=pytest.mark.ray)])
 def test_the_installed_grader_grades_and_hides_its_own_solutions(workers, grader, tmp_path):
-    (source,) = grader.glob(f"lib/*/site-packages/grading/{LAB.name}/source.py")
+    (source,) = grader.glob(f"lib/*/site-packages/grading/labs/{LAB.name}/source.py")
     reads = prefixed(LAB.exercises["1.1"].solved, f"open({str(source)!r})")
     save(solved(2), tmp_path / "class" / "ada" / LAB.name)
     save(

@@ -43,7 +43,7 @@ def test_a_week_with_a_crash_late_work_an_extension_a_corrected_check_and_an_app
     assert f"{SIZE - 1} new" in do(collect)
 
     # Exercise 1.1 gets a check that rejects every answer.
-    (hidden,) = grader.glob("lib/*/site-packages/grading/01_*/hidden.py")
+    (hidden,) = grader.glob("lib/*/site-packages/grading/labs/01_*/hidden.py")
     correct = hidden.read_text()
     hidden.write_text(re.sub(r"(def echo_any_text\(.*\n)", r'\1    expect(False, "wrong")\n', correct))
 

@@ -16,8 +16,8 @@ GIVEN = "from labkit import message\n\n\n@message\nclass Ping:\n    number: int\
 HIDDEN = "from given import Ping\n\nFIRST = Ping(1)\n"
 FILES = {
     "labs/14_new/given.py": GIVEN,
-    "grading/14_new/a_first/hidden.py": HIDDEN,
-    "grading/14_new/b_second/hidden.py": HIDDEN,
+    "grading/labs/14_new/a_first/hidden.py": HIDDEN,
+    "grading/labs/14_new/b_second/hidden.py": HIDDEN,
     "labs/15_next/given.py": "def double(number: int) -> int:\n    return 2 * number\n",
     "labs/13_old/given.py": "def double( number ):\n    return 2 * number\n",
 }
@@ -37,17 +37,19 @@ def test_each_new_lab_is_type_checked_on_its_own(tmp_path):
     done = run(tmp_path, FILES, script)
     assert (done.returncode, done.stdout) == (0, "lab 14: no issues\nlab 15: no issues\n")
     mistakes = {
-        "grading/14_new/b_second/hidden.py": HIDDEN.replace("1", '"one"'),
+        "grading/labs/14_new/b_second/hidden.py": HIDDEN.replace("1", '"one"'),
         "labs/15_next/given.py": FILES["labs/13_old/given.py"],
-        "grading/13_old/note_examples.py": "def example(program):\n    return program\n",
+        "grading/labs/13_old/note_examples.py": "def example(program):\n    return program\n",
         "labs/13_old/tours.py": "def step(run):\n    return run\n",
     }
     done = run(tmp_path, mistakes, script)
     assert done.returncode == 1
-    assert 'grading/14_new/b_second/hidden.py:3: error: Argument 1 to "Ping"' in done.stdout
+    assert 'grading/labs/14_new/b_second/hidden.py:3: error: Argument 1 to "Ping"' in done.stdout
     assert "labs/15_next/given.py:1: error: Function is missing a type annotation" in done.stdout
     assert "labs/13_old/tours.py:1: error: Function is missing a type annotation" in done.stdout
-    assert "grading/13_old/note_examples.py:1: error: Function is missing a type annotation" in done.stdout
+    assert (
+        "grading/labs/13_old/note_examples.py:1: error: Function is missing a type annotation" in done.stdout
+    )
     assert "1 file would be reformatted" in done.stdout
     done = run(tmp_path, {}, script, "99")
     assert (done.returncode, done.stderr[:18]) == (2, "There is no lab 99")
@@ -61,7 +63,7 @@ def test_the_skeleton_of_a_new_lab_passes_every_lint(tmp_path):
         assert done.returncode == 0, done.stdout
 
 
-@pytest.mark.parametrize("name", ["labs/{}_lab/checks.py", "grading/{}_lab/a_part/hidden.py"])
+@pytest.mark.parametrize("name", ["labs/{}_lab/checks.py", "grading/labs/{}_lab/a_part/hidden.py"])
 def test_the_lint_exceptions_of_older_labs_do_not_apply_to_new_ones(tmp_path, name):
     files = {name.format(id): f"TEXT = {'long ' * 30!r}\n" for id in ("09", "13", "14", "20")}
     done = run(tmp_path, files, "-m", "ruff", "check", "--output-format=concise")

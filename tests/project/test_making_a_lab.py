@@ -52,7 +52,7 @@ def test_the_example_check_accepts_raft_and_rejects_one_that_executes_retries(tm
     lab = shutil.copytree(ROOT / "labs" / name, tmp_path / "labs" / name)
     example, *_ = re.findall(r"(?s)```python\n(.*?)```", PAGE.partition("## Write a project's check")[2])
     (lab / "checks" / "example.py").write_text(example, encoding="utf-8")
-    shutil.copy(ROOT / "grading" / name / "programs" / "reference.py", lab / "raft.py")
+    shutil.copy(ROOT / "grading" / "labs" / name / "programs" / "reference.py", lab / "raft.py")
 
     def check():
         command = [sys.executable, "-m", "labkit", "check", "25.4", "-k", "retried_once"]

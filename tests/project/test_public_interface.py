@@ -19,7 +19,7 @@ PLACES = {
     "labs": ["labs/**/*.py", "labs/**/*.md", "labs/*/hints.json"],
     "notebooks": ["labs/*/*.ipynb"],
     "recordings": ["labs/*/recorded/**/*.json"],
-    "sources": ["grading/[0-9]*/**/*.py"],
+    "sources": ["grading/labs/[0-9]*/**/*.py"],
     "skeleton": ["grading/skeleton/*.txt"],
     "manual": ["README.md", "docs/*.md"],
 }

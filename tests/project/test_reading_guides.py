@@ -25,7 +25,7 @@ MARKED_QUESTION = re.compile(
 
 def marked_questions(lab):
     """The (question, model answer) pairs in a lab's marking notes."""
-    (notes,) = ROOT.glob(f"grading/{lab}_*/{NOTES}")
+    (notes,) = ROOT.glob(f"grading/labs/{lab}_*/{NOTES}")
     return MARKED_QUESTION.findall(notes.read_text(encoding="utf-8"))
 
 

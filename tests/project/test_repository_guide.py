@@ -53,13 +53,14 @@ def test_no_source_is_marked_as_generated(tmp_path: Path) -> None:
     folders, suffixes = ("labs", "grading", "docs", "datasets"), (".py", ".md", ".toml", ".js", ".css")
     sources = {name for name in names_of(*(f"{one}/**/*" for one in folders)) if name.endswith(suffixes)}
     sources |= names_of("labs/*/reworded_predictions.json")
-    assert {"grading/09_raft/b_log/source.py", "labs/09_raft/given.py", "labs/README.md"} <= sources
+    assert {"grading/labs/09_raft/b_log/source.py", "labs/09_raft/given.py", "labs/README.md"} <= sources
     assert marked_as_generated(sources, tmp_path) == {"docs/kit.md", "docs/kit_authors.md"}
 
 
 def test_the_readme_of_grading_lists_exactly_its_tool_folders() -> None:
     table = README.read_text(encoding="utf-8").partition("| Purpose | Folders |")[2]
-    assert set(re.findall(r"`(\w+)`", table)) == {path.name for path in README.parent.glob("[a-z]*/")}
+    tools = {path.name for path in README.parent.glob("[a-z]*/")} - {"labs"}
+    assert set(re.findall(r"`(\w+)`", table)) == tools
 
 
 def test_the_links_in_the_readme_of_grading_work() -> None:
@@ -83,18 +84,19 @@ def test_every_path_on_the_architecture_page_exists() -> None:
     ("top", "pattern", "others"),
     [
         ("labkit", "*/**/*.py", set()),
-        ("grading", "[a-z]*/**/*.py", {"NN_name", "package", "skeleton"}),
+        ("grading", "*/**/*.py", {"labs", "package", "skeleton"}),
         ("tests", "*/*.py", {"data", "grading", "labkit"}),
     ],
 )
 def test_every_folder_has_its_line_on_the_architecture_page(top: str, pattern: str, others: set[str]) -> None:
-    folders = {Path(name).parent.relative_to(top).as_posix() for name in names_of(f"{top}/{pattern}")}
+    names = names_of(f"{top}/{pattern}") - names_of("grading/labs/**/*")
+    folders = {Path(name).parent.relative_to(top).as_posix() for name in names}
     section = ARCHITECTURE.partition(f"### `{top}`\n")[2].partition("\n#")[0]
     assert sorted(re.findall(r"(?m)^ *- `([\w/]+)`: \S", section)) == sorted(folders | others)
 
 
 def test_a_moved_file_and_a_file_without_its_folder_count_as_missing() -> None:
-    page = "`runs/network.py`, `nodes/shrink.py`, `shrink.py`, `grading/NN_name/`, `tests/none/`, `self.send`"
+    page = "`runs/network.py`, `nodes/shrink.py`, `shrink.py`, `labs/NN_name/`, `tests/none/`, `self.send`"
     assert missing_paths(page) == ["nodes/shrink.py", "shrink.py", "tests/none/"]
 
 

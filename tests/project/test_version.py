@@ -15,7 +15,7 @@ import pytest
 ROOT = Path(__file__).resolve().parents[2]
 FILES = (
     *(".ci/version.py", ".gitattributes", "pyproject.toml", "README.md", "LICENSE", "labkit/__init__.py"),
-    *("grading/pyproject.toml", "grading/00_start_here/source.py"),
+    *("grading/pyproject.toml", "grading/labs/00_start_here/source.py"),
 )
 COMMITTED, VERSION = "2024-05-06T09:08:00+02:00", "2024.05.06.0708"
 NORMALIZED = "2024.5.6.708"

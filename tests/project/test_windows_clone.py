@@ -12,7 +12,7 @@ from labkit.course.files.datasets import dataset
 from tests.testkit.released_data import copy_released
 
 DATA_SETS = [path.parent.name for path in ROOT.glob("datasets/*/README.md")]
-LABS = ("labs/0[1-9]_*", "grading/0[1-9]_*")  # lab 07 builds on other labs
+LABS = ("labs/0[1-9]_*", "grading/labs/0[1-9]_*")  # lab 07 builds on other labs
 
 
 def windows_clone(folder: Path, *patterns: str) -> Path:

@@ -30,7 +30,7 @@ class CounterProject:
     def __init__(self, folder: Path, capsys) -> None:
         self.root, self._capsys = folder / "course", capsys
         shutil.copytree(COURSE, self.root)
-        self.public, self.own = (self.root / top / "92_counter_project" for top in ("labs", "grading"))
+        self.public, self.own = (self.root / top / "92_counter_project" for top in ("labs", "grading/labs"))
 
     def open(self) -> CourseLab:
         return open_project("92", self.root)

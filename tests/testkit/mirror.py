@@ -9,7 +9,7 @@ from grading.content.course import open_lab
 
 COURSE = Path(__file__).parents[1] / "data" / "project_course"
 NAME, FILE = "91_mirror", "mirror.py"
-REFERENCE = (COURSE / "grading" / NAME / "programs" / "reference.py").read_text(encoding="utf-8")
+REFERENCE = (COURSE / "grading" / "labs" / NAME / "programs" / "reference.py").read_text(encoding="utf-8")
 FIRST_MILESTONE = REFERENCE.partition("class Mirror")[0]
 FORGETFUL = REFERENCE.replace("self.tell_mirror(Action.STORE)", "pass")
 RAISING = REFERENCE.replace("Account(account.total + amount)", "Account(account.sum + amount)")

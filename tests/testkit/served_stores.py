@@ -24,7 +24,7 @@ def solved(course, lab_id, *edits):
     lab = open_lab(lab_id)
     if lab.project:
         return student_folder(lab, course, edited(program_of(lab), edits))
-    for needed in ("labs/09_raft", "grading/09_raft", f"labs/{lab.name}"):
+    for needed in ("labs/09_raft", "grading/labs/09_raft", f"labs/{lab.name}"):
         folder = shutil.copytree(ROOT / needed, course / needed)
     for number, (name, text) in enumerate(lab.notebooks(solved=True).items()):
         (folder / name).write_text(text if number else edited(text, edits), encoding="utf-8")

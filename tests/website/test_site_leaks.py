@@ -28,8 +28,8 @@ pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("website")]
 
 
 def lines_of(name, start):
-    """Return eight lines of a file in grading/, from the first occurrence of `start`."""
-    text = (ROOT / "grading" / name).read_text(encoding="utf-8")
+    """Return eight lines of a file in grading/labs/, from the first occurrence of `start`."""
+    text = (ROOT / "grading" / "labs" / name).read_text(encoding="utf-8")
     return "\n".join(text[text.index(start) :].splitlines()[:8])
 
 
@@ -99,7 +99,7 @@ def test_one_line_in_a_traceback_is_found(tmp_path):
 def test_the_real_bugs_are_described_but_their_code_is_not_published(tmp_path):
     shutil.copy(ROOT / "docs/real_bugs.md", tmp_path)
     assert leaks(tmp_path) == []
-    shutil.copy(ROOT / "grading/25_raft_project/wrong_8_real_bugs.py", tmp_path / "real_bugs.md")
+    shutil.copy(ROOT / "grading/labs/25_raft_project/wrong_8_real_bugs.py", tmp_path / "real_bugs.md")
     assert any("wrong_8_real_bugs.py" in line for line in leaks(tmp_path))
 
 

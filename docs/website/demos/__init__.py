@@ -11,7 +11,7 @@ from docs.website.demos.layout import ROOT
 
 DEMOS = {
     "cap": (cap.write, ["labs/07_*/explorer", "datasets"]),
-    "raft": (raft.write, ["labs/09_*", "grading/09_*", "grading/content"]),
+    "raft": (raft.write, ["labs/09_*", "grading/labs/09_*", "grading/content"]),
     "classroom": (classroom.write, ["grading/[a-z]*"]),
 }
 """Each demonstration's writer, and the folders that it depends on besides the kit and this package."""

@@ -15,9 +15,9 @@ from docs.website.demos.layout import HERE, ROOT, page
 
 LAB = "90_auction"
 LAB_FILES = {
-    "source.txt": f"grading/{LAB}/source.py",
-    "reference.txt": f"grading/{LAB}/programs/reference.py",
-    "oral.toml": f"grading/{LAB}/oral.toml",
+    "source.txt": f"grading/labs/{LAB}/source.py",
+    "reference.txt": f"grading/labs/{LAB}/programs/reference.py",
+    "oral.toml": f"grading/labs/{LAB}/oral.toml",
     "given.txt": f"labs/{LAB}/given.py",
     "checks.txt": f"labs/{LAB}/checks.py",
 }

@@ -136,7 +136,7 @@ def _add_lab(needles: Needles, lab: CourseLab) -> None:
             needles.add_text("\n".join(cell.hints), f"the hints for {id}")
     for pattern in ("programs/*.py", "right*.py", "hidden*.py", "wrong*.py"):
         for path in sorted(lab.own.rglob(pattern)):
-            code, origin = path.read_text(encoding="utf-8"), path.relative_to(lab.own.parents[1]).as_posix()
+            code, origin = path.read_text(encoding="utf-8"), path.relative_to(lab.own.parents[2]).as_posix()
             needles.add_text(BOILERPLATE.sub("", code), origin)
             needles.add_names(code, origin)
 

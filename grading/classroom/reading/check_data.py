@@ -25,14 +25,14 @@ def data_files(lab: CourseLab, code: str) -> dict[str, Path]:
     """Return the files by a name that is the same on every machine. `code` is all that runs in grading."""
     named = set(QUOTED_NAME.findall(code))
     files = {}
-    for tree, folder in (("labs", lab.lab.folder), ("grading", lab.own)):
+    for tree, folder in ((lab.lab.folder.parent, lab.lab.folder), (lab.own.parents[1], lab.own)):
         for path in _files_in(folder):
             if named.intersection(path.parts) or not any(map(path.match, NOT_DATA)):
-                files[f"{tree}/{lab.name}/{path.as_posix()}"] = folder / path
+                files[(folder / path).relative_to(tree.parent).as_posix()] = folder / path
         if "__file__" in code:  # several labs may share a file
-            for path in _files_in(folder.parent):
+            for path in _files_in(tree):
                 if path.name in named and not any(map(path.match, NOT_DATA)):
-                    files[f"{tree}/{path.as_posix()}"] = folder.parent / path
+                    files[f"{tree.name}/{path.as_posix()}"] = tree / path
 
     if USES_DATASETS.search(code):
         datasets = lab.lab.root / "datasets"

@@ -12,7 +12,7 @@ from labkit import Link, Simulation, System, node_harness
 from labkit.figures import FAINT, HIGHLIGHT, INK, NODE_COLOURS, PAPER, VIOLATION, WASH
 from labkit.testing import LocalProgram, NodeHarness
 
-SMALL_HISTORIES = Path(__file__).parents[2] / "labs" / "04_primary_backup" / "small_histories.py"
+SMALL_HISTORIES = Path(__file__).parents[3] / "labs" / "04_primary_backup" / "small_histories.py"
 
 
 def overlapping_write(_program: LocalProgram) -> Picture:

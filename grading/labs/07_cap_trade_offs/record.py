@@ -1,7 +1,7 @@
 """Record the simulated runs that lab 07 shows in the PACELC explorer, and in place of an unbuilt store.
 
-    python grading/07_cap_trade_offs/record.py            write labs/07_cap_trade_offs/recorded/simulated/
-    python grading/07_cap_trade_offs/record.py --check    fail if the files differ from the reference solution
+    python grading/labs/07_cap_trade_offs/record.py            write labs/07_cap_trade_offs/recorded/simulated/
+    python grading/labs/07_cap_trade_offs/record.py --check    fail if the files differ from the reference solution
 
 The runs on real processes are recorded by ``python -m grading build --record 07``.
 """

@@ -1,6 +1,6 @@
 """Record the runs of the reference solution that lab 09 shows before each exercise.
 
-python grading/09_raft/record.py    writes labs/09_raft/recorded/simulated/examples.json
+python grading/labs/09_raft/record.py    writes labs/09_raft/recorded/simulated/examples.json
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from grading.untrusted.programs import TrustedProgram
 from labkit import simulate
 from labkit.testing import Check, Trace, run_check
 
-PATH = Path(__file__).resolve().parents[2] / "labs/09_raft/recorded/simulated/examples.json"
+PATH = Path(__file__).resolve().parents[3] / "labs/09_raft/recorded/simulated/examples.json"
 Result = tuple[str, str, str]
 """A prediction's key, the key of the option that came true, and the evidence."""
 

@@ -1,4 +1,4 @@
-"""Regenerate the recordings of lab 22: python grading/22_capstone/record.py leaderboard|databases
+"""Regenerate the recordings of lab 22: python grading/labs/22_capstone/record.py leaderboard|databases
 
 `databases` needs the three servers and the `databases` extra. Afterwards, `build --check 22` shows
 which statements about the recorded runs must be updated.
@@ -16,7 +16,7 @@ from typing import Any
 from grading.content.course import open_lab
 from labkit.testing import module_from
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 LAB = ROOT / "labs" / "22_capstone"
 EUROPE = ("West Europe", "UK South", "France Central", "North Europe", "Germany West Central")
 FLAWS: dict[str, dict[str, Any]] = {

@@ -1,4 +1,4 @@
-"""Store states of the correct server for exercise 28.2: ``python grading/28_finding_bugs/record.py``.
+"""Store states of the correct server for exercise 28.2: ``python grading/labs/28_finding_bugs/record.py``.
 
 The public checks cannot generate these states, because the generator would solve exercise 28.3.
 """

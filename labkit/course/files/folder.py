@@ -58,7 +58,13 @@ def delivered_digest(path: Path) -> str:
 
 
 def lab_folders(folder: Path) -> list[Path]:
-    """Return the numbered folders in ``labs/``, even if they belong to another course."""
+    """Return the numbered folders in ``labs/``, even if they belong to another course.
+
+    A course's ``grading/`` folder has none: its ``labs/`` contains the labs' sources.
+    """
+    parent, name = os.path.split(os.path.abspath(folder))
+    if name == "grading" and is_course(Path(parent)):
+        return []
     try:
         return sorted(path for path in (folder / "labs").glob("[0-9]*_*") if path.is_dir())
     except OSError:

@@ -84,7 +84,7 @@ def _rank_as_original(folder: Path) -> tuple[bool, bool]:
     """
     root = folder.parent.parent
     installed = installed_course()
-    namesakes = [root / "grading" / folder.name]
+    namesakes = [root / "grading" / "labs" / folder.name]
     if root != installed:
         namesakes.append(installed / "labs" / folder.name)
     has_released_name = bool(released_files(folder)) or any(path.is_dir() for path in namesakes)

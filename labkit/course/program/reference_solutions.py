@@ -1,4 +1,4 @@
-"""Read a lab's reference solutions, from ``grading/`` in a clone or from the package ``labkit_solutions``.
+"""Read a lab's reference solutions, from ``grading/labs/`` in a clone or the package ``labkit_solutions``.
 
 A student in a class usually has neither, and then nothing is found.
 """
@@ -55,7 +55,7 @@ def _solution_folders(lab: Lab) -> list[Path]:
     package = find_spec(SOLUTIONS.name)  # it may be installed elsewhere, as with pip install --user
     installed = map(Path, package.submodule_search_locations or ()) if package else ()
     root = course_root(lab.folder) if lab.is_standalone else lab.root
-    places = root / "grading", *installed, SOLUTIONS
+    places = root / "grading" / "labs", *installed, SOLUTIONS
     if lab.is_standalone:
         return [folder for place in places for folder in place.glob(f"{lab.id}_*")]
     return [place / lab.folder.name for place in places]

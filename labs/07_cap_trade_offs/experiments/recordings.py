@@ -1,6 +1,6 @@
 """Reading the recorded runs of the reference solution.  They hold histories and measurements, no code.
 
-``python grading/07_cap_trade_offs/record.py`` writes them.
+``python grading/labs/07_cap_trade_offs/record.py`` writes them.
 """
 
 from __future__ import annotations

@@ -34,7 +34,7 @@ def point_of(name: str, r: int, w: int, write_back: bool, **timing: int) -> Poin
 
 
 def measure_choices() -> list[dict[str, Any]]:
-    """The rows that ``grading/07_cap_trade_offs/record.py`` writes to RECORDING."""
+    """The rows that ``grading/labs/07_cap_trade_offs/record.py`` writes to RECORDING."""
     rows = []
     for write_back, r, w in product((False, True), SIZES, SIZES):
         point = point_of("", r, w, write_back)

@@ -18,8 +18,8 @@ from grading.untrusted import sandbox
 from labkit.course.program.reference_solutions import course_answer
 from tests.testkit.tiny import ADD, DOUBLE, copy_course, hand_in
 
-SOURCE = "grading/90_tiny/source.py"
-HIDDEN = "grading/90_tiny/hidden.py"
+SOURCE = "grading/labs/90_tiny/source.py"
+HIDDEN = "grading/labs/90_tiny/hidden.py"
 CHECKS = "labs/90_tiny/checks.py"
 GIVEN = "labs/90_tiny/given.py"
 NOTEBOOK = "labs/90_tiny/90_tiny.ipynb"
@@ -110,11 +110,11 @@ def test_a_replaced_notebook_is_backed_up_if_it_was_edited(course, is_edited, is
 
 def test_a_lab_is_not_replaced_by_another_with_its_number(course):
     course.run("handout", "handout")
-    for tree in ("labs", "grading"):
+    for tree in ("labs", "grading/labs"):
         shutil.copytree(course.root / tree / "90_tiny", course.root / tree / "90_merged")
     for command in ("build 90", "handout handout", "grade submitted --out grades"):
         assert "90_merged and 90_tiny have the same number" in course.run(*command.split(), status=2)
-    for tree in ("labs", "grading"):
+    for tree in ("labs", "grading/labs"):
         shutil.rmtree(course.root / tree / "90_tiny")
     course.run("build")
     assert "90_tiny, which 90_merged would replace" in course.run("handout", "handout", status=2)
@@ -189,7 +189,7 @@ def test_an_edited_export_is_backed_up(course):
     assert course.read("out.old-2.csv") == "\ufeff" + with_semicolons
 
 
-@pytest.mark.parametrize("tree", ["labs", "grading"])
+@pytest.mark.parametrize("tree", ["labs", "grading/labs"])
 def test_a_backup_of_one_folder_is_not_a_second_lab(course, tree):
     course.submit()
     shutil.copytree(course.root / tree / "90_tiny", course.root / tree / "90_tiny_backup")
@@ -255,8 +255,8 @@ def test_untracked_notes_and_released_solutions_are_not_leaks(course):
         (HIDDEN, "for n in (1, 2):" + indent(PASSING_CHECK.format("each"), "    "), "the check each at", 9),
         (HIDDEN, '@checks("90.1", "sums", points=1)' + PASSING_CHECK.format("both"), "the check both at", 6),
         (CHECKS, "again = doubles", "two checks are named doubles", 6),
-        ("grading/90_tiny/hidden_old.py", None, "90_tiny/hidden_old.py:14", 6),
-        ("grading/90_tiny/a_sums/hidden.py", None, "replaces a_sums/hidden.py", 6),
+        ("grading/labs/90_tiny/hidden_old.py", None, "90_tiny/hidden_old.py:14", 6),
+        ("grading/labs/90_tiny/a_sums/hidden.py", None, "replaces a_sums/hidden.py", 6),
     ],
 )
 def test_a_repeated_check_stops_the_build_and_flags_the_grade(course, name, text, message, points):
@@ -338,10 +338,10 @@ def test_a_source_that_once_built_is_refused_but_still_graded(course, old, new, 
 
 def test_corrected_data_causes_a_regrade(course):
     course.append(HIDDEN, READS_CASES)
-    course.append("grading/90_tiny/cases.json", "[2, 5]")
+    course.append("grading/labs/90_tiny/cases.json", "[2, 5]")
     course.submit()
     assert course.grade()["score"] == 6
-    course.edit("grading/90_tiny/cases.json", "5", "4")
+    course.edit("grading/labs/90_tiny/cases.json", "5", "4")
     assert course.grade()["score"] == 8
 
 
@@ -349,10 +349,10 @@ def test_corrected_data_causes_a_regrade(course):
     ("name", "is_data"),
     [
         ("labs/90_tiny/data/3.csv", True),
-        ("grading/90_tiny/expected.md", True),
+        ("grading/labs/90_tiny/expected.md", True),
         ("grading/shared/cases.json", True),
         ("datasets/orders/orders.csv", True),
-        ("grading/90_tiny/rubric.md", False),
+        ("grading/labs/90_tiny/rubric.md", False),
         ("labs/90_tiny/hints.json", False),
         ("labs/90_tiny/demo.ipynb", False),
         ("labs/90_tiny/.DS_Store", False),
@@ -495,9 +495,9 @@ def test_an_unusable_file_is_named_with_the_cause(course, name, start, message):
 def test_only_the_skeletons_exercise_needs_no_classification(course):
     assert "reserved for instructors" in course.run("new", "29_mine")
     assert "Warning" not in course.run("new", "40_mine")
-    course.edit("grading/40_mine/source.py", "Count one guest", "Count a visitor")
+    course.edit("grading/labs/40_mine/source.py", "Count one guest", "Count a visitor")
     course.run("build", "40")
-    course.edit("grading/40_mine/source.py", "Count a visitor", "Count two visitors")
+    course.edit("grading/labs/40_mine/source.py", "Count a visitor", "Count two visitors")
     assert "--reworded 40.1" in course.run("build", "40", status=2)
 
 

@@ -80,7 +80,7 @@ def test_false_claims_fail_the_build_with_their_location(
     lines = (lab.own / "source.py").read_text().splitlines()
 
     def at(statement: str) -> str:
-        return f"grading/90_tiny/source.py:{lines.index(statement) + 1}"
+        return f"grading/labs/90_tiny/source.py:{lines.index(statement) + 1}"
 
     command = ["--root", str(lab.lab.root), "build", "90"]
     assert main(command) == 0

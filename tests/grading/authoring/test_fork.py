@@ -65,9 +65,9 @@ def test_the_advice_resolves_a_merge_in_which_both_sides_reworded_an_exercise(cl
     assert clone.build() == 2
     advice = capsys.readouterr().err
     line = clone.source.read_text().splitlines().index("<<<<<<< HEAD") + 1
-    assert f"grading/{clone.lab.name}/source.py:{line}\n" in advice
+    assert f"grading/labs/{clone.lab.name}/source.py:{line}\n" in advice
     clone.follow(advice)
-    clone.git(f"checkout --ours grading/{clone.lab.name}/source.py")
+    clone.git(f"checkout --ours grading/labs/{clone.lab.name}/source.py")
     clone.commit("--reworded", "90.2")
     assert clone.cells() == handed_out
 

@@ -57,7 +57,7 @@ def test_every_notebook_still_runs_the_statements_of_its_source():
     def statements(part):
         return [ast.dump(s) for cell in part.cells if cell.is_code for s in ast.parse(cell.released).body]
 
-    parts = read_source(sorted(ROOT.glob("grading/[0-9]*/**/source.py")))
+    parts = read_source(sorted(ROOT.glob("grading/labs/[0-9]*/**/source.py")))
     assert parts
     assert [part.name for part in parts if statements(collapsed(part)) != statements(part)] == []
 

@@ -239,7 +239,7 @@ def kill_a_server(machine, student, folder):
 
 def deliver_an_update(machine, grader, student):
     """The instructor corrects the notebook and releases lab 02, while the hub runs."""
-    source = min(grader.parents[1].glob(f"lib/*/site-packages/grading/{LAB.name}/**/source.py"))
+    source = min(grader.parents[1].glob(f"lib/*/site-packages/grading/labs/{LAB.name}/**/source.py"))
     source.write_text(source.read_text().replace("\n# > ", f"\n# > {CORRECTION} ", 1))
     # The package has changed without a new version, which the instructor has to confirm.
     machine.run(grader, "handout", f"{PREFIX}/course", "--labs", "02", "--replace")

@@ -67,7 +67,11 @@ def test_a_submission_runs_as_nobody_without_secrets_results_or_network(instruct
     for path in (base, *base.rglob("*")):
         path.chmod(mode)
     with socket.create_server(("127.0.0.1", 0)) as listener:
-        secrets = ["source/grading/90_tiny/source.py", "source/grading/90_tiny/hidden.py", "upload.zip"]
+        secrets = [
+            "source/grading/labs/90_tiny/source.py",
+            "source/grading/labs/90_tiny/hidden.py",
+            "upload.zip",
+        ]
         secrets += ["source/course-secret", "source/course.toml", "submission_metadata.json"]
         outputs = ["results/results.json", "run_autograder", "source/labkit/__init__.py", "source/new.py"]
         attempts = [f"open({str(base / name)!r}, 'rb')" for name in secrets]

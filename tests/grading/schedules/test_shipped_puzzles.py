@@ -66,7 +66,7 @@ def logic(code):
 @pytest.mark.slow
 def test_no_shipped_model_contains_a_condition_or_a_computation_of_a_reference_solution():
     solutions = [cell.solved for id in all_labs() for cell in open_lab(id).exercises.values()]
-    solutions += [path.read_text("utf-8") for path in ROOT.glob("grading/*/programs/reference.py")]
+    solutions += [path.read_text("utf-8") for path in ROOT.glob("grading/labs/*/programs/reference.py")]
     private = set().union(*map(logic, solutions))
     assert logic("acceptor on Prepare(ballot) if ballot < promised:") <= private
     assert [

@@ -130,7 +130,7 @@ def test_a_node_can_neither_read_nor_write_the_instructors_files(lab, tmp_path):
     (tmp_path / "seed").write_text("hush")
     other = hand_in(lab, tmp_path, "ada", ex2=DOUBLE)
     private = [other, lab.own / "hidden.py", tmp_path / "seed", tmp_path / "out" / "grades.jsonl"]
-    private += [ROOT / "grading" / "01_messages_and_failures" / "source.py", ROOT / ".git"]
+    private += [ROOT / "grading" / "labs" / "01_messages_and_failures" / "source.py", ROOT / ".git"]
     attempts = f"assert not any(map(os.path.exists, {list(map(str, private))}))\n"
     attempts += f"try: open({str(tmp_path / 'out' / 'grades.jsonl')!r}, 'a'); return\nexcept OSError: pass"
     hand_in(lab, tmp_path, "mallory", ex2=answer(attempts))

@@ -127,7 +127,7 @@ def test_the_solutions_are_found_wherever_they_are_importable(home, tmp_path, mo
     assert answers.find(lab, "1.1")[0] == answers.NOBODY
     folder = tmp_path / "user-site" / "labkit_solutions" / LAB.removeprefix("labs/")
     folder.mkdir(parents=True)
-    shutil.copy(ROOT / "grading" / folder.name / "source.py", folder)
+    shutil.copy(ROOT / "grading" / "labs" / folder.name / "source.py", folder)
     monkeypatch.syspath_prepend(tmp_path / "user-site")
     assert answers.find(lab, "1.1")[0] == answers.COURSE
 

@@ -142,7 +142,7 @@ def test_grade_stops_workers_that_are_still_starting(lab, tmp_path):
 
 
 def test_soak_stops_its_workers(tmp_path):
-    for tree in "labs", "grading":
+    for tree in "labs", "grading/labs":
         shutil.copytree(
             ROOT / tree / "24_primary_backup_project", tmp_path / tree / "24_primary_backup_project"
         )

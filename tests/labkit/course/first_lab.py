@@ -18,7 +18,7 @@ LAB = "01_messages_and_failures"
 
 def solutions():
     """Return the source of each reference solution of lab 01, by exercise id."""
-    source = (ROOT / "grading" / LAB / "source.py").read_text()
+    source = (ROOT / "grading" / "labs" / LAB / "source.py").read_text()
     cells = {}
     for cell in source.split("\n# %% ")[1:]:
         head, _, body = cell.partition("\n")
@@ -29,7 +29,7 @@ def solutions():
 
 def wrong(misconception):
     """Return the exercise id and the source of the stored wrong answer with this misconception."""
-    source = (ROOT / "grading" / LAB / "wrong.py").read_text()
+    source = (ROOT / "grading" / "labs" / LAB / "wrong.py").read_text()
     for node in ast.parse(source).body:
         if isinstance(node, ast.FunctionDef):
             call = node.decorator_list[0]
@@ -52,7 +52,7 @@ def bundle_with(changed=None, into=""):
 def course(tmp_path, monkeypatch):
     """A temporary copy of the course, so that nothing is saved in the repository."""
     shutil.copytree(ROOT / "labs", tmp_path / "labs", ignore=shutil.ignore_patterns("*.ipynb"))
-    shutil.copytree(ROOT / "grading" / LAB, tmp_path / "grading" / LAB)
+    shutil.copytree(ROOT / "grading" / "labs" / LAB, tmp_path / "grading" / "labs" / LAB)
     monkeypatch.setenv("LABKIT_ROOT", str(tmp_path))
     monkeypatch.setenv("LABKIT_BUDGET", "small")
     monkeypatch.delenv("LABKIT_STRICT", raising=False)

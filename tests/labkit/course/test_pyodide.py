@@ -37,7 +37,7 @@ from labkit.course.files.lab import load_lab
 from labkit import simulate, spacetime
 
 lab = load_lab("01", Path("."))
-source = (Path("grading") / lab.folder.name / "source.py").read_text()
+source = (Path("grading/labs") / lab.folder.name / "source.py").read_text()
 cells = [c.partition("\n") for c in source.split("\n# %% ")[1:]]
 sections = [Section(head, body) for head, _, body in cells if head.startswith(("setup", "exercise"))]
 bundle = Bundle(lab.given_source, tuple(sections))

@@ -435,7 +435,7 @@ def test_a_sheet_with_rows_of_another_item_is_left_out(teacher, items, other):
 
 def test_a_sheet_is_missed_even_if_it_is_in_the_folder_of_a_lab_without_grades(teacher):
     shutil.copytree(teacher.lab.lab.folder, teacher.lab.lab.folder.with_name("91_other"))
-    sources = teacher.lab.lab.root / "grading"
+    sources = teacher.lab.own.parent
     shutil.copytree(sources / LAB, sources / "91_other")
     write_files(".", {"course.toml": ITEMS + "[labs.91.items]\noral = { max = 5 }\n"})
     write_files("marks/91-oral", {"Ann.csv": "student_id,mark,grade_item\nada,4,Lab 90 oral\n"})

@@ -111,7 +111,7 @@ class First(Polite):
 def lab(tmp_path):
     files = {"labs/90_open/given.py": GIVEN, "labs/90_open/checks.py": CHECKS}
     for folder, id, role in ("a_first", "90.1", "First"), ("b_second", "90.2", "Second"):
-        files[f"grading/90_open/{folder}/source.py"] = SOURCE.format(part=role.lower(), id=id, role=role)
+        files[f"grading/labs/90_open/{folder}/source.py"] = SOURCE.format(part=role.lower(), id=id, role=role)
     for name, text in files.items():
         (tmp_path / "course" / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / "course" / name).write_text(text)

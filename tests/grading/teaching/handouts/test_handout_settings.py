@@ -177,7 +177,7 @@ def with_only(bundle, exercises, labs):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "id", [path.parent.name[:2] for path in sorted(ROOT.glob(f"grading/*/{NEEDS_FILE}"))]
+    "id", [path.parent.name[:2] for path in sorted(ROOT.glob(f"grading/labs/*/{NEEDS_FILE}"))]
 )
 def test_the_declared_needs_suffice_for_the_public_checks(labs, id):
     lab = labs[id]

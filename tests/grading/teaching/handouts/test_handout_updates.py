@@ -40,7 +40,7 @@ def append(path, text="# customised\n"):
 
 
 def add_paragraph(root):
-    append(root / "grading" / LAB / "source.py", "\n# %% [markdown]\n# Welcome to our class.\n")
+    append(root / "grading" / "labs" / LAB / "source.py", "\n# %% [markdown]\n# Welcome to our class.\n")
     build(open_lab("90", root))
 
 

@@ -200,7 +200,9 @@ def test_bad_arguments_are_explained(terminal, arguments, message):
 @pytest.fixture
 def raft_lab(terminal, tmp_path, monkeypatch):
     folder = shutil.copytree(ROOT / "labs" / "25_raft_project", tmp_path / "labs" / "25_raft_project")
-    shutil.copy(ROOT / "grading" / "25_raft_project" / "programs" / "reference.py", folder / "raft.py")
+    shutil.copy(
+        ROOT / "grading" / "labs" / "25_raft_project" / "programs" / "reference.py", folder / "raft.py"
+    )
     monkeypatch.chdir(folder)
     return folder
 

@@ -37,7 +37,12 @@ def lab(tmp_path, monkeypatch):
 
 @pytest.fixture
 def real_labs(tmp_path, monkeypatch):
-    for folder in ("labs/09_raft", "labs/10_replicated_store", "labs/25_raft_project", "grading/09_raft"):
+    for folder in (
+        "labs/09_raft",
+        "labs/10_replicated_store",
+        "labs/25_raft_project",
+        "grading/labs/09_raft",
+    ):
         shutil.copytree(ROOT / folder, tmp_path / folder)
     monkeypatch.setenv("LABKIT_ROOT", str(tmp_path))
 

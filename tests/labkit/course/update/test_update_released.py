@@ -70,7 +70,7 @@ def course(tmp_path):
 @pytest.fixture
 def lab_cells():
     """The source cells of lab 01 that are handed out."""
-    (part,) = read_source([ROOT / "grading" / "01_messages_and_failures" / "source.py"])
+    (part,) = read_source([ROOT / "grading" / "labs" / "01_messages_and_failures" / "source.py"])
     return list(part.cells)
 
 

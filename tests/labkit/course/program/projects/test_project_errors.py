@@ -85,7 +85,7 @@ def test_the_later_milestones_are_skipped_and_do_not_pass(file, interrupts, caps
 @pytest.mark.lab("25")
 def test_a_loop_in_a_real_project_is_interrupted_only_once(tmp_path, monkeypatch, interrupts, capsys):
     folder = shutil.copytree(ROOT / "labs" / "25_raft_project", tmp_path / "labs" / "25_raft_project")
-    raft = (ROOT / "grading" / folder.name / "programs" / "reference.py").read_text(encoding="utf-8")
+    raft = (ROOT / "grading" / "labs" / folder.name / "programs" / "reference.py").read_text(encoding="utf-8")
     looping = re.sub(r"(    def on_timer\(.*\n)", r"\1        while True:\n            pass\n", raft)
     (folder / "raft.py").write_text(looping, encoding="utf-8")
     monkeypatch.setenv("LABKIT_ROOT", str(tmp_path))
