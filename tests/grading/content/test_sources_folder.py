@@ -28,6 +28,7 @@ def write(path):
     path.touch()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "command", ["build", "build 90", "new 41_other", "handout handout", "grade submitted --out grades"]
 )
