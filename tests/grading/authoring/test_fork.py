@@ -91,7 +91,7 @@ def test_a_forks_new_cell_keeps_an_id_that_the_release_also_used(clone, capsys, 
 
 @pytest.mark.parametrize("name", ["checks.py", "given.py", "hidden.py"])
 def test_a_conflicted_file_is_named_without_advice_to_delete_it(clone, capsys, name):
-    (path,) = clone.root.glob(f"*/{clone.lab.name}/{name}")
+    (path,) = clone.root.glob(f"**/labs/{clone.lab.name}/{name}")
     path.write_text(f"<<<<<<< HEAD\n{path.read_text()}=======\n>>>>>>> release\n")
     assert clone.build() == 2
     advice = capsys.readouterr().err

@@ -28,7 +28,7 @@ SLIP_DAYS = LATE.replace("[late]", "[late]\nslip_days = 3") + "[labs.91]\ndue = 
 def two_labs(instructor):
     """The test course, with a copy of its lab as lab 91."""
     root = instructor.lab.lab.root
-    for path in sorted(root.glob("*/90_tiny/*.py")):
+    for path in sorted(root.glob("**/labs/90_tiny/*.py")):
         write_files(path.parent.with_name("91_tiny"), {path.name: path.read_text().replace("90", "91")})
     build(open_lab("91", root))
     return instructor
