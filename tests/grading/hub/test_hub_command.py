@@ -132,7 +132,7 @@ def test_the_environment_is_replaced_only_if_its_python_is_unusable(tmp_path, mo
     layout.state.mkdir()
     layout.python.parent.mkdir(parents=True)
     layout.python.with_name("pip").touch()
-    (layout.environment / "lib/python3/site-packages/labkit").mkdir(parents=True)
+    (layout.environment / "lib/python3/site-packages/labkit/course").mkdir(parents=True)
     programs = {"older": shutil.which("false"), "removed": tmp_path / "gone", "recent": sys.executable}
     layout.python.symlink_to(programs[python])
     commands = []
@@ -142,3 +142,26 @@ def test_the_environment_is_replaced_only_if_its_python_is_unusable(tmp_path, mo
     install.install_packages(layout, None)
 
     assert commands == (["pip", "pip"] if is_kept else ["venv", "pip", "pip"])
+
+
+@pytest.mark.slow
+def test_an_upgrade_does_not_install_code_through_an_older_hubs_link_to_the_handout(tmp_path, monkeypatch):
+    layout = install.Layout(tmp_path)
+    package = layout.environment / "lib/python3/site-packages/labkit"
+    for folder in (layout.state, layout.course / "labs", layout.python.parent, package):
+        folder.mkdir(parents=True)
+    layout.python.symlink_to(sys.executable)
+    layout.python.with_name("pip").touch()
+    (package / "course").symlink_to(layout.course)
+
+    def unpack_wheel(_layout, *arguments):
+        if "--force-reinstall" in arguments:
+            shutil.unpack_archive(arguments[-1], package.parent, "zip")
+
+    monkeypatch.setattr(install, "_pip_install", unpack_wheel)
+
+    install.install_packages(layout, None)
+
+    assert os.listdir(layout.course) == ["labs"]
+    assert (package / "course/__init__.py").is_file()
+    assert (package / "course/bundled").readlink() == layout.course
