@@ -172,7 +172,7 @@ def write_points(path: Path, results: Iterable[Points], *, is_partial: bool) -> 
 
 
 def write_students(
-    path: Path, rows: Iterable[StudentRow], labs: Sequence[CourseLab], *, is_partial: bool
+    path: Path, rows: Sequence[StudentRow], labs: Sequence[CourseLab], *, is_partial: bool
 ) -> str:
     """Write ``--students-csv``: one row for each student. Return a note, or "".
 
@@ -180,9 +180,13 @@ def write_students(
     """
     questions = sorted((question for lab in labs for question in lab.points), key=question_order)
     header = ["student", "name", *questions, "total", "max_points", "flags"]
-    kept = _earlier_rows(path, header)
-    if is_partial and not kept and path.is_file():
-        return UNCHANGED.format(path)
+    earlier_header, kept = _earlier_table(path)
+    if earlier_header != header:
+        if is_partial and path.is_file():
+            return UNCHANGED.format(path)
+        if len(rows) == 1 and len(kept) > 1:  # one student's folder may have other labs than the class's
+            return f"{path} was not changed, because it has other labs. Name the folder of the whole class."
+        kept = {}
 
     written = []
     for row in rows:
@@ -199,13 +203,12 @@ def write_students(
     return f"{path} keeps the earlier rows of those not graded in this run: {listed(kept)}" if kept else ""
 
 
-def _earlier_rows(path: Path, header: list[str]) -> dict[str, list[str]]:
-    """Return the file's rows by student, or nothing unless it is a table with this header."""
+def _earlier_table(path: Path) -> tuple[list[str], dict[str, list[str]]]:
+    """Return the file's header and its rows by student. Both are empty if it is not a readable table."""
     with (
         suppress(FileNotFoundError, ValueError, csv.Error),
         path.open(encoding="utf-8-sig", newline="") as file,
     ):
-        earlier_header, *rows = csv.reader(file)
-        if earlier_header == header:
-            return {row[0]: row for row in rows if row}
-    return {}
+        header, *rows = csv.reader(file)
+        return header, {row[0]: row for row in rows if row}
+    return [], {}

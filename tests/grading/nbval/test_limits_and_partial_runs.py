@@ -115,6 +115,17 @@ def test_a_partial_run_does_not_replace_another_labs_table(lab, tmp_path):
     assert (tmp_path / "scores.csv").read_text() == earlier
 
 
+def test_one_students_folder_does_not_replace_a_table_with_more_labs(lab, tmp_path):
+    hand_in(lab, tmp_path, "ada", ex1=ADD)
+    hand_in(lab, tmp_path, "bob", ex1=ADD, ex2=DOUBLE)
+    earlier = "student,name,1.1,90.1,total,max_points,flags\nada,,,1,1,6,\nbob,,3,1,4,9,\n"
+    write_files(tmp_path, {"scores.csv": earlier})
+    assert "Name the folder of the whole class" in grade(tmp_path, "submitted/ada")
+    assert (tmp_path / "scores.csv").read_text() == earlier
+    grade(tmp_path, "submitted")
+    assert totals(tmp_path) == {"ada": "3", "bob": "6"}
+
+
 def test_the_documented_options_ignore_a_students_pytest_ini(lab, tmp_path):
     hand_in(lab, tmp_path, "ada", ex1=ADD)
     files = {"pytest.ini": "[pytest]\npythonpath = .\naddopts = -p mine", "mine.py": "open('loaded', 'w')"}
