@@ -23,6 +23,7 @@ from grading.classroom.records.record import (
     shown_score,
 )
 from grading.classroom.records.record_text import lateness_text
+from grading.classroom.report import question_order
 from grading.lms.exporting.gradebook_rows import match_class
 from grading.lms.rosters.roster import Roster
 from grading.teaching.feedback import display_names, failed_checks, headline, lab_title
@@ -199,7 +200,8 @@ def _first_failure(record: Record) -> str:
     """Name the first question that fails a check, or else the first that is not answered."""
     points = question_points(record)
     questions = for_student(record)["questions"]
-    unsolved = {id: question["checks"] for id, question in questions.items() if points[id] < question["max"]}
+    in_order = sorted(questions, key=question_order)
+    unsolved = {id: questions[id]["checks"] for id in in_order if points[id] < questions[id]["max"]}
     for question_id, checks in unsolved.items():
         if failed := failed_checks(checks):
             return f"{question_id}: {headline(failed[0])}"

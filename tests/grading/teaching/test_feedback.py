@@ -15,7 +15,7 @@ from grading.classroom.records.explanation import for_student
 from grading.classroom.results import read_results
 from grading.content.course import ROOT
 from grading.teaching.feedback import write_pages
-from grading.teaching.overview import checks_frame
+from grading.teaching.overview import _first_failure, checks_frame
 from labkit.course.checking.runner import check_bundle
 from labkit.loading.sections import Section
 from tests.testkit.cards import text_of
@@ -196,6 +196,12 @@ def test_the_overview_shows_who_is_stuck(instructor):
     page = Page("grades/overview.html")
     assert "zoe 0 90.1: the answer is the sum so far bob 3 90.2: not answered ada 6" in page.text
     assert re.findall(r'class="number low">(\d+)', page.source) == ["0"]
+
+
+def test_the_first_failure_follows_the_order_of_the_exercises():
+    blank = {"points": 0, "max": 1, "checks": [{"status": "unwritten"}]}
+    record = {"flags": [], "questions": dict.fromkeys(["2.10", "2.3", "2.C"], blank)}
+    assert _first_failure(record) == "2.3: not answered"
 
 
 def test_the_overview_of_a_class_that_has_not_started(instructor):
