@@ -143,7 +143,8 @@ class Policy:
 
         if is_from_home(versions[-1]):
             if checks_were_run(counted):
-                result["version_note"] = version_note(chosen, others)
+                later_labs = self._ledger.later_labs_with_its_days(lab_of(result), result["student"])
+                result["version_note"] = version_note(chosen, others, later_labs)
             add_policy_flags(result, list(home_flags(chosen, others, self._settings)))
         else:
             add_policy_flags(result, list(upload_flags(chosen, others)))

@@ -11,7 +11,7 @@ If a time is missing or in doubt, the ledger also knows the fewest and the most 
 penalty is a *guess* if these two extremes, in this lab and the others, give different grades.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import datetime
 from operator import itemgetter
 from typing import NamedTuple
@@ -138,26 +138,39 @@ class SlipDayLedger:
 
     def assess(self, lab: str, student: str, choose_days: _ChooseDays = _APPLIED) -> Assessment:
         """Spend the student's slip days on all labs, and return the outcome for `lab`."""
+        so_far = [*self._labs_before(lab), lab]
+        counted = self._spend([*so_far, *self._graded_labs_after(lab)], student, choose_days)
+        left = self._settings.late_policy.slip_days - sum(counted[one].lateness.slip_days for one in so_far)
+        return Assessment(counted[lab], left, self._usable(lab, counted))
+
+    def later_labs_with_its_days(self, lab: str, student: str) -> list[str]:
+        """Return the labs due after `lab` that use slip days, if it would earn more without them."""
+        so_far, later = [*self._labs_before(lab), lab], self._graded_labs_after(lab)
+        counted = self._spend([*so_far, *later], student, _APPLIED)
+        would_earn_more = self._spend(so_far, student, _APPLIED)[lab].points > counted[lab].points
+        return [other for other in later if would_earn_more and counted[other].lateness.slip_days]
+
+    def _spend(self, labs: Sequence[str], student: str, choose_days: _ChooseDays) -> dict[str, Counted]:
+        """Let the candidates claim slip days in turn, and return the one that counts for each lab."""
         late = self._settings.late_policy
-        earlier = self._labs_before(lab)
-        labs = [*earlier, lab, *self._graded_labs_after(lab)]
         counted: dict[str, Counted] = {}
-
-        def usable(lab_id: str) -> int:
-            spent = sum(one.lateness.slip_days for other, one in counted.items() if other != lab_id)
-            return min(late.slip_days - spent, self._settings.max_slip_days(lab_id))
-
         for lab_id, index in self._claims(labs, student):
             candidate = self._find(lab_id, student)[index]
-            lateness = late.assess_days(choose_days(candidate.possible_days), candidate.score, usable(lab_id))
+            days = choose_days(candidate.possible_days)
+            lateness = late.assess_days(days, candidate.score, self._usable(lab_id, counted))
+            # Nobody chooses to submit from a home directory, so slip days that gain nothing stay unspent.
+            if candidate.saved and lateness.penalty == late.penalty(days, candidate.score):
+                lateness = lateness._replace(slip_days=0)
             new = Counted(index, lateness, round(candidate.score - lateness.penalty, 6))
             old = counted.setdefault(lab_id, new)
             # Within an extension, work that earns no points itself, such as a design document, still counts.
             if new.points > old.points or (new.points == old.points and candidate.is_on_time):
                 counted[lab_id] = new
+        return counted
 
-        spent_so_far = sum(counted[lab_id].lateness.slip_days for lab_id in (*earlier, lab))
-        return Assessment(counted[lab], late.slip_days - spent_so_far, usable(lab))
+    def _usable(self, lab: str, counted: Mapping[str, Counted]) -> int:
+        spent = sum(one.lateness.slip_days for other, one in counted.items() if other != lab)
+        return min(self._settings.late_policy.slip_days - spent, self._settings.max_slip_days(lab))
 
     def is_guess(self, lab: str, student: str) -> bool:
         """Whether the grade depends on a missing or doubtful time or extension, in this lab or another."""

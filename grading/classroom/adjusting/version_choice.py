@@ -40,8 +40,11 @@ def candidates_of(versions: Sequence[Record], settings: Settings) -> list[Record
     return graded or [latest]
 
 
-def version_note(counted: Alternative, others: Sequence[Alternative]) -> str:
-    """Say which version from a home directory counts, and what the others would earn."""
+def version_note(counted: Alternative, others: Sequence[Alternative], later_labs: Sequence[str]) -> str:
+    """Say which version from a home directory counts, and what the others would earn.
+
+    `later_labs` use slip days with which this lab would earn more.
+    """
     parts = [f"{_name(counted)} counts"]
     for other in others:
         if has_grade(other.record):
@@ -49,6 +52,8 @@ def version_note(counted: Alternative, others: Sequence[Alternative]) -> str:
             parts.append(f"{_name(other)} would earn {points_text(other.points)}{penalty}")
         elif _lacks_total(other.record):
             parts.append(f"{_name(other)} could not be graded")
+    if later_labs:
+        parts.append(f"slip days went to lab {', '.join(later_labs)} instead")
     return "; ".join(parts)
 
 

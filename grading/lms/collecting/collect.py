@@ -201,8 +201,10 @@ class Collection:
             self.home_log.add_submission(choice.lab.id, choice.latest.file.parts[0], folder)
         if choice.used:
             _, time_warning = submission_time(folder, self.zone)
-            for warning in filter(None, [*read_origin(folder).doubts, time_warning]):
-                self.ledger.say(f"{folder.parent.name} will be flagged: {warning}")
+            origin = read_origin(folder)
+            condition = " if this version counts" if origin.is_from_home and origin.history_notes else ""
+            for warning in filter(None, [*origin.doubts, time_warning]):
+                self.ledger.say(f"{folder.parent.name} will be flagged{condition}: {warning}")
 
 
 def _is_named_in_archive(upload: Upload) -> bool:

@@ -35,8 +35,7 @@ def submission(lab, *versions, is_from_home=True):
     return records[-1] | {"other_versions": records[:-1]}
 
 
-def outcomes(*records, slip_days=0):
-    """Return each lab's (final score, slip days used)."""
+def applied(*records, slip_days=0):
     labs = tuple((lab, {"due": DUE + days * DAY}) for lab, days in DUE_DAYS.items())
     policy = Policy(
         Settings(labs=labs, late_policy=LatePolicy(10, slip_days=slip_days)), students_of(records)
@@ -46,6 +45,12 @@ def outcomes(*records, slip_days=0):
     results = [policy.apply(record) for record in records]
     assert [policy.apply(result) for result in results] == results
     assert not any("penalty_guesses" in result for result in results)
+    return results
+
+
+def outcomes(*records, slip_days=0):
+    """Return each lab's (final score, slip days used)."""
+    results = applied(*records, slip_days=slip_days)
     return [(result["score"] - result["penalty"], result.get("slip_days", 0)) for result in results]
 
 
@@ -77,11 +82,22 @@ def test_late_work_counts_only_if_it_earns_more(versions, slip_days, expected):
         ([(0, 5), (10, 10)], [(0, 5), (2, 10)], [(5, 0), (10, 2)]),
         ([(0, 5), (2, 10)], [(0, 5), (2, 10)], [(10, 2), (8, 0)]),
         ([(10, 10)], [(2, 10)], [(0, 0), (10, 2)]),
+        ([(12, 10)], [(6, 10)], [(0, 0), (6, 2)]),
         ([(2, 10)], [(2, 10)], [(10, 2), (8, 0)]),
     ],
 )
 def test_late_work_takes_no_slip_days_from_another_lab(first, second, expected):
     assert outcomes(submission("01", *first), submission("02", *second), slip_days=2) == expected
+
+
+@pytest.mark.parametrize(
+    ("late_score", "slip_days", "is_named"), [(10, 2, True), (10, 4, False), (5, 2, False)]
+)
+def test_the_note_names_a_later_lab_that_needs_the_slip_days(late_score, slip_days, is_named):
+    first, _ = applied(
+        submission("01", (0, 5), (2, late_score)), submission("02", (2, 10)), slip_days=slip_days
+    )
+    assert first["version_note"].endswith("; slip days went to lab 02 instead") == is_named
 
 
 def test_an_upload_counts_and_spends_slip_days_even_if_it_earns_less():
@@ -135,7 +151,7 @@ def test_every_output_has_the_version_that_counts(hub, instructor, is_graded_in_
         assert hub.exported() == {"ada": 6, "ben": 6, "cem": 3}
     for student, answers in (("ada", PRINTING), ("ben", {"ex1": FORGETFUL}), ("cem", SOLVED)):
         hub.save(student, 1, **answers)
-    hub.collect(1.5)
+    assert "ben will be flagged if this version counts" in hub.collect(1.5)
     assert hub.exported() == instructor.scores() == {"ada": 6, "ben": 6, "cem": 5.4}
     assert not any(record["flags"] for record in instructor.records().values())
 
