@@ -120,9 +120,9 @@ def install_packages(layout: Layout, python: str | None) -> None:
             _run([_shared_python(python), "-I", "-m", "venv", "--clear", layout.environment], advice)
         stamp.unlink(missing_ok=True)
         # In a hub of an earlier release, this is a link to the handout, into which pip would install code.
-        for folder in layout.environment.glob("lib/python*/site-packages/labkit/course"):
-            if folder.is_symlink():
-                folder.unlink()
+        for old_link in layout.environment.glob("lib/python*/site-packages/labkit/course"):
+            if old_link.is_symlink():
+                old_link.unlink()
         # Force the reinstall: edits in a Git clone do not change the version, so pip would skip the wheel.
         _pip_install(layout, "--no-deps", "--force-reinstall", wheel)
         _pip_install(layout, "--constraint", constraints, f"{wheel}{EXTRAS}", *PACKAGES)
