@@ -8,7 +8,7 @@ from grading.__main__ import main
 from grading.authoring.build import generated_files
 from grading.authoring.claims import FalseClaim, evaluate
 from grading.content.course import CourseLab
-from grading.content.lint import SourceError, read_checked
+from grading.content.lint import SourceError, read_checked, style_warnings
 from labkit.course.program.reference_solutions import course_answer
 from tests.testkit.tiny import copy_course
 
@@ -121,9 +121,11 @@ def test_an_invalid_claim_is_a_lint_error(lab: CourseLab, before: str, claim: st
 
 
 def test_docstrings_do_not_count_towards_the_length_of_a_cell(lab: CourseLab) -> None:
-    assert edited(lab, "Twice `number`.", "Twice `number`.\n" + "    - A requirement.\n" * 40).parts
-    with pytest.raises(SourceError, match="this code cell has 26 lines"):
-        _ = edited(lab, "    return 2 * number", "    pass\n" * 21 + "    return 2 * number").parts
+    edited(lab, "Twice `number`.", "Twice `number`.\n" + "    - A requirement.\n" * 40)
+    assert style_warnings(lab.files("source")) == []
+    edited(lab, "    return 2 * number", "    pass\n" * 21 + "    return 2 * number")
+    (warning,) = style_warnings(lab.files("source"))
+    assert "this code cell has 26 lines" in warning
 
 
 def test_checking_a_notebook_that_does_not_exist_is_an_error(

@@ -4,7 +4,7 @@ import pytest
 
 from grading.authoring.build import stale_files, verify_notebooks
 from grading.content.course import open_lab
-from grading.content.lint import SourceError
+from grading.content.lint import SourceError, style_warnings
 from grading.teaching.handouts.handout import hand_out
 from labkit.course.program.projects.project import project_of
 from labkit.course.program.reference_solutions import course_answer
@@ -67,7 +67,6 @@ def test_an_update_never_touches_the_students_file(lab, tmp_path):
 @pytest.mark.parametrize(
     ("file", "old", "new", "finding"),
     [
-        ("source.py", "# %% hints=91.2", "# %% [markdown]", "exercise 91.2 has no hints"),
         ("source.py", 'raise NotImplementedError("Exercise 91.2: write the mirror")', "pass", "class Mirror"),
         ("source.py", "Exercise 91.2: write", "Exercise 91.7: write", "class Mirror needs"),
         ("source.py", "class Server(", '@exercise("91.1")\nclass Server(', "remove @exercise"),
@@ -82,6 +81,13 @@ def test_the_linter_explains_a_mistake_in_the_source(lab, file, old, new, findin
     path.write_text(path.read_text().replace(old, new))
     with pytest.raises(SourceError, match=finding):
         open_lab("91", lab.lab.root).notebooks()
+
+
+def test_a_milestone_without_hints_is_a_matter_of_style(lab):
+    path = lab.own / "source.py"
+    path.write_text(path.read_text().replace("# %% hints=91.2", "# %% [markdown]"))
+    (warning,) = style_warnings([path])
+    assert "exercise 91.2 has no hints" in warning
 
 
 @pytest.mark.slow

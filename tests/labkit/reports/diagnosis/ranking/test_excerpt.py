@@ -8,13 +8,13 @@ import pytest
 
 from grading.authoring.excerpt_quality import PRINTED_STEP
 from labkit import Node, System, checks, expect, message, scenarios
-from labkit.course.checking.failures import read_counterexample
 from labkit.figures.diagrams.columns import in_columns
 from labkit.figures.diagrams.failure import failure_html
 from labkit.figures.diagrams.reading import scene_of
 from labkit.figures.diagrams.spacetime import spacetime
 from labkit.nodes.handles.program import LocalProgram
 from labkit.reports.counterexample import Counterexample
+from labkit.reports.counterexample_file import read_counterexample
 from labkit.testing.display.layout import LINES_MAX
 from labkit.testing.display.report import Report
 from labkit.testing.reproduce import reproduce
